@@ -7,6 +7,7 @@ mod fault_rates;
 mod history;
 mod oracle;
 mod server;
+mod shipped;
 mod simulation;
 mod workload;
 mod wrong;

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use stanchion_kernel::{Clock, Uuid};
 use stanchion_stock::backend::{DueSearch, RowLock, StickyConnection, StockStore};
 use stanchion_stock::command::{Action, Batch};
-use stanchion_stock::decide::{Plan, View, decide};
+use stanchion_stock::decide::{Plan, View};
 use stanchion_stock::{Finding, Outcome, Reservation, StockRow};
 use stanchion_store::{StoreError, Transaction};
 use tokio_util::sync::CancellationToken;
@@ -18,6 +18,7 @@ use crate::stock::Wrong;
 use crate::stock::database::{Database, Held, Seen};
 use crate::stock::fault_rates::FaultRates;
 use crate::stock::history::{Decision, Event};
+use crate::stock::shipped::decide_with;
 
 #[derive(Debug)]
 pub(crate) struct SimStore {
@@ -113,7 +114,7 @@ impl SimStore {
                 }
             }
         }
-        let (outcomes, plan) = decide(seen.view.clone(), batch);
+        let (outcomes, plan) = decide_with(self.database.wrong, seen.view.clone(), batch);
         let decisions = seen.decisions(self.server, batch, &outcomes, &plan);
         (outcomes, plan, decisions)
     }

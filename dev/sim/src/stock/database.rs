@@ -24,6 +24,7 @@ use crate::random::Random;
 use crate::recorder::Recorder;
 use crate::stock::Wrong;
 use crate::stock::history::{Decision, Event, Left};
+use crate::stock::workload::LOCATIONS;
 use crate::time::Time;
 pub(crate) use locks::Held;
 pub(crate) use seen::Seen;
@@ -104,9 +105,13 @@ impl Database {
         let position = self.recorder.position();
         let tables = lock(&self.tables);
         let is_read = |sku: &String| batch.reserves() && tables.uncounted.contains(sku);
+        let rows = tables.rows_of(&batch.skus());
+        let locations = LOCATIONS.iter().filter(|_| batch.needs_locations(&rows));
         let view = View {
             now: at,
-            rows: tables.rows_of(&batch.skus()),
+            locations: locations.map(|code| (*code).to_owned()).collect(),
+            rows,
+
             uncounted: batch.skus().into_iter().filter(is_read).collect(),
             reservations: tables.reservations_of(batch),
             known: tables.known(batch, at),
@@ -223,7 +228,9 @@ impl Database {
         }
         let at = self.time.now();
         let row = self.row(&line.sku);
-        let Some(row) = row.filter(|row| row.available() - line.quantity > row.low_stock) else {
+        let Some(row) = row.filter(|row| {
+            row.available() - line.quantity > row.low_stock && row.elsewhere.is_empty()
+        }) else {
             return Ok(None);
         };
         let made = taking::reservation(&command.action, line, at);
@@ -242,6 +249,7 @@ impl Database {
             ended: at,
             keep,
             uncounted: BTreeSet::new(),
+            read: None,
             decided: vec![(command.clone(), Outcome::Reserved(made.clone()))],
             rows: Vec::new(),
         };

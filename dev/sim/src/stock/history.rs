@@ -1,12 +1,13 @@
 //! The history of a simulation.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_stock::command::Command;
 use stanchion_stock::{
-    Count, Counted, Lines, Movement, Outcome, Reservation, StockError, StockRow, Strategy,
+    Adjust, Configure, Count, Counted, Line, Lines, Movement, Outcome, Reservation, StockError,
+    StockRow, Strategy, Transfer,
 };
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -90,6 +91,8 @@ pub struct Decision {
     pub keep: Duration,
     /// The SKUs that were sold without counting when the transaction began.
     pub uncounted: BTreeSet<String>,
+    /// The rows of a single command as it has read them. The optimistic strategy may commit after another edit of a bundle.
+    pub read: Option<BTreeMap<String, StockRow>>,
     /// The commands with their outcomes.
     pub decided: Vec<(Command, Outcome)>,
     /// The written rows.
@@ -114,6 +117,8 @@ pub enum Change {
     Reserve {
         /// The lines.
         lines: Lines,
+        /// The locations to use; empty for all.
+        locations: Vec<String>,
         /// Lifetime in microseconds.
         ttl_us: u64,
     },
@@ -145,21 +150,13 @@ pub enum Change {
         id: Uuid,
     },
     /// An adjustment. Its reason is the number of the operation.
-    Adjust {
-        /// The SKU.
-        sku: String,
-        /// The added quantity.
-        delta: i64,
-        /// The required version.
-        if_version: Option<i64>,
-    },
-    /// A new low-stock threshold.
-    SetLowStock {
-        /// The SKU.
-        sku: String,
-        /// The threshold.
-        threshold: i64,
-    },
+    Adjust(Adjust),
+    /// A transfer. Its reason is the number of the operation.
+    Transfer(Transfer),
+    /// New settings.
+    Configure(Configure),
+    /// New contents of a bundle, sorted by SKU. The request has no key.
+    SetComponents(String, Vec<Line>),
 }
 
 /// The response to a client.

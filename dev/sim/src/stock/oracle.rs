@@ -1,9 +1,13 @@
 //! The oracle: decides all commands again, one after another, and compares the outcomes with the history.
 
 mod effects;
+mod holds;
 mod ledger;
+mod levels;
 mod model;
 mod responses;
+
+use stanchion_stock::{DEFAULT_LOCATION, Units};
 
 use crate::Breach;
 use crate::stock::history::{Decision, Event, History};
@@ -68,6 +72,9 @@ fn in_order(history: &History) -> Vec<(usize, &Event)> {
 fn decide(model: &mut Model, decision: &Decision) -> Result<(), String> {
     for (command, outcome) in &decision.decided {
         let expected = model.respond(decision, command, outcome);
+        if let Some(objection) = model.objection.take() {
+            return Err(format!("{command:?} led to {outcome:?}, but {objection}"));
+        }
         if *outcome != expected {
             return require_equal(&format!("the outcome of {command:?}"), outcome, &expected);
         }
@@ -78,7 +85,15 @@ fn decide(model: &mut Model, decision: &Decision) -> Result<(), String> {
             &Some(row),
             &model.rows.get(&row.sku),
         )?;
-        if row.reserved < 0 || row.reserved > row.on_hand {
+        let is_wrong = |(code, units): (&str, Units)| {
+            let allowed = if code == DEFAULT_LOCATION {
+                row.backorder_limit.max(row.accepted_shortfall)
+            } else {
+                0
+            };
+            units.reserved < 0 || units.reserved - units.on_hand > allowed
+        };
+        if row.locations().any(is_wrong) {
             return Err(format!("out of bounds: {row:?}"));
         }
     }

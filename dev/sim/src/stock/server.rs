@@ -7,7 +7,7 @@ use std::time::Duration;
 use stanchion_kernel::Ids;
 use stanchion_stock::command::End;
 use stanchion_stock::{
-    Adjust, Amend, Reserve, SetLowStock, Stock, StockConfig, StockError, Strategy,
+    Adjust, Amend, Configure, Reserve, Stock, StockConfig, StockError, Strategy, Transfer,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -166,13 +166,18 @@ async fn serve(stock: &Stock, request: Request) -> Response {
     let row = |result: Result<_, _>| result.map_or_else(Response::Error, Response::Row);
     let (operation, key) = (request.operation, request.key);
     let reservation = match request.change {
-        Change::Reserve { lines, ttl_us } => {
+        Change::Reserve {
+            lines,
+            locations,
+            ttl_us,
+        } => {
             let ttl = Some(Duration::from_micros(ttl_us));
             let reference = Some(operation.to_string());
             stock
                 .reserve(
                     Reserve {
                         lines,
+                        locations,
                         ttl,
                         reference,
                         key,
@@ -212,28 +217,15 @@ async fn serve(stock: &Stock, request: Request) -> Response {
                 .await
         }
         Change::Release { id } => stock.release(id, key, None).await,
-        Change::Adjust {
-            sku,
-            delta,
-            if_version,
-        } => {
-            let adjust = Adjust {
-                sku,
-                delta,
-                reason: Some(operation.to_string()),
-                if_version,
-                key,
-            };
-            return row(stock.adjust(adjust, None).await);
+        Change::Adjust(adjust) => return row(stock.adjust(Adjust { key, ..adjust }, None).await),
+        Change::Transfer(transfer) => {
+            return row(stock.transfer(Transfer { key, ..transfer }, None).await);
         }
-        Change::SetLowStock { sku, threshold } => {
-            let set = SetLowStock {
-                sku,
-                threshold,
-                if_version: None,
-                key,
-            };
-            return row(stock.set_low_stock(set, None).await);
+        Change::Configure(new) => {
+            return row(stock.configure(Configure { key, ..new }, None).await);
+        }
+        Change::SetComponents(sku, components) => {
+            return row(stock.set_components(&sku, components, None).await);
         }
     };
     reservation.map_or_else(Response::Error, Response::Reservation)

@@ -37,7 +37,12 @@ impl Simulation {
     /// Panics if the ledger panics.
     pub fn run(self) -> History {
         self.play(async |random| {
-            let client = self.client(&random, FaultRates::of(&random), config(&random));
+            let client = self.client(
+                &random,
+                FaultRates::of(&random),
+                config(&random),
+                random.permille(600),
+            );
             busy(&client).await;
             client
         })
@@ -53,7 +58,7 @@ impl Simulation {
                 shortest_ttl: Duration::from_micros(1),
                 ..StockConfig::default()
             };
-            let client = self.client(&random, FaultRates::default(), config);
+            let client = self.client(&random, FaultRates::default(), config, false);
             beside_a_locked_row(&client).await;
             client
         })
@@ -73,13 +78,19 @@ impl Simulation {
         })
     }
 
-    /// A client of one to three new servers on a new database.
-    fn client(self, random: &Random, faults: FaultRates, config: StockConfig) -> Client {
+    /// A client of one to three new servers on a new database. A rich workload has locations, backorders and bundles.
+    fn client(
+        self,
+        random: &Random,
+        faults: FaultRates,
+        config: StockConfig,
+        is_rich: bool,
+    ) -> Client {
         let database = Arc::new(Database::new(random.clone(), self.wrong));
         let count = 1 + random.index(3);
         Client {
             servers: Arc::new(Servers::new(database, Arc::new(faults), config, count)),
-            workload: Arc::new(Workload::new(random.clone())),
+            workload: Arc::new(Workload::new(random.clone(), is_rich)),
         }
     }
 }

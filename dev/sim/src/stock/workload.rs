@@ -5,7 +5,9 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use stanchion_kernel::Uuid;
-use stanchion_stock::{Count, Line, Lines, Reservation, StockRow};
+use stanchion_stock::{
+    Adjust, Configure, Count, DEFAULT_LOCATION, Line, Lines, Reservation, StockRow, Transfer,
+};
 use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::lock;
@@ -15,12 +17,18 @@ use crate::stock::history::{Change, Request, Response};
 /// The SKUs that may get a row. `NO_SKU` never gets one.
 const SKUS: [&str; 4] = ["A", "B", "C", "D"];
 pub(crate) const NO_SKU: &str = "Z";
+/// The SKUs that may become bundles.
+const KITS: [&str; 2] = ["K", "L"];
+/// The locations by priority.
+pub(crate) const LOCATIONS: [&str; 3] = ["berlin", DEFAULT_LOCATION, "paris"];
 
 /// The shared knowledge of all clients.
 #[derive(Debug)]
 pub(crate) struct Workload {
     random: Random,
     skus: Vec<&'static str>,
+    /// Whether the shop uses locations, backorders and bundles.
+    is_rich: bool,
     longest_ttl_ms: u64,
     operations: AtomicU64,
     known: Mutex<Known>,
@@ -33,12 +41,13 @@ struct Known {
 }
 
 impl Workload {
-    pub(crate) fn new(random: Random) -> Self {
+    pub(crate) fn new(random: Random, is_rich: bool) -> Self {
         let count = 1 + random.index(SKUS.len());
         let longest_ttl_ms = *random.pick(&[60, 200, 1000, 5000]);
         Self {
             random,
             skus: SKUS[..count].to_vec(),
+            is_rich,
             longest_ttl_ms,
             operations: AtomicU64::new(1),
             known: Mutex::default(),
@@ -48,8 +57,11 @@ impl Workload {
     /// The first receipt of each SKU.
     pub(crate) fn stocking(&self) -> Vec<Request> {
         let each = self.skus.iter().map(|sku| {
-            let units = self.random.between(1, 25);
-            self.request(adjust(sku, i64::try_from(units).unwrap_or(1), None), true)
+            let adjust = Adjust {
+                location: self.location().filter(|code| LOCATIONS.contains(&&**code)),
+                ..Adjust::new(*sku, self.small(1, if self.is_rich { 12 } else { 25 }))
+            };
+            self.request(Change::Adjust(adjust), true)
         });
         each.collect()
     }
@@ -57,22 +69,29 @@ impl Workload {
     /// Requests that succeed on a healthy server.
     pub(crate) fn proof_of_life(&self) -> Vec<Request> {
         let each = self.skus.iter();
-        each.map(|sku| self.request(adjust(sku, 1, None), true))
+        each.map(|sku| self.request(Change::Adjust(Adjust::new(*sku, 1)), true))
             .collect()
     }
 
     /// The next request of a client.
     pub(crate) fn next(&self) -> Request {
-        let change = match self.random.between(0, 99) {
+        let change = match self.random.between(0, if self.is_rich { 129 } else { 99 }) {
             0..35 => self.reserve(),
             35..49 => self.amend(),
             49..63 => self.commit(),
             63..71 => self.release(),
             71..85 => self.adjust(),
             85..95 => return self.request(self.count(), false),
-            _ => Change::SetLowStock {
+            95..108 => Change::Configure(Configure {
                 sku: self.sku(),
-                threshold: self.small(0, 3),
+                low_stock: Some(self.small(0, 3)),
+                backorder_limit: self.is_rich.then(|| *self.random.pick(&[0, 1, 4, 12])),
+                ..Configure::default()
+            }),
+            108..118 => self.transfer(),
+            _ => match self.set_components() {
+                Some(change) => return self.request(change, false),
+                None => self.reserve(),
             },
         };
         let keyed = self.random.permille(750);
@@ -82,7 +101,14 @@ impl Workload {
     /// A reservation that expires within the time of a few messages.
     pub(crate) fn brief(&self) -> Request {
         let (lines, ttl_us) = (self.lines(false), self.random.between(15, 45) * 1000);
-        self.request(Change::Reserve { lines, ttl_us }, true)
+        self.request(
+            Change::Reserve {
+                lines,
+                locations: Vec::new(),
+                ttl_us,
+            },
+            true,
+        )
     }
 
     /// An amendment of a reservation, and a second change of it.
@@ -106,7 +132,7 @@ impl Workload {
         }
         match &mut other.change {
             Change::Reserve { lines, .. } => *lines = self.lines(false),
-            Change::Adjust { .. } => other.change = self.adjust(),
+            Change::Adjust(adjust) => adjust.delta *= 2,
             _ => {}
         }
         other
@@ -133,6 +159,11 @@ impl Workload {
         {
             *ttl_us += operation;
         }
+        if let Change::Adjust(Adjust { reason, .. }) | Change::Transfer(Transfer { reason, .. }) =
+            &mut change
+        {
+            *reason = Some(operation.to_string());
+        }
         let key = keyed.then(|| key(operation, &change));
         Request {
             operation,
@@ -142,10 +173,52 @@ impl Workload {
     }
 
     fn reserve(&self) -> Change {
+        let mut locations = Vec::from_iter(
+            (0..2).filter_map(|_| self.location().filter(|_| self.random.permille(300))),
+        );
+        locations.dedup();
         Change::Reserve {
+            locations,
             lines: self.lines(false),
             ttl_us: self.ttl_us(),
         }
+    }
+
+    /// Usually a location of a rich shop, and rarely an unknown one.
+    fn location(&self) -> Option<String> {
+        let is_named = self.is_rich && self.random.permille(800);
+        let codes = if is_named && self.random.permille(30) {
+            &["rome"][..]
+        } else {
+            &LOCATIONS
+        };
+        is_named.then(|| (*self.random.pick(codes)).to_owned())
+    }
+
+    fn transfer(&self) -> Change {
+        let from = self.random.index(3);
+        Change::Transfer(Transfer {
+            sku: self.sku(),
+            from: LOCATIONS[from].to_owned(),
+            to: LOCATIONS[(from + 1 + self.random.index(2)) % 3].to_owned(),
+            quantity: self.small(1, 4),
+            ..Transfer::default()
+        })
+    }
+
+    /// Gives a kit some of the SKUs whose rows exist.
+    fn set_components(&self) -> Option<Change> {
+        let known = lock(&self.known);
+        let skus = self
+            .skus
+            .iter()
+            .filter(|sku| known.rows.contains_key(**sku) && self.random.permille(600));
+        let components = Vec::from_iter(skus.map(|sku| Line {
+            sku: (*sku).to_owned(),
+            quantity: self.small(1, 2),
+        }));
+        (!components.is_empty())
+            .then(|| Change::SetComponents((*self.random.pick(&KITS)).to_owned(), components))
     }
 
     fn amend(&self) -> Change {
@@ -169,11 +242,15 @@ impl Workload {
     fn count(&self) -> Change {
         let known = lock(&self.known);
         let count = |sku: &&str| {
-            let seen = known.rows.get(*sku).map_or(0, |row| row.on_hand);
+            let location = self.location();
+            let code = location.as_deref().unwrap_or(DEFAULT_LOCATION);
+            let seen = known.rows.get(*sku).map_or(0, |row| row.at(code).on_hand);
             Count {
                 sku: (*sku).to_owned(),
-                on_hand: self.small(0, seen + 8),
+                on_hand: self.small(0, seen.max(0) + 8),
+                location,
                 expected: self.random.permille(400).then_some(seen),
+                ..Count::default()
             }
         };
         let first = self.random.index(self.skus.len());
@@ -221,7 +298,11 @@ impl Workload {
         let sku = self.sku();
         let demands = self.random.permille(400);
         let known = lock(&self.known).rows.get(&sku).map(|row| row.version);
-        adjust(&sku, delta, known.filter(|_| demands))
+        Change::Adjust(Adjust {
+            location: self.location(),
+            if_version: known.filter(|_| demands),
+            ..Adjust::new(sku, delta)
+        })
     }
 
     /// One of the latest known reservations, or sometimes an unknown id.
@@ -243,8 +324,19 @@ impl Workload {
     /// two moments, which the oracle cannot check. For the same reason, an amendment names no row that may be about to be added.
     fn lines(&self, is_amendment: bool) -> Lines {
         let is_known = |sku: &&str| lock(&self.known).rows.contains_key(*sku);
-        let known: Vec<&str> = self.skus.iter().copied().filter(is_known).collect();
-        let mut skus = vec![*self.random.pick(&self.skus)];
+        let known: Vec<&str> = self
+            .skus
+            .iter()
+            .chain(&KITS)
+            .copied()
+            .filter(is_known)
+            .collect();
+        let kits = KITS.into_iter().filter(is_known);
+        let mut skus = vec![
+            *self
+                .random
+                .pick(&Vec::from_iter(self.skus.iter().copied().chain(kits))),
+        ];
         if self.random.permille(80) || (is_amendment && !known.contains(&skus[0])) {
             skus[0] = NO_SKU;
         }
@@ -274,16 +366,8 @@ impl Workload {
     }
 }
 
-fn adjust(sku: &str, delta: i64, if_version: Option<i64>) -> Change {
-    Change::Adjust {
-        sku: sku.to_owned(),
-        delta,
-        if_version,
-    }
-}
-
 fn lines(lines: Vec<Line>) -> Lines {
-    Lines::new(lines).expect("1 to 5 lines with different SKUs")
+    Lines::new(lines).expect("1 to 7 lines with different SKUs")
 }
 
 fn key(operation: u64, change: &Change) -> IdempotencyKey {
@@ -293,8 +377,10 @@ fn key(operation: u64, change: &Change) -> IdempotencyKey {
         Change::Count(_) => "count",
         Change::Commit { .. } => "commit",
         Change::Release { .. } => "release",
-        Change::Adjust { .. } => "adjust",
-        Change::SetLowStock { .. } => "low stock",
+        Change::Adjust(_) => "adjust",
+        Change::Transfer(_) => "transfer",
+        Change::Configure(_) => "configure",
+        Change::SetComponents(..) => "components",
     };
     let mut fingerprint = [0; 32];
     fingerprint[..8].copy_from_slice(&operation.to_le_bytes());

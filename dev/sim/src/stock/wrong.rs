@@ -23,11 +23,19 @@ pub enum Wrong {
     SettlesStaleLines,
     /// The present switch of a SKU decides whether a line holds units, instead of the line's record.
     AsksThePresentSwitch,
+    /// The sum of all locations is checked, but the units are reserved at one of them.
+    ReservesAtOneLocation,
+    /// Each line of a cart is checked alone, although a kit shares a component with another line.
+    ChecksEachLineAlone,
+    /// An amendment moves the held units to another location without a check.
+    MovesHoldsUnchecked,
+    /// A commit takes the units from another location than the hold.
+    CommitsAtAnotherLocation,
 }
 
 impl Wrong {
     /// All faults.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 15] = [
         Self::LosesUpdates,
         Self::DecidesOnAnOldSnapshot,
         Self::EndsTwice,
@@ -39,5 +47,9 @@ impl Wrong {
         Self::ForgetsRefusals,
         Self::SettlesStaleLines,
         Self::AsksThePresentSwitch,
+        Self::ReservesAtOneLocation,
+        Self::ChecksEachLineAlone,
+        Self::MovesHoldsUnchecked,
+        Self::CommitsAtAnotherLocation,
     ];
 }

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use stanchion_kernel::Timestamp;
 use stanchion_stock::command::{Action, Batch, Command};
 use stanchion_stock::decide::{Plan, View};
-use stanchion_stock::{Outcome, Refusal};
+use stanchion_stock::{Adjust, Configure, Outcome, Refusal, Transfer};
 
 use super::tables::scope;
 use crate::stock::history::Decision;
@@ -55,6 +55,13 @@ impl Seen {
                     ended: self.at,
                     keep: batch.keep,
                     uncounted: self.uncounted.clone(),
+                    read: (batch.commands.len() == 1).then(|| {
+                        self.view
+                            .rows
+                            .iter()
+                            .map(|row| (row.sku.clone(), row.clone()))
+                            .collect()
+                    }),
                     decided: vec![decided],
                     rows: Vec::new(),
                 }),
@@ -84,9 +91,14 @@ impl Seen {
             (Action::Reserve { .. } | Action::Amend { .. } | Action::Settle { .. }, _) => {
                 (Vec::new(), self.reservations)
             }
-            (Action::Adjust { sku, .. } | Action::SetLowStock { sku, .. }, _) => {
-                (vec![sku], self.rows)
-            }
+            (Action::Rename { .. }, _) => unreachable!("a new SKU needs a shared transaction"),
+            (
+                Action::Adjust(Adjust { sku, .. })
+                | Action::Transfer(Transfer { sku, .. })
+                | Action::Configure(Configure { sku, .. })
+                | Action::SetComponents { sku, .. },
+                _,
+            ) => (vec![sku], self.rows),
             (Action::Count { count, .. }, _) => (vec![&count.sku], self.rows),
         };
         let all_there = skus.into_iter().all(is_there);

@@ -53,7 +53,7 @@ impl Tables {
 
     pub(super) fn due(&self, now: Timestamp, search: &DueSearch) -> Vec<Reservation> {
         let is_due = |one: &&Reservation| {
-            let mut skus = one.lines.iter().map(|line| &line.sku);
+            let mut skus = one.parts().map(|part| &part.sku);
             one.state == State::Held
                 && one.expires_at <= now
                 && (one.expires_at, one.id) > search.after
@@ -72,7 +72,7 @@ impl Tables {
         (before - self.requests.len()) as u64
     }
 
-    /// Checks the constraints of the tables and the expectations of a plan.
+    /// Checks the unique keys and the expectations of a plan. The bounds of the rows are left to the oracle, which is the stricter judge.
     pub(super) fn check(&self, plan: &Plan, wrong: Option<Wrong>) -> Result<(), StoreError> {
         let version = |sku: &str| self.rows.get(sku).map_or(0, |row| row.version);
         let met = plan
@@ -81,10 +81,6 @@ impl Tables {
             .all(|(expected, row)| *expected == version(&row.sku));
         if !met && !overwrites(wrong) {
             return Err(StoreError::Conflict("a row has changed".to_owned()));
-        }
-        let is_wrong = |row: &StockRow| row.reserved < 0 || row.reserved > row.on_hand;
-        if plan.rows.iter().any(|(_, row)| is_wrong(row)) {
-            return Err(StoreError::Database("a check was violated".to_owned()));
         }
         let is_changed =
             |(expected, one): &(i64, Reservation)| self.reservations[&one.id].version != *expected;

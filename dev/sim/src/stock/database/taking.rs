@@ -4,7 +4,7 @@ use stanchion_kernel::Timestamp;
 use stanchion_stock::command::{Action, Command};
 use stanchion_stock::decide::{Known, Plan};
 use stanchion_stock::{
-    HeldLine, Line, Movement, MovementKind, Outcome, Reservation, State, StockRow,
+    DEFAULT_LOCATION, HeldLine, Line, Movement, MovementKind, Outcome, Reservation, State, StockRow,
 };
 
 pub(super) fn reservation(action: &Action, line: &Line, at: Timestamp) -> Reservation {
@@ -14,18 +14,13 @@ pub(super) fn reservation(action: &Action, line: &Line, at: Timestamp) -> Reserv
     else {
         unreachable!("the statement only reserves");
     };
-    let line = HeldLine {
-        sku: line.sku.clone(),
-        quantity: line.quantity,
-        counted: true,
-        committed: None,
-    };
     Reservation {
         id,
         state: State::Held,
         version: 1,
         reference,
-        lines: vec![line],
+        locations: Vec::new(),
+        lines: vec![HeldLine::new(line, true)],
         created_at: at,
         expires_at: at.saturating_add(ttl),
         settled_at: None,
@@ -50,6 +45,7 @@ pub(super) fn plan(
         sku: row.sku,
         version: after.version,
         kind: MovementKind::Reserved,
+        location: DEFAULT_LOCATION.to_owned(),
         on_hand_delta: 0,
         reserved_delta: quantity,
         reservation: Some(made.id),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stanchion_stock::command::{Action, Command, End};
-use stanchion_stock::{Outcome, StockError};
+use stanchion_stock::{Adjust, Outcome, StockError, Transfer};
 use stanchion_store::StoreError;
 
 use super::responses::is_of;
@@ -51,9 +51,11 @@ fn operation(command: &Command) -> Option<(u64, &str)> {
         Action::Reserve { ttl, .. } | Action::Amend { ttl: Some(ttl), .. } => {
             Some((u64::from(ttl.subsec_micros() % 1000), ""))
         }
-        Action::Adjust { reason, .. } => Some((reason.as_ref()?.parse().ok()?, "")),
+        Action::Adjust(Adjust { reason, .. }) | Action::Transfer(Transfer { reason, .. }) => {
+            Some((reason.as_ref()?.parse().ok()?, ""))
+        }
         Action::Count { count, reason } => Some((reason.as_ref()?.parse().ok()?, &count.sku)),
-        Action::Amend { .. } | Action::Settle { .. } | Action::SetLowStock { .. } => None,
+        _ => None,
     }
 }
 

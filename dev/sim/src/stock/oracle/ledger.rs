@@ -1,6 +1,6 @@
 //! Checks the final content of the database.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stanchion_stock::{Movement, MovementKind, Reservation, State};
 
@@ -37,7 +37,7 @@ fn in_order(movements: &[Movement]) -> Vec<&Movement> {
 /// Checks that receipts equal stock and sales, that no unit is reserved, and that versions have no gap.
 fn sums(left: &Left) -> Result<(), String> {
     let mut sold: BTreeMap<&str, i64> = BTreeMap::new();
-    let lines = left.reservations.iter().flat_map(|one| &one.lines);
+    let lines = left.reservations.iter().flat_map(Reservation::parts);
     for line in lines.filter(|line| line.counted) {
         *sold.entry(line.sku.as_str()).or_default() += line.committed.unwrap_or(0);
     }
@@ -60,7 +60,7 @@ fn sums(left: &Left) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks that a reservation has given back all its units, and that its last movements are one for each counted line.
+/// Checks that a reservation has given back all its units, and that its last movements are one for each SKU and location.
 fn ends(reservation: &Reservation, movements: &[Movement]) -> Result<(), String> {
     let kind = match reservation.state {
         State::Held => return Err(format!("the reservation is still held: {reservation:?}")),
@@ -75,9 +75,16 @@ fn ends(reservation: &Reservation, movements: &[Movement]) -> Result<(), String>
     let units: i64 = own.clone().map(|one| one.reserved_delta).sum();
     let last =
         own.skip_while(|one| matches!(one.kind, MovementKind::Reserved | MovementKind::Amended));
-    let last: Vec<_> = last.map(|one| (one.kind, &one.sku)).collect();
-    let counted = reservation.lines.iter().filter(|line| line.counted);
-    let expected = counted.map(|line| (kind, &line.sku)).collect();
+    let last: Vec<_> = last
+        .map(|one| (one.kind, &one.sku, &one.location))
+        .collect();
+    let places = reservation
+        .parts()
+        .flat_map(|part| part.allocations.iter().map(|it| (&part.sku, &it.location)));
+    let expected = BTreeSet::from_iter(places)
+        .into_iter()
+        .map(|(sku, location)| (kind, sku, location))
+        .collect();
     let what = format!("the units and last movements of {reservation:?}");
     require_equal(&what, &(units, last), &(0, expected))
 }

@@ -6,12 +6,15 @@ use std::time::Duration;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_stock::command::{Action, Command, End};
 use stanchion_stock::{
-    Count, HeldLine, Line, Lines, MAX_ON_HAND, Movement, MovementKind, Outcome, Refusal,
-    Reservation, Short, State, StockRow,
+    Allocation, HeldLine, Lines, Movement, MovementKind, Outcome, Refusal, Reservation, Short,
+    State, StockRow,
 };
 use stanchion_store::idempotency::IdempotencyKey;
 
+use super::holds::{Cart, sell};
+use super::levels::{Cause, require_known};
 use crate::stock::history::Decision;
+use crate::stock::workload::LOCATIONS;
 
 /// The expected content of the database.
 #[derive(Debug, Default)]
@@ -21,7 +24,13 @@ pub(super) struct Model {
     pub(super) movements: Vec<Movement>,
     /// The first state of each reservation.
     made: BTreeMap<Uuid, Reservation>,
+    /// What the present decision has read, and the outcome that the ledger has reported for the present command.
+    pub(super) now: Timestamp,
     uncounted: BTreeSet<String>,
+    read: Option<BTreeMap<String, StockRow>>,
+    told: Option<Outcome>,
+    /// The reason why the ledger's choice of units for the present command is wrong.
+    pub(super) objection: Option<String>,
     responses: BTreeMap<(String, String), First>,
 }
 
@@ -33,7 +42,7 @@ struct First {
     until: Timestamp,
 }
 
-type Decided<T> = Result<T, Refusal>;
+pub(super) type Decided<T> = Result<T, Refusal>;
 
 impl Model {
     /// The expected outcome of a command. A key that expires during the transaction may count or not; `told` is the actual
@@ -46,6 +55,16 @@ impl Model {
     ) -> Outcome {
         let at = decision.at;
         self.uncounted.clone_from(&decision.uncounted);
+        (self.now, self.read, self.told) = (at, decision.read.clone(), Some(told.clone()));
+        // A command that names a bundle may be put off without an effect, until it has asked for all components.
+        if let Outcome::Unexpanded(bundles) = told
+            && bundles
+                .iter()
+                .flat_map(|row| &row.components)
+                .any(|it| !command.components.contains(&it.sku))
+        {
+            return told.clone();
+        }
         // A command may be put off without an effect, but only if another one has changed its reservation.
         if let Action::Amend { seen, .. } | Action::Settle { seen, .. } = &command.action
             && *told == Outcome::Stale
@@ -114,11 +133,23 @@ impl Model {
             Action::Reserve {
                 id,
                 lines,
+                locations,
                 ttl,
                 reference,
-            } => self
-                .reserve(at, *id, lines, *ttl, reference.clone())
-                .map(Outcome::Reserved),
+            } => {
+                let empty = Reservation {
+                    id: *id,
+                    state: State::Held,
+                    version: 1,
+                    reference: reference.clone(),
+                    locations: locations.clone(),
+                    lines: Vec::new(),
+                    created_at: at,
+                    expires_at: at.saturating_add(*ttl),
+                    settled_at: None,
+                };
+                self.reserve(empty, lines).map(Outcome::Reserved)
+            }
             Action::Amend {
                 seen,
                 lines,
@@ -129,46 +160,25 @@ impl Model {
                 .amend(at, seen.id, lines.as_ref(), *ttl, *longest)
                 .map(Outcome::Amended),
             Action::Settle { seen, end, .. } => self.settle(at, seen.id, end).map(Outcome::Settled),
-            Action::Count { count, reason } => self.count(at, count, reason.clone()),
-            Action::Adjust {
-                sku,
-                delta,
-                reason,
-                if_version,
-            } => {
-                let adjusted = self.adjust(at, sku, *delta, reason.clone(), *if_version);
-                adjusted.map(Outcome::Changed)
-            }
-            Action::SetLowStock { sku, threshold, .. } => self
-                .set_low_stock(at, sku, *threshold)
-                .map(Outcome::Changed),
+            Action::Count { count, reason } => self.count(count, reason.as_deref()),
+            Action::Adjust(adjust) => self.adjust(adjust),
+            Action::Transfer(transfer) => self.transfer(transfer),
+            Action::Configure(configure) => self.configure(configure),
+            Action::SetComponents { sku, components } => Ok(self.set_components(sku, components)),
+            Action::Rename { .. } => unreachable!("a new SKU needs a shared transaction"),
         };
         outcome.unwrap_or_else(Outcome::Refused)
     }
 
-    fn reserve(
-        &mut self,
-        at: Timestamp,
-        id: Uuid,
-        lines: &Lines,
-        ttl: Duration,
-        reference: Option<String>,
-    ) -> Decided<Reservation> {
-        if let Some(made) = self.made.get(&id) {
+    /// Gives an empty reservation its lines.
+    fn reserve(&mut self, mut made: Reservation, lines: &Lines) -> Decided<Reservation> {
+        if let Some(made) = self.made.get(&made.id) {
             return Ok(made.clone());
         }
-        let made = Reservation {
-            id,
-            state: State::Held,
-            version: 1,
-            reference,
-            lines: self.hold(at, id, &[], lines)?,
-            created_at: at,
-            expires_at: at.saturating_add(ttl),
-            settled_at: None,
-        };
-        self.made.insert(id, made.clone());
-        self.reservations.insert(id, made.clone());
+        require_known(made.locations.iter().map(String::as_str))?;
+        made.lines = self.hold(&made, lines)?;
+        self.made.insert(made.id, made.clone());
+        self.reservations.insert(made.id, made.clone());
         Ok(made)
     }
 
@@ -185,7 +195,7 @@ impl Model {
             return Err(Refusal::Settled { reservation });
         }
         if let Some(lines) = lines {
-            reservation.lines = self.hold(at, id, &reservation.lines, lines)?;
+            reservation.lines = self.hold(&reservation, lines)?;
         }
         if let Some(ttl) = ttl {
             let latest = reservation.created_at.saturating_add(longest);
@@ -196,52 +206,54 @@ impl Model {
         Ok(reservation)
     }
 
-    /// Replaces the `old` lines of a reservation, all or none. The switch of a SKU applies to a line that is new or grows.
-    fn hold(
-        &mut self,
-        at: Timestamp,
-        id: Uuid,
-        old: &[HeldLine],
-        lines: &Lines,
-    ) -> Decided<Vec<HeldLine>> {
-        // The units of each SKU before and after the change.
-        let counted = old.iter().filter(|line| line.counted);
-        let mut units: BTreeMap<_, _> = counted
-            .map(|line| (&line.sku, (line.quantity, 0)))
-            .collect();
-        let (mut held, mut too_few) = (Vec::new(), Vec::new());
-        for Line { sku, quantity } in lines.iter() {
-            let counted = match old.iter().find(|old| old.sku == *sku) {
-                Some(old) if *quantity <= old.quantity => old.counted,
-                _ => !self.uncounted.contains(sku),
-            };
-            if counted {
-                let (before, after) = units.entry(sku).or_default();
-                *after = *quantity;
-                let free = self.rows.get(sku).map_or(0, |it| it.on_hand - it.reserved);
-                too_few
-                    .extend((*after - *before > free).then(|| short(sku, *after, *before + free)));
+    /// Replaces the lines of a reservation, all or none. It takes over the ledger's choice of units, after a check.
+    fn hold(&mut self, held: &Reservation, wanted: &Lines) -> Decided<Vec<HeldLine>> {
+        let cart = Cart {
+            old: &held.lines,
+            wanted,
+            locations: match held.locations.is_empty() {
+                true => LOCATIONS.to_vec(),
+                false => held.locations.iter().map(String::as_str).collect(),
+            },
+            rows: &self.rows,
+            bundles: self.read.as_ref().unwrap_or(&self.rows),
+            uncounted: &self.uncounted,
+        };
+        let new = match self.told.clone() {
+            Some(Outcome::Reserved(told) | Outcome::Amended(told)) => {
+                self.objection = cart.check_lines(&told.lines).err();
+                told.lines
             }
-            held.push(HeldLine {
-                sku: sku.clone(),
-                quantity: *quantity,
-                counted,
-                committed: None,
-            });
-        }
-        if !too_few.is_empty() {
-            return Err(Refusal::Insufficient { lines: too_few });
-        }
-        for (sku, (before, after)) in units {
-            let kind = match before {
-                0 => MovementKind::Reserved,
-                _ => MovementKind::Amended,
-            };
-            if before != after {
-                self.move_units(at, sku, kind, (0, after - before), Some(id), None);
+            Some(Outcome::Refused(Refusal::Insufficient { lines })) => {
+                self.objection = cart.check_refusal(&lines).err();
+                return Err(Refusal::Insufficient { lines });
+            }
+            _ => {
+                self.objection =
+                    Some("the cart had to be served, or refused for its short lines".to_owned());
+                return Ok(Vec::new());
+            }
+        };
+        let mut deltas: BTreeMap<_, i64> = BTreeMap::new();
+        for (lines, sign) in [(&held.lines, -1), (&new, 1)] {
+            for (place, allocation) in allocations(lines) {
+                *deltas.entry(place).or_default() += sign * allocation.quantity;
             }
         }
-        Ok(held)
+        for ((sku, location), delta) in deltas.into_iter().filter(|(_, delta)| *delta != 0) {
+            let kind = match allocations(&held.lines).any(|((of, _), _)| of == sku) {
+                true => MovementKind::Amended,
+                false => MovementKind::Reserved,
+            };
+            self.move_units(
+                sku,
+                location,
+                kind,
+                (0, delta),
+                &Cause::Reservation(held.id),
+            );
+        }
+        Ok(new)
     }
 
     fn settle(&mut self, at: Timestamp, id: Uuid, end: &End) -> Decided<Reservation> {
@@ -289,12 +301,17 @@ impl Model {
             State::Released => MovementKind::Released,
             State::Expired | State::Held => MovementKind::Expired,
         };
-        for (index, line) in hold.lines.iter_mut().enumerate() {
-            line.committed = sale.map(|sale| sale[index]);
-            let deltas = (-line.committed.unwrap_or(0), -line.quantity);
-            if line.counted {
-                self.move_units(at, &line.sku, kind, deltas, Some(hold.id), None);
-            }
+        for (line, sold) in hold.lines.iter_mut().zip(sale.unwrap_or_default()) {
+            sell(line, *sold);
+        }
+        let mut moved: BTreeMap<_, (i64, i64)> = BTreeMap::new();
+        for (place, allocation) in allocations(&hold.lines) {
+            let (on_hand, reserved) = moved.entry(place).or_default();
+            *on_hand -= allocation.committed.unwrap_or(0);
+            *reserved -= allocation.quantity;
+        }
+        for ((sku, location), deltas) in moved {
+            self.move_units(sku, location, kind, deltas, &Cause::Reservation(hold.id));
         }
         hold.version += 1;
         hold.state = state;
@@ -302,107 +319,20 @@ impl Model {
         self.reservations.insert(hold.id, hold.clone());
         hold
     }
+}
 
-    fn count(&mut self, at: Timestamp, count: &Count, reason: Option<String>) -> Decided<Outcome> {
-        let current = self.row(at, &count.sku);
-        match (count.expected, count.on_hand - current.on_hand) {
-            (Some(expected), _) if expected != current.on_hand => {
-                Err(Refusal::CountConflict { current })
-            }
-            (_, 0) => Ok(Outcome::Unchanged(current)),
-            (_, delta) => self
-                .adjust(at, &count.sku, delta, reason, None)
-                .map(Outcome::Changed),
-        }
-    }
-
-    fn row(&self, at: Timestamp, sku: &str) -> StockRow {
-        let row = self.rows.get(sku).cloned();
-        row.unwrap_or_else(|| no_row(at, sku))
-    }
-
-    fn adjust(
-        &mut self,
-        at: Timestamp,
-        sku: &str,
-        delta: i64,
-        reason: Option<String>,
-        if_version: Option<i64>,
-    ) -> Decided<StockRow> {
-        let current = self.row(at, sku);
-        if if_version.is_some_and(|version| version != current.version) {
-            return Err(Refusal::VersionConflict { current });
-        }
-        if !(current.reserved..=MAX_ON_HAND).contains(&(current.on_hand + delta)) {
-            return Err(Refusal::OutOfBounds { current });
-        }
-        let kind = if delta > 0 {
-            MovementKind::Received
-        } else {
-            MovementKind::Adjusted
-        };
-        Ok(self.move_units(at, sku, kind, (delta, 0), None, reason))
-    }
-
-    fn set_low_stock(&mut self, at: Timestamp, sku: &str, threshold: i64) -> Decided<StockRow> {
-        match self.rows.get(sku) {
-            None => Err(Refusal::UnknownSkus {
-                skus: vec![sku.to_owned()],
-            }),
-            Some(row) if row.low_stock == threshold => Ok(row.clone()),
-            Some(_) => {
-                let mut row =
-                    self.move_units(at, sku, MovementKind::LowStockSet, (0, 0), None, None);
-                row.low_stock = threshold;
-                self.rows.insert(sku.to_owned(), row.clone());
-                Ok(row)
-            }
-        }
-    }
-
-    fn move_units(
-        &mut self,
-        at: Timestamp,
-        sku: &str,
-        kind: MovementKind,
-        (on_hand_delta, reserved_delta): (i64, i64),
-        reservation: Option<Uuid>,
-        reason: Option<String>,
-    ) -> StockRow {
-        let row = self
-            .rows
-            .entry(sku.to_owned())
-            .or_insert_with(|| no_row(at, sku));
-        row.on_hand += on_hand_delta;
-        row.reserved += reserved_delta;
-        row.version += 1;
-        row.updated_at = at;
-        self.movements.push(Movement {
-            sku: sku.to_owned(),
-            version: row.version,
-            kind,
-            on_hand_delta,
-            reserved_delta,
-            reservation,
-            reason,
-        });
-        row.clone()
-    }
+/// The allocations of lines, each with its SKU and location.
+fn allocations(lines: &[HeldLine]) -> impl Iterator<Item = ((&str, &str), &Allocation)> {
+    let parts = lines.iter().flat_map(HeldLine::parts);
+    parts.flat_map(|part| {
+        part.allocations
+            .iter()
+            .map(|it| ((&*part.sku, &*it.location), it))
+    })
 }
 
 fn name(key: &IdempotencyKey) -> (String, String) {
     (format!("{} {}", key.caller, key.route), key.key.clone())
-}
-
-fn no_row(at: Timestamp, sku: &str) -> StockRow {
-    StockRow {
-        sku: sku.to_owned(),
-        on_hand: 0,
-        reserved: 0,
-        version: 0,
-        low_stock: 0,
-        updated_at: at,
-    }
 }
 
 fn short(sku: &str, requested: i64, available: i64) -> Short {
@@ -410,6 +340,7 @@ fn short(sku: &str, requested: i64, available: i64) -> Short {
         sku: sku.to_owned(),
         requested,
         available,
+        component: None,
     }
 }
 

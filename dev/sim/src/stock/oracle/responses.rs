@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use stanchion_stock::command::{Action, Command, End};
-use stanchion_stock::{Count, Counted, Outcome, Refusal, StockError};
+use stanchion_stock::{
+    Adjust, Configure, Count, Counted, DEFAULT_LOCATION, Outcome, Refusal, StockError, Transfer,
+};
 use stanchion_store::StoreError;
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -71,7 +73,10 @@ fn check_response(
         }
         Response::Counts(results) => {
             let decided: Vec<&Outcome> = outcomes.collect();
-            let told: Vec<_> = results.iter().filter_map(counted).collect();
+            let Change::Count(counts) = &request.change else {
+                return Err("the request has no counts");
+            };
+            let told: Vec<_> = counts.iter().zip(results).filter_map(counted).collect();
             told.len() == decided.len() && told.iter().all(|it| decided.contains(&it))
         }
         Response::Error(StockError::Contended { rows: response }) => meanwhile
@@ -93,12 +98,20 @@ fn check_response(
 }
 
 /// The outcome that the result of a count reports; `None` if it was not decided.
-fn counted(result: &Counted) -> Option<Outcome> {
+fn counted((count, result): (&Count, &Counted)) -> Option<Outcome> {
     Some(match result.clone() {
         Counted::Changed(row) => Outcome::Changed(row),
         Counted::Unchanged(row) => Outcome::Unchanged(row),
         Counted::Conflict(current) => Outcome::Refused(Refusal::CountConflict { current }),
-        Counted::BelowReserved(current) => Outcome::Refused(Refusal::OutOfBounds { current }),
+        Counted::BelowReserved(current) => Outcome::Refused(Refusal::OutOfBounds {
+            current,
+            location: count
+                .location
+                .as_deref()
+                .unwrap_or(DEFAULT_LOCATION)
+                .to_owned(),
+        }),
+        Counted::Refused(refusal) => Outcome::Refused(refusal),
         Counted::Locked | Counted::Invalid(_) => return None,
     })
 }
@@ -158,12 +171,18 @@ fn is_key_of(key: Option<&IdempotencyKey>, request: &Request) -> bool {
 fn is_action_of(action: &Action, request: &Request) -> bool {
     match (action, &request.change) {
         (
-            Action::Reserve { lines, ttl, .. },
+            Action::Reserve {
+                lines,
+                locations,
+                ttl,
+                ..
+            },
             Change::Reserve {
                 lines: asked,
+                locations: listed,
                 ttl_us,
             },
-        ) => lines == asked && ttl.as_micros() == u128::from(*ttl_us),
+        ) => (lines, locations) == (asked, listed) && ttl.as_micros() == u128::from(*ttl_us),
         (
             Action::Amend {
                 seen,
@@ -198,33 +217,34 @@ fn is_action_of(action: &Action, request: &Request) -> bool {
             seen.id == *id && *end == End::Release
         }
         (Action::Count { count, reason }, Change::Count(counts)) => {
-            let values = |it: &Count| (it.sku.clone(), it.on_hand, it.expected);
+            let values =
+                |it: &Count| (it.sku.clone(), it.location.clone(), it.on_hand, it.expected);
             counts.iter().any(|it| values(it) == values(count))
                 && *reason == Some(request.operation.to_string())
         }
-        (
-            Action::Adjust {
-                sku,
-                delta,
-                reason,
-                if_version,
-            },
-            Change::Adjust {
-                sku: asked,
-                delta: units,
-                if_version: version,
-            },
-        ) => {
-            (sku, delta, if_version) == (asked, units, version)
-                && *reason == Some(request.operation.to_string())
+        (Action::Adjust(it), Change::Adjust(asked)) => {
+            let values = |it: &Adjust| {
+                (
+                    it.sku.clone(),
+                    it.location.clone(),
+                    it.delta,
+                    it.reason.clone(),
+                    it.if_version,
+                )
+            };
+            values(it) == values(asked)
         }
-        (
-            Action::SetLowStock { sku, threshold, .. },
-            Change::SetLowStock {
-                sku: asked,
-                threshold: at,
-            },
-        ) => (sku, threshold) == (asked, at),
+        (Action::Transfer(it), Change::Transfer(asked)) => {
+            let values = |it: &Transfer| [&it.sku, &it.from, &it.to].map(String::clone);
+            (values(it), it.quantity, &it.reason) == (values(asked), asked.quantity, &asked.reason)
+        }
+        (Action::Configure(it), Change::Configure(asked)) => {
+            let values = |it: &Configure| (it.sku.clone(), it.low_stock, it.backorder_limit);
+            values(it) == values(asked)
+        }
+        (Action::SetComponents { sku, components }, Change::SetComponents(kit, asked)) => {
+            (sku, components) == (kit, asked)
+        }
         _ => false,
     }
 }

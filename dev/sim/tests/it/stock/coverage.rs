@@ -6,16 +6,22 @@ use stanchion_stock::{Counted, Outcome, Refusal, State, StockError};
 use stanchion_store::StoreError;
 
 /// Number of seeds within which every listed event must happen.
-const SEEDS: u64 = 100;
+const SEEDS: u64 = 400;
 
 const EVENTS: &[&str] = &[
     "adjusted at a version",
+    "ambiguous count",
     "amendment after a commit",
     "amendment after a release",
     "amendment after an amendment",
     "amendment after the expiry",
     "amendment refused",
+    "backorder amended",
+    "backorder sold",
     "batch",
+    "bundle amended",
+    "bundle edited",
+    "bundle sold",
     "busy",
     "commit after an amendment",
     "conflict",
@@ -25,6 +31,7 @@ const EVENTS: &[&str] = &[
     "count below reserved",
     "count conflict",
     "count of a locked row",
+    "count of owed units",
     "count unchanged",
     "counted line ends after the switch",
     "crash",
@@ -34,6 +41,7 @@ const EVENTS: &[&str] = &[
     "key reused",
     "late commit",
     "late statement",
+    "limit below the shortfall",
     "locked row",
     "lost commit",
     "lost response",
@@ -50,11 +58,18 @@ const EVENTS: &[&str] = &[
     "reservation changed",
     "several lines",
     "several short lines",
+    "shared component",
+    "short component",
+    "split line amended",
+    "split line sold",
     "stale",
     "swept",
     "too late for its end",
+    "transfer",
     "uncounted line ends after the switch",
     "unknown commit",
+    "unknown components",
+    "unknown location",
     "unreachable",
     "version conflict",
 ];
@@ -95,7 +110,7 @@ fn answered(response: &Response) -> Option<&'static str> {
 fn asked(change: &Change) -> Option<&'static str> {
     match change {
         Change::Reserve { lines, .. } if lines.single().is_none() => Some("several lines"),
-        Change::Adjust { if_version, .. } => if_version.map(|_| "adjusted at a version"),
+        Change::Adjust(adjust) => adjust.if_version.map(|_| "adjusted at a version"),
         _ => None,
     }
 }
@@ -105,6 +120,7 @@ fn decided(decision: &Decision) -> Vec<&'static str> {
     for (command, outcome) in &decision.decided {
         met.extend(decision_of(&command.action, outcome));
         met.extend(race(&command.action, outcome));
+        met.extend(contents(outcome));
         if let Outcome::Settled(ended) = outcome {
             for line in &ended.lines {
                 match (line.counted, decision.uncounted.contains(&line.sku)) {
@@ -119,6 +135,43 @@ fn decided(decision: &Decision) -> Vec<&'static str> {
         met.push("batch");
     }
     met
+}
+
+/// Names the kinds of lines that were amended or sold.
+fn contents(outcome: &Outcome) -> Vec<&'static str> {
+    let (it, names) = match outcome {
+        Outcome::Amended(it) => (
+            it,
+            [
+                "backorder amended",
+                "bundle amended",
+                "split line amended",
+                "shared component",
+            ],
+        ),
+        Outcome::Settled(it) if it.state == State::Committed => (
+            it,
+            [
+                "backorder sold",
+                "bundle sold",
+                "split line sold",
+                "shared component",
+            ],
+        ),
+        _ => return Vec::new(),
+    };
+    let held = Vec::from_iter(it.parts().filter(|part| part.counted).map(|part| &part.sku));
+    let found = [
+        it.parts().any(|part| part.backordered > 0),
+        it.lines.iter().any(|line| !line.components.is_empty()),
+        it.parts().any(|part| part.allocations.len() > 1),
+        BTreeSet::from_iter(&held).len() < held.len(),
+    ];
+    names
+        .into_iter()
+        .zip(found)
+        .filter_map(|(name, is_met)| is_met.then_some(name))
+        .collect()
 }
 
 /// Names a command whose reservation was changed by another one, between its read and its decision.
@@ -164,7 +217,13 @@ fn decision_of(action: &Action, outcome: &Outcome) -> Option<&'static str> {
             "only uncounted lines"
         }
         (Action::Count { count, .. }, _) => count.expected.map_or("count", |_| "count as expected"),
-        (Action::SetLowStock { .. }, _) => "low stock set",
+        (_, Outcome::Unexpanded(_)) => "unknown components",
+        (Action::Configure(_), Outcome::Changed(row)) if row.accepted_shortfall > 0 => {
+            "limit below the shortfall"
+        }
+        (Action::Configure(_), _) => "low stock set",
+        (Action::Transfer(_), _) => "transfer",
+        (Action::SetComponents { .. }, _) => "bundle edited",
         (Action::Settle { end, .. }, Outcome::Settled(_)) => match end {
             End::Commit(Some(_)) => "partial commit",
             End::Release => "released",
@@ -178,7 +237,11 @@ fn decision_of(action: &Action, outcome: &Outcome) -> Option<&'static str> {
 fn refused(refusal: &Refusal) -> Option<&'static str> {
     Some(match refusal {
         Refusal::Insufficient { lines } if lines.len() > 1 => "several short lines",
+        Refusal::Insufficient { lines } if lines[0].component.is_some() => "short component",
         Refusal::Insufficient { .. } => "insufficient",
+        Refusal::AmbiguousCount { .. } => "ambiguous count",
+        Refusal::Owed { .. } => "count of owed units",
+        Refusal::UnknownLocations { .. } => "unknown location",
         Refusal::CountConflict { .. } => "count conflict",
         Refusal::Settled { reservation } if reservation.state == State::Expired => {
             "too late for its end"

@@ -54,6 +54,10 @@ fn needs(history: &History, request: &Request) -> bool {
             let reservation = reservations.find(|one| one.id == *id);
             reservation.is_some_and(|one| one.lines.iter().any(|line| line.sku == LOCKED_SKU))
         }
-        Change::Adjust { sku, .. } | Change::SetLowStock { sku, .. } => sku == LOCKED_SKU,
+        Change::Adjust(it) => it.sku == LOCKED_SKU,
+        Change::Configure(it) => it.sku == LOCKED_SKU,
+        Change::Transfer(_) | Change::SetComponents(..) => {
+            unreachable!("the shop has one location and no bundles")
+        }
     }
 }

@@ -1,0 +1,236 @@
+//! The rules for the units that a reservation gets.
+//!
+//! The oracle does not allocate units a second time. It takes the allocations that the ledger has chosen, and checks that they were
+//! allowed, and that a refusal was necessary.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use stanchion_stock::{DEFAULT_LOCATION, HeldLine, Lines, Short, StockRow};
+
+use super::require_equal;
+
+/// The place of backordered units in [`Placed`].
+const BACKORDER: &str = "(backorder)";
+
+/// Units by SKU and place.
+type Placed<'a> = BTreeMap<(&'a str, &'a str), i64>;
+
+/// A new or changed cart, and the state in which it is decided.
+pub(super) struct Cart<'a> {
+    pub(super) old: &'a [HeldLine],
+    pub(super) wanted: &'a Lines,
+    /// The locations that it may use, in order.
+    pub(super) locations: Vec<&'a str>,
+    pub(super) rows: &'a BTreeMap<String, StockRow>,
+    /// The rows that define the bundles.
+    pub(super) bundles: &'a BTreeMap<String, StockRow>,
+    pub(super) uncounted: &'a BTreeSet<String>,
+}
+
+/// The contents of one unit of a line: each SKU with its quantity, and whether it is counted.
+type Recipe<'a> = Vec<(&'a str, i64, bool)>;
+
+fn recipe(line: &HeldLine) -> Recipe<'_> {
+    let parts = line.parts().iter();
+    parts
+        .map(|it| (&*it.sku, it.quantity / line.quantity, it.counted))
+        .collect()
+}
+
+impl Cart<'_> {
+    /// Checks that the lines are the wanted ones, and that their units could be taken.
+    pub(super) fn check_lines(&self, new: &[HeldLine]) -> Result<(), String> {
+        let found = new.iter().map(|it| (&*it.sku, it.quantity, recipe(it)));
+        let wanted = self
+            .wanted
+            .iter()
+            .map(|it| (&*it.sku, it.quantity, self.recipe(&it.sku)));
+        require_equal("the lines", &Vec::from_iter(found), &wanted.collect())?;
+        let (before, after) = (placed(self.old), placed(new));
+        let growth = self.growth(&[]);
+        let mut parcels = BTreeSet::new();
+        for (&sku, &growth) in &growth {
+            let change = |place| {
+                after.get(&(sku, place)).unwrap_or(&0) - before.get(&(sku, place)).unwrap_or(&0)
+            };
+            let places = before
+                .keys()
+                .chain(after.keys())
+                .filter(|(of, _)| *of == sku);
+            let changes: BTreeMap<&str, i64> =
+                places.map(|(_, place)| (*place, change(place))).collect();
+            require_equal("the change of all places", &changes.values().sum(), &growth)?;
+            if changes
+                .values()
+                .any(|change| *change != 0 && change.signum() != growth.signum())
+            {
+                return Err(format!("held units of {sku} have moved: {changes:?}"));
+            }
+            let old_parts = self.old.iter().flat_map(HeldLine::parts);
+            if growth > 0 {
+                self.check_growth(sku, growth, &changes)?;
+                let sources = changes.iter().filter(|(_, change)| **change > 0);
+                parcels.extend(sources.map(|(place, _)| *place));
+            } else if old_parts.filter(|it| it.sku == sku).count() == 1 {
+                let backordered = before.get(&(sku, BACKORDER)).unwrap_or(&0);
+                require_equal(
+                    "the released backorders",
+                    &change(BACKORDER),
+                    &growth.max(-backordered),
+                )?;
+            }
+        }
+        let has_all = |one: &&&str| {
+            growth
+                .iter()
+                .all(|(sku, growth)| self.in_stock(sku, &[one]) >= *growth)
+        };
+        match self.locations.iter().find(has_all) {
+            Some(first) if self.old.is_empty() && parcels.iter().any(|it| it != first) => {
+                Err(format!("{first} has the whole cart"))
+            }
+            Some(_) if parcels.len() > 1 => Err(format!("one location could replace {parcels:?}")),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks the places from which a SKU has got further units.
+    fn check_growth(
+        &self,
+        sku: &str,
+        growth: i64,
+        changes: &BTreeMap<&str, i64>,
+    ) -> Result<(), String> {
+        let backordered = changes.get(BACKORDER).copied().unwrap_or_default();
+        require_equal(
+            "the new backorders",
+            &backordered,
+            &(growth - self.in_stock(sku, &self.locations)).max(0),
+        )?;
+        for (&place, &change) in changes {
+            let limit = match place {
+                BACKORDER => self.backorderable(sku),
+                _ if self.locations.contains(&place) => self.in_stock(sku, &[place]),
+                _ => 0,
+            };
+            if change > limit {
+                return Err(format!(
+                    "{change} units of {sku} were taken from {place}, which had {limit}"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that the cart cannot be served, and that it could with the quantities that the refusal offers.
+    pub(super) fn check_refusal(&self, short: &[Short]) -> Result<(), String> {
+        if self.fits(&[]) || !self.fits(short) {
+            return Err("the cart fits, or the offered one does not".to_owned());
+        }
+        for (index, line) in short.iter().enumerate() {
+            let mut larger = short.to_vec();
+            larger[index].available += 1;
+            // A short bundle keeps all that it holds, even if another line could use it.
+            let is_exact = self.old.iter().all(|it| it.components.is_empty());
+            if line.requested != self.wanted.quantity_of(&line.sku)
+                || line.available >= line.requested
+                || (is_exact && self.fits(&larger))
+            {
+                return Err(format!("{line:?} is not the largest possible quantity"));
+            }
+        }
+        Ok(())
+    }
+
+    /// A line that does not grow keeps its record. Any other follows the present bundle and switches.
+    fn recipe<'a>(&'a self, sku: &'a str) -> Recipe<'a> {
+        let kept = |old: &&HeldLine| old.sku == sku && self.wanted.quantity_of(sku) <= old.quantity;
+        let part = |sku: &'a str, quantity| (sku, quantity, !self.uncounted.contains(sku));
+        match (self.old.iter().find(kept), self.bundles.get(sku)) {
+            (Some(old), _) => recipe(old),
+            (None, Some(row)) if !row.components.is_empty() => row
+                .components
+                .iter()
+                .map(|it| part(&it.sku, it.quantity))
+                .collect(),
+            (None, _) => vec![part(sku, 1)],
+        }
+    }
+
+    /// The units of each SKU that the cart needs beyond those that it holds, if some lines are `reduced`.
+    fn growth(&self, reduced: &[Short]) -> BTreeMap<&str, i64> {
+        let mut growth = BTreeMap::new();
+        for ((sku, _), units) in placed(self.old) {
+            *growth.entry(sku).or_default() -= units;
+        }
+        for line in self.wanted.iter() {
+            let offer = reduced.iter().find(|it| it.sku == line.sku);
+            let quantity = offer.map_or(line.quantity, |it| it.available);
+            for (sku, each, _) in self.recipe(&line.sku).into_iter().filter(|it| it.2) {
+                *growth.entry(sku).or_default() += each * quantity;
+            }
+        }
+        growth
+    }
+
+    fn fits(&self, reduced: &[Short]) -> bool {
+        let mut growth = self.growth(reduced).into_iter();
+        growth.all(|(sku, units)| {
+            units <= self.in_stock(sku, &self.locations) + self.backorderable(sku)
+        })
+    }
+
+    /// The available units at some locations, without those that the SKU owes.
+    fn in_stock(&self, sku: &str, locations: &[&str]) -> i64 {
+        self.rows.get(sku).map_or(0, |row| {
+            let free = locations.iter().map(|code| row.at(code).available().max(0));
+            free.sum::<i64>().min(row.on_hand - row.reserved).max(0)
+        })
+    }
+
+    fn backorderable(&self, sku: &str) -> i64 {
+        let row = self
+            .rows
+            .get(sku)
+            .filter(|_| self.locations.contains(&DEFAULT_LOCATION));
+        row.map_or(0, |row| {
+            (row.backorder_limit + row.at(DEFAULT_LOCATION).available().min(0)).max(0)
+        })
+    }
+}
+
+fn placed(lines: &[HeldLine]) -> Placed<'_> {
+    let mut placed = Placed::new();
+    for part in lines.iter().flat_map(HeldLine::parts) {
+        let mut add = |place, units| *placed.entry((&part.sku, place)).or_default() += units;
+        part.allocations
+            .iter()
+            .for_each(|it| add(&*it.location, it.quantity));
+        add(DEFAULT_LOCATION, -part.backordered);
+        add(BACKORDER, part.backordered);
+    }
+    placed
+}
+
+/// Records the sale of a quantity of a line: first the units in stock, in the order of their allocations, and then backorders.
+pub(super) fn sell(line: &mut HeldLine, sold: i64) {
+    let quantity = line.quantity;
+    line.committed = Some(sold);
+    if !line.components.is_empty() {
+        return line
+            .components
+            .iter_mut()
+            .for_each(|it| sell(it, it.quantity / quantity * sold));
+    }
+    let from_stock = sold.min(quantity - line.backordered);
+    let mut left = from_stock;
+    for allocation in &mut line.allocations {
+        let (promised, sold_promises) = match &*allocation.location {
+            DEFAULT_LOCATION => (line.backordered, sold - from_stock),
+            _ => (0, 0),
+        };
+        let units = left.min(allocation.quantity - promised);
+        left -= units;
+        allocation.committed = Some(units + sold_promises);
+    }
+}

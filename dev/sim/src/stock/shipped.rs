@@ -1,0 +1,106 @@
+//! The faults with locations and bundles that other systems have shipped, as distortions of a correct decision.
+
+use stanchion_stock::command::{Action, Batch, Command, End};
+use stanchion_stock::decide::{Plan, View, decide};
+use stanchion_stock::{DEFAULT_LOCATION, Lines, Outcome, Reservation};
+
+use crate::stock::Wrong;
+
+/// Decides a batch, with the fault if it is one of these.
+pub(super) fn decide_with(
+    wrong: Option<Wrong>,
+    mut view: View,
+    batch: &Batch,
+) -> (Vec<Outcome>, Plan) {
+    match (wrong, &*batch.commands) {
+        (Some(Wrong::ChecksEachLineAlone), [command])
+            if each_line_passes(&view, batch, command) =>
+        {
+            const PLENTY: i64 = 1_000;
+            view.rows
+                .iter_mut()
+                .filter(|row| row.components.is_empty())
+                .for_each(|row| row.on_hand += PLENTY);
+            let (outcomes, mut plan) = decide(view, batch);
+            plan.rows
+                .iter_mut()
+                .for_each(|(_, row)| row.on_hand -= PLENTY);
+            return (outcomes, plan);
+        }
+        (
+            Some(Wrong::CommitsAtAnotherLocation),
+            [
+                Command {
+                    action:
+                        Action::Settle {
+                            end: End::Commit(_),
+                            ..
+                        },
+                    ..
+                },
+            ],
+        ) => {
+            let lines = view.reservations.iter_mut().flat_map(|it| &mut it.lines);
+            lines
+                .flat_map(|line| &mut line.allocations)
+                .for_each(|it| DEFAULT_LOCATION.clone_into(&mut it.location));
+        }
+        _ => {}
+    }
+    let (mut outcomes, mut plan) = decide(view, batch);
+    if let (Some(Wrong::ReservesAtOneLocation), [Outcome::Reserved(it)])
+    | (Some(Wrong::MovesHoldsUnchecked), [Outcome::Amended(it)]) = (wrong, &mut outcomes[..])
+    {
+        move_to_default(it, &mut plan);
+    }
+    (outcomes, plan)
+}
+
+/// Whether a new reservation is refused although each of its lines would pass alone.
+fn each_line_passes(view: &View, batch: &Batch, command: &Command) -> bool {
+    let passes = |command: Command| {
+        let commands = [command].into();
+        matches!(
+            decide(
+                view.clone(),
+                &Batch {
+                    commands,
+                    ..batch.clone()
+                }
+            )
+            .0[..],
+            [Outcome::Reserved(_)]
+        )
+    };
+    let Action::Reserve { lines, .. } = &command.action else {
+        return false;
+    };
+    let alone = lines.iter().map(|line| {
+        let mut alone = command.clone();
+        if let Action::Reserve { lines, .. } = &mut alone.action {
+            *lines = Lines::one(&line.sku, line.quantity).expect("a valid line");
+        }
+        alone
+    });
+    !passes(command.clone()) && alone.into_iter().all(passes)
+}
+
+/// Holds the units of the written lines at the default location, whether it has them or not.
+fn move_to_default(reservation: &mut Reservation, plan: &mut Plan) {
+    for line in &mut reservation.lines {
+        let Some((_, row)) = plan.rows.iter_mut().find(|(_, row)| row.sku == line.sku) else {
+            continue;
+        };
+        for allocation in &mut line.allocations {
+            if let Some(units) = row.elsewhere.get_mut(&allocation.location) {
+                units.reserved -= allocation.quantity;
+            }
+            DEFAULT_LOCATION.clone_into(&mut allocation.location);
+        }
+    }
+    let planned = plan
+        .made
+        .iter_mut()
+        .chain(plan.updated.iter_mut().map(|(_, it)| it));
+    planned.for_each(|it| it.clone_from(reservation));
+}
