@@ -17,8 +17,8 @@ use stanchion_store::{StoreError, Tx};
 pub use self::sqlite::unreadable_in_file;
 pub use crate::cursor::{Position, RowKey, SortKey};
 use crate::model::{
-    AddedImage, Category, CategoryEdit, Image, ImageEdit, ImageList, ImageState, NewImage,
-    NewProduct, Product, Rendition, Revision, SavedCategory, Status,
+    AddedImage, Category, CategoryEdit, Component, Image, ImageEdit, ImageList, ImageState,
+    NewImage, NewProduct, Product, Rendition, Revision, SavedCategory, Status,
 };
 pub use crate::query::CheckedQuery;
 use crate::query::Sort;
@@ -46,17 +46,26 @@ pub enum Precondition {
     Exists,
     /// The product has one of these revisions.
     OneOf(Vec<Revision>),
-    /// The product has this SKU.
-    HasSku(String),
+    /// The product has this SKU and these components.
+    SameStock(String, Vec<Component>),
 }
 
 impl Precondition {
+    /// Requires that a product has not changed in a way that concerns its stock since it was read.
+    pub fn same_stock(read: &Product) -> Self {
+        Self::SameStock(read.sku.clone(), read.components.clone())
+    }
+
     /// Returns [`CatalogError::RevisionConflict`] if the condition does not hold for `current`.
     fn check(&self, current: &Product) -> Result<(), CatalogError> {
         match self {
             Self::Exists => Ok(()),
             Self::OneOf(revisions) if revisions.contains(&current.revision()) => Ok(()),
-            Self::HasSku(sku) if *sku == current.sku => Ok(()),
+            Self::SameStock(sku, components)
+                if (sku, components) == (&current.sku, &current.components) =>
+            {
+                Ok(())
+            }
             _ => Err(CatalogError::RevisionConflict {
                 current: Box::new(current.clone()),
             }),

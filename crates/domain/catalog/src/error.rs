@@ -47,6 +47,9 @@ pub enum CatalogError {
     /// The row of the product contains values that cannot be read.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
+    /// A write of many products would change `components`, which must be written together with the stock.
+    #[error("components can only be changed together with the stock")]
+    ChangesComponents,
     /// The input has invalid fields.
     #[error("{} invalid fields", .0.len())]
     Invalid(Vec<FieldError>),

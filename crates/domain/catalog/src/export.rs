@@ -2,7 +2,7 @@ use bytes::{BufMut as _, Bytes, BytesMut};
 use futures_util::Stream;
 use futures_util::stream::try_unfold;
 
-use crate::model::{Product, Status};
+use crate::model::{Product, ProductInput, Status};
 use crate::{Catalog, CatalogError};
 
 /// Largest number of products that are read at once.
@@ -13,17 +13,20 @@ const PAGE: u32 = 500;
 pub struct ExportOptions {
     /// Whether the lines are complete products with their ids and versions.
     pub complete: bool,
-    /// Whether the lines contain the private attributes.
+    /// Whether the lines contain the private attributes and the components.
     pub private: bool,
 }
 
 impl ExportOptions {
     fn line(self, product: &Product) -> serde_json::Result<Vec<u8>> {
         match (self.complete, self.private) {
-            (true, true) => serde_json::to_vec(&product.with_private_attributes()),
+            (true, true) => serde_json::to_vec(&product.with_private_fields()),
             (true, false) => serde_json::to_vec(product),
             (false, true) => serde_json::to_vec(&product.input()),
-            (false, false) => serde_json::to_vec(&product.input_with(&product.attributes, None)),
+            (false, false) => serde_json::to_vec(&ProductInput {
+                components: Vec::new(),
+                ..product.input_with(&product.attributes, None)
+            }),
         }
     }
 }
@@ -31,7 +34,7 @@ impl ExportOptions {
 impl Catalog {
     /// Exports all products with the given statuses as NDJSON, by SKU, in chunks of whole lines.
     ///
-    /// A line has the fields of a product that can be imported, except for its private attributes. Each chunk shows one state of the
+    /// A line has the fields of a product that can be imported, except for its private attributes and components. Each chunk shows one state of the
     /// database. Changes during the export may be missing. An unreadable product ends it with [`CatalogError::Unreadable`].
     pub fn export(
         &self,

@@ -6,6 +6,7 @@ mod lines;
 mod matching;
 mod rematch;
 mod seen;
+mod shared_stock;
 mod stored;
 pub(crate) mod surprises;
 mod unique;
@@ -27,7 +28,7 @@ pub use lines::{Line, Lines};
 pub(crate) use seen::MAX_SKUS;
 use seen::SeenSkus;
 use variants::FileImport;
-pub use variants::ImportTarget;
+pub use variants::{BACKORDER_LIMIT, ImportTarget, StatedStock};
 use writer::{Content, Writer};
 
 use crate::shop_file::{Reader, Report, ShopFileError, Warning, Warnings};
@@ -154,11 +155,15 @@ impl Catalog {
     /// import can be repeated: products that have the same content already are not written. Progress and lines with errors
     /// are sent to `events`. A slow receiver delays the import; a closed one is ignored.
     ///
+    /// Lines that change `components` are passed to `target` after the others, because a bundle can come before its components. Without a
+    /// target they are rejected.
+    ///
     /// # Errors
     /// [`ImportError`] if the input or the database fails. Lines with errors do not end the import.
     pub async fn import(
         &self,
         input: impl AsyncRead + Unpin + Send + 'static,
+        target: Option<Arc<dyn ImportTarget>>,
         options: ImportOptions,
         events: mpsc::Sender<ImportEvent>,
     ) -> Result<ImportReport, ImportError> {
@@ -168,7 +173,7 @@ impl Catalog {
         // The parser works while the database writes. It ends when the channel is closed.
         let parser = tokio::spawn(parse(Lines::new(input), seen.clone(), sender));
         let result = self
-            .write_import(parsed, Content::Lines(seen), options, events)
+            .write_import(parsed, Content::Lines(seen, target), options, events)
             .await;
         let _parser_has_ended = parser.await;
         result

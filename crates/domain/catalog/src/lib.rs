@@ -28,16 +28,17 @@ pub use error::CatalogError;
 pub use export::ExportOptions;
 pub use groups::{GroupPage, GroupSummary, MAX_VARIANTS, group_revision};
 pub use import::{
-    BadLine, EarlierLine, ImportError, ImportEvent, ImportFailure, ImportOptions, ImportReport,
-    ImportSummary, ImportTarget, ImportedStock, Line, Lines, Reason, parse_line,
+    BACKORDER_LIMIT, BadLine, EarlierLine, ImportError, ImportEvent, ImportFailure, ImportOptions,
+    ImportReport, ImportSummary, ImportTarget, ImportedStock, Line, Lines, Reason, StatedStock,
+    parse_line,
 };
 pub use migrations::MIGRATIONS;
 pub use model::{
     ATTRIBUTE_NAME_RULE, AddedImage, AttributeValue, Attributes, AttributesJson, Category,
-    CategoryEdit, CategoryInput, FieldError, Image, ImageEdit, ImageList, ImagePatch, ImageState,
-    ImportedImages, ListedImage, NewImage, NewProduct, Price, PriceInput, PrivateAttributes,
-    Product, ProductInput, Rendition, Revision, SavedCategory, Scalar, Status, check_sku,
-    is_attribute_name, is_slug, normalize_sku,
+    CategoryEdit, CategoryInput, Component, FieldError, Image, ImageEdit, ImageList, ImagePatch,
+    ImageState, ImportedImages, ListedImage, NewImage, NewProduct, Price, PriceInput,
+    PrivateAttributes, Product, ProductInput, Rendition, Revision, SavedCategory, Scalar, Status,
+    check_sku, is_attribute_name, is_slug, normalize_sku,
 };
 pub use query::{DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_PAGE_BYTES, Page, Sort, sort_key};
 pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH};

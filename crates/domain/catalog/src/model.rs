@@ -16,7 +16,7 @@ pub use image::{
     NewImage, Rendition,
 };
 pub use input::{
-    ATTRIBUTE_NAME_RULE, FieldError, NewProduct, PriceInput, ProductInput, check_sku,
+    ATTRIBUTE_NAME_RULE, Component, FieldError, NewProduct, PriceInput, ProductInput, check_sku,
     is_attribute_name, is_slug, normalize_sku,
 };
 pub(crate) use input::{MAX_CATEGORY, MAX_DESCRIPTION, check_line, check_text, reject};

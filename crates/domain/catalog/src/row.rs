@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 
 use rusqlite::types::FromSql;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use sqlx::{Decode, Postgres, Type};
@@ -39,6 +40,7 @@ pub struct Prepared {
     options: Option<String>,
     collections: Option<String>,
     private_attributes: Option<String>,
+    components: Option<String>,
 }
 
 /// A column that a client sets through a field: its name, and its value for a product that is written.
@@ -72,6 +74,7 @@ pub(crate) const COLUMNS: &[Column] = &[
     Column::Json("private_attributes", |new| {
         new.private_attributes.as_deref()
     }),
+    Column::Json("components", |new| new.components.as_deref()),
 ];
 
 /// A row of a query for products or categories. Columns are read by name.
@@ -109,11 +112,12 @@ pub(crate) fn read_product(row: &impl ProductRow) -> Result<Product, CatalogErro
         barcode: fields.text("barcode")?,
         weight_grams: row.value("weight_grams")?,
         slug: fields.text("slug")?,
-        options: fields.names("options")?,
+        options: fields.list("options")?,
         position: row.value("position")?,
         compare_at_amount: row.value("compare_at_amount")?,
-        collections: fields.names("collections")?,
+        collections: fields.list("collections")?,
         private_attributes: PrivateAttributes(fields.attributes("private_attributes")?),
+        components: fields.list("components")?,
         images: fields.images()?,
         popularity: row.value("popularity")?,
         version: row.value("version")?,
@@ -182,9 +186,9 @@ impl<R: ProductRow> Fields<'_, R> {
         self.json(column, |text| AttributesJson::stored(text.to_owned()))
     }
 
-    fn names(&mut self, column: &str) -> Result<Vec<String>, CatalogError> {
-        let names = self.json(column, |text| serde_json::from_str(text).ok())?;
-        Ok(names.unwrap_or_default())
+    fn list<T: DeserializeOwned>(&mut self, column: &str) -> Result<Vec<T>, CatalogError> {
+        let items = self.json(column, |text| serde_json::from_str(text).ok())?;
+        Ok(items.unwrap_or_default())
     }
 
     /// Reads the images. An unreadable one keeps its id, so that it can be deleted.
@@ -270,6 +274,7 @@ impl Prepared {
             options: list(&product.options),
             collections: list(&product.collections),
             private_attributes: product.private_attributes.as_ref().map(json),
+            components: (!product.components.is_empty()).then(|| json(&product.components)),
             product,
         }
     }

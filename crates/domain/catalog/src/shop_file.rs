@@ -4,6 +4,7 @@ mod columns;
 mod edit;
 mod identity;
 mod index;
+mod inventory;
 mod product;
 mod table;
 mod values;
@@ -17,17 +18,18 @@ use serde_json::json;
 use stanchion_kernel::Timestamp;
 use utoipa::ToSchema;
 
-pub(crate) use self::edit::ORIGINAL_SKU;
 use self::edit::{Cells, Match};
+pub(crate) use self::edit::{ORIGINAL_SKU, SHARES_STOCK};
 use self::identity::Identity;
 pub(crate) use self::identity::{Claim, OptionValues, Role, have_same_values};
 pub(crate) use self::index::Claims;
 use self::index::{Entry, Index};
+pub use self::inventory::{Inventory, InventoryRow};
 pub(crate) use self::product::SHOP_ID;
 use self::product::{Mapper, Product};
 use self::table::{Row, Table};
-use crate::BadLine;
 use crate::model::currency;
+use crate::{BadLine, StatedStock};
 
 /// Number of bytes at the start of a file that [`detect`] needs.
 pub const DETECT_BYTES: usize = 64 * 1024;
@@ -50,6 +52,9 @@ pub enum Format {
     Shopify,
     /// Product CSV of WooCommerce.
     WooCommerce,
+    /// Inventory CSV of Shopify, which [`Inventory`] reads.
+    #[serde(rename = "shopify_inventory")]
+    ShopifyInventory,
 }
 
 /// Reason why a whole file cannot be read.
@@ -92,8 +97,12 @@ pub struct Variant {
     pub line: u64,
     /// Valid and normalized SKU. Several rows can have the same one, until an import has compared them with the stored products.
     pub sku: String,
-    /// Units in stock, never negative; `None` if the file does not say.
+    /// Units in stock, which are negative only with backorders; `None` if the file does not say.
     pub on_hand: Option<i64>,
+    /// Whether the variant is sold on backorder; `None` if the file does not say.
+    pub backorders: Option<bool>,
+    /// The stock of its parent, if the variant shares that and has none of its own.
+    pub pool: Option<StatedStock>,
     /// Images in their order, each URL once.
     pub images: Vec<ImageLink>,
     /// The parts of `images` that the file can state.
@@ -241,6 +250,11 @@ impl<R: Read + Seek> Reader<R> {
             return Err(ShopFileError::Currency(options.currency.clone()));
         }
         let (mut table, mut warnings) = (Table::open(input)?, Warnings::default());
+        if table.columns.format == Format::ShopifyInventory {
+            return Err(ShopFileError::Invalid(
+                "the file is an inventory export, which has no products".to_owned(),
+            ));
+        }
         let index = Index::read(&mut table, &mut warnings)?;
         let columns = table.columns.clone();
         if let Some((at, first)) = columns.guessed.zip(index.entries.front()) {
@@ -330,14 +344,9 @@ impl<R: Read + Seek> Reader<R> {
         if variants.is_empty() {
             variants.push_back(entry);
         }
-        let sharers = variants
-            .iter()
-            .filter(|it| !it.has_quantity)
-            .map(|_| 1)
-            .sum();
-        let is_shared = sharers > 0 && head.is("variable");
-        let shared_stock = is_shared.then(|| mapper.quantity(&head)).flatten();
         let slug = mapper.slug(&head);
+        let is_shared = head.is("variable") && variants.iter().any(|it| !it.has_quantity);
+        let pool = is_shared.then(|| mapper.pool(&head, &slug.text)).flatten();
         let (mut patch, mut cells) = (json!({}), Cells::default());
         if !is_orphan {
             mapper.shared(&head, &mut patch, &mut cells);
@@ -351,7 +360,7 @@ impl<R: Read + Seek> Reader<R> {
             gallery,
             variants,
             count: 0,
-            shared_stock: shared_stock.map(|units| (units, sharers)),
+            pool,
             seen: HashSet::new(),
         })
     }

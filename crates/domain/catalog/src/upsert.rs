@@ -68,10 +68,12 @@ impl Catalog {
     }
 
     /// Edits a product under its lock, which succeeds even if it changes all the time. Returns the new version, or `None` if the
-    /// product must be read again, for example because it has another SKU now.
+    /// product must be read again, for example because it has another SKU or other components now.
     async fn update_locked(&self, read: &Product, edit: Edit) -> Result<Option<i64>, CatalogError> {
-        let same_sku = Precondition::HasSku(read.sku.clone());
-        match self.update(None, read.id, &same_sku, edit).await {
+        match self
+            .update(None, read.id, &Precondition::same_stock(read), edit)
+            .await
+        {
             Err(error) if is_rejection(&error) || matches!(error, CatalogError::Store(_)) => {
                 Err(error)
             }
@@ -189,8 +191,7 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
         let (mut written, mut batch, mut finished) = (Vec::new(), Vec::new(), Vec::new());
         for (n, current) in stored.iter().enumerate() {
             let at = self.open[n];
-            let edit = (self.edit)(at, current.as_ref());
-            match edit.and_then(|edit| catalog.prepare_edit(current.as_ref(), edit)) {
+            match self.prepare(catalog, at, current.as_ref()) {
                 Ok(Some(new)) => {
                     self.surprises[at] = surprises::find(current.as_ref(), &new.product);
                     written.push(at);
@@ -238,6 +239,24 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
         }
         self.finish(finished);
         Ok(())
+    }
+
+    /// Prepares the write of an edit. A change of components is left to the caller, because it must reach the stock as well.
+    fn prepare(
+        &self,
+        catalog: &Catalog,
+        at: usize,
+        current: Option<&Product>,
+    ) -> Result<Option<Prepared>, CatalogError> {
+        let new = catalog.prepare_edit(current, (self.edit)(at, current)?)?;
+        let components = current.map_or(&[][..], |it| &it.components);
+        let changes_components = new
+            .as_ref()
+            .is_some_and(|it| it.product.components != components);
+        match self.mode {
+            Mode::Write(_) if changes_components => Err(CatalogError::ChangesComponents),
+            _ => Ok(new),
+        }
     }
 
     fn finish(&mut self, finished: Vec<(usize, Outcome)>) {

@@ -40,7 +40,8 @@ CREATE TABLE stanchion_catalog.products (
     position bigint CHECK (position BETWEEN 0 AND 1000000000),
     compare_at_amount bigint CHECK (compare_at_amount BETWEEN 0 AND 1000000000000000),
     collections jsonb CHECK (jsonb_typeof(collections) = 'array'),
-    private_attributes json CHECK (json_typeof(private_attributes) = 'object')
+    private_attributes json CHECK (json_typeof(private_attributes) = 'object'),
+    components json CHECK (json_typeof(components) = 'array')
 );
 
 CREATE UNIQUE INDEX products_by_sku ON stanchion_catalog.products (sku) WHERE deleted_at IS NULL;

@@ -40,7 +40,8 @@ CREATE TABLE stanchion_catalog_products (
     position INTEGER CHECK (position BETWEEN 0 AND 1000000000),
     compare_at_amount INTEGER CHECK (compare_at_amount BETWEEN 0 AND 1000000000000000),
     collections TEXT CHECK (json_type(collections) = 'array'),
-    private_attributes TEXT CHECK (json_type(private_attributes) = 'object')
+    private_attributes TEXT CHECK (json_type(private_attributes) = 'object'),
+    components TEXT CHECK (json_type(components) = 'array')
 ) STRICT;
 
 CREATE UNIQUE INDEX stanchion_catalog_products_by_sku

@@ -3,7 +3,7 @@ use serde_json::{Value, json};
 use super::imports::import;
 use super::{Subject, attributes};
 use crate::backend::{Edit, Precondition};
-use crate::model::{NewProduct, PriceInput, Product, ProductInput, Status};
+use crate::model::{Component, NewProduct, PriceInput, Product, ProductInput, Status};
 
 /// A product in which every field depends on `n`, from 0 to 2. Optional fields are not set for 0.
 fn input(n: usize) -> ProductInput {
@@ -28,6 +28,12 @@ fn input(n: usize) -> ProductInput {
             .collect(),
         position: [None, Some(0), Some(7)][n],
         compare_at_amount: [None, Some(0), Some(400)][n],
+        components: (0..n)
+            .map(|n| Component {
+                sku: format!("PART-{n}"),
+                quantity: 2,
+            })
+            .collect(),
         collections: (0..n).map(|n| format!("collection {n}")).collect(),
         private_attributes: Some(attributes(json!({"cost": n}))),
     }
@@ -76,8 +82,8 @@ pub(super) async fn every_changed_field_is_stored_with_a_new_version(subject: Su
     for field in fields(&products[1]) {
         let entry = field.split('/').nth(1).expect("a field");
         for way in ["PATCH", "PUT", "import"] {
-            if (way, entry) == ("import", "sku") {
-                // An import with another SKU creates another product.
+            if way == "import" && matches!(entry, "sku" | "components") {
+                // An import with another SKU creates another product, and one with other components needs the stock.
                 continue;
             }
             // A boolean has no third value.

@@ -34,7 +34,7 @@ async fn import_with(
         bad.sort_by_key(|(line, _)| *line);
         bad
     };
-    let import = subject.catalog.import(input, options, events);
+    let import = subject.catalog.import(input, None, options, events);
     let (summary, bad) = tokio::join!(import, collect);
     (summary.expect("imported").summary, bad)
 }

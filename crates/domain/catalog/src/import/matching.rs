@@ -52,16 +52,13 @@ pub(super) async fn apply(
         let members = Vec::from_iter(products.iter().map(Stored::new));
         if is_stray_parent(&rows[0], &owners, &namesakes) {
             warnings.add_line(rows[0].line, "no_variants", &rows[0].sku);
-            (rows[0].on_hand, rows[0].images) = (None, Vec::new());
+            (rows[0].on_hand, rows[0].backorders, rows[0].images) = (None, None, Vec::new());
             outcomes[0] = Some(Ok(Upserted::Unchanged));
             continue;
         }
         let group = Group::new(rows, &members, &namesakes, &owners, file);
         let skus = Vec::from_iter((0..rows.len()).map(|at| group.sku(at)));
         let (is_whole, sets_options) = (group.is_whole(&skus), group.sets_options);
-        let has_kept = members
-            .iter()
-            .any(|it| skus.iter().flatten().any(|sku| *sku == it.sku));
         let mut position = members.iter().map(|it| it.position).max().unwrap_or(0);
         for ((row, outcome), sku) in rows.iter_mut().zip(outcomes).zip(skus) {
             match sku {
@@ -73,10 +70,7 @@ pub(super) async fn apply(
                     row.matched.sets_options = sets_options;
                     accept(row, stored, is_whole, warnings);
                     if stored.is_none() {
-                        let keeps_units = has_kept && !options.set_stock;
-                        *outcome = add(row, &products, keeps_units, options, warnings)
-                            .err()
-                            .map(Err);
+                        *outcome = row.join(&products, options.change_currency).err().map(Err);
                     }
                 }
                 Err(reason) => *outcome = Some(Err(unmatched(reason))),
@@ -100,20 +94,6 @@ fn product_ranges(variants: &[Variant]) -> Vec<Range<usize>> {
         start += rows.len();
     }
     ranges
-}
-
-/// Prepares a new variant of a product whose `stored` variants may have all of its shared units already (`keeps_units`).
-fn add(
-    row: &mut Variant,
-    stored: &[Product],
-    keeps_units: bool,
-    options: ImportOptions,
-    warnings: &mut Warnings,
-) -> Result<(), CatalogError> {
-    if keeps_units && row.has_share() && row.on_hand.take().is_some() {
-        warnings.add_line(row.line, "divided_stock", &row.sku);
-    }
-    row.join(stored, options.change_currency)
 }
 
 /// Marks the simple products of WooCommerce whose ID has another SKU in the file, so that the row with their old SKU is not mistaken
@@ -252,9 +232,9 @@ fn accept(row: &mut Variant, stored: Option<&Stored>, is_whole: bool, warnings: 
     if row.has_high_sale_price(stored.map(|it| it.regular_price)) {
         warn("high_sale_price");
     }
-    if !is_whole && row.has_share() {
-        warn("partial_stock");
-        row.on_hand = None;
+    // Without a quantity, a variation follows the column of its parent, which the file does not describe.
+    if is_detached && !identity.is_shopify() && row.on_hand.is_none() {
+        row.backorders = None;
     }
     row.matched.is_new = stored.is_none();
     row.matched.is_detached = is_detached;

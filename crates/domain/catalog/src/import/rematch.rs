@@ -27,7 +27,7 @@ struct Row {
 pub(super) async fn apply(
     catalog: &Catalog,
     file: &FileImport,
-    (variants, groups): (&[Variant], Vec<Listed>),
+    (variants, groups): (&[Variant], &[Listed]),
     outcomes: &mut [Option<Outcome>],
     options: ImportOptions,
     warnings: &mut Warnings,
@@ -37,7 +37,7 @@ pub(super) async fn apply(
     let moves_away = |it: &Stored| file.claims(it) && !denied.contains(&it.sku);
     for (range, products) in groups {
         let is_open = |at: &usize| outcomes[*at].is_none() && variants[*at].matched.sets_options;
-        let listed = Vec::from_iter(range.filter(is_open).map(|at| Row {
+        let listed = Vec::from_iter(range.clone().filter(is_open).map(|at| Row {
             at,
             sku: variants[at].sku.clone(),
             options: variants[at].identity.options(),

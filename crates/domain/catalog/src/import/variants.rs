@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use serde_json::Value;
 use stanchion_store::Tx;
 
+use super::shared_stock::Pools;
 use super::stored::Stored;
 use super::writer::Written;
 use super::{BadLine, ImportOptions, matching, rematch};
@@ -16,7 +17,21 @@ use crate::shop_file::{Claims, Variant, Warnings};
 use crate::upsert::{Mode, Outcome};
 use crate::{Catalog, CatalogError, Product};
 
-/// Stock and images of the variants in a shop file, which other crates own. In a dry run, no method may write.
+/// The backorder limit of a variant that continues selling when it is out of stock. The shop systems have no limit.
+pub const BACKORDER_LIMIT: i64 = 1_000_000;
+
+/// What a shop file says about the stock of a SKU.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StatedStock {
+    /// The SKU.
+    pub sku: String,
+    /// The quantity to set, if any. It is negative only with backorders.
+    pub on_hand: Option<i64>,
+    /// Whether backorders are allowed, if the file says so.
+    pub backorders: Option<bool>,
+}
+
+/// Stock and images of imported products, which other crates own. In a dry run, no method may write.
 #[async_trait]
 pub trait ImportTarget: Send + Sync {
     /// Checks that the import can continue.
@@ -30,12 +45,18 @@ pub trait ImportTarget: Send + Sync {
         on_hand: Option<i64>,
     ) -> Result<(), CatalogError>;
 
-    /// Sets the stock of variants to their `on_hand`, in `tx` if it is given. Returns a result for each variant.
-    async fn count(
+    /// Creates or changes the product with a SKU, together with the components in its stock. A dry run only checks that a
+    /// new bundle has no units.
+    async fn write_bundle(&self, sku: &str, edit: Edit) -> Result<Upserted, CatalogError>;
+
+    /// Sets the backorder limits and the quantities of new products, in the transaction that creates them.
+    async fn first_stock(&self, tx: &mut Tx, stocks: &[&StatedStock]) -> Result<(), CatalogError>;
+
+    /// Like [`ImportTarget::first_stock`] for products that existed before. Returns for each whether its backorder limit has changed.
+    async fn later_stock(
         &self,
-        tx: Option<&mut Tx>,
-        variants: &[&Variant],
-    ) -> Result<Vec<Result<(), CatalogError>>, CatalogError>;
+        stocks: &[StatedStock],
+    ) -> Result<Vec<Result<bool, CatalogError>>, CatalogError>;
 
     /// Records the images of variants that are committed.
     async fn link_images(&self, variants: &[&Variant]) -> Result<(), CatalogError>;
@@ -54,19 +75,25 @@ impl FileImport {
     }
 }
 
-/// The counts of a batch. That of a new product commits with it, because a later import would skip it.
-struct FirstCounts<'a> {
-    target: &'a dyn ImportTarget,
-    by_sku: HashMap<&'a str, &'a Variant>,
+/// The stock of a batch. That of a new product commits with it, because a later import would skip its quantity.
+pub(super) struct FirstCounts<'a> {
+    pub target: &'a dyn ImportTarget,
+    pub by_sku: HashMap<&'a str, &'a StatedStock>,
 }
 
 #[async_trait]
 impl OnCreate for FirstCounts<'_> {
     async fn created(&self, tx: &mut Tx, skus: &[&str]) -> Result<(), CatalogError> {
-        let counted = skus.iter().filter_map(|sku| self.by_sku.get(sku).copied());
-        let counted: Vec<&Variant> = counted.collect();
-        let results = self.target.count(Some(tx), &counted).await?;
-        results.into_iter().collect()
+        let stocks = Vec::from_iter(skus.iter().filter_map(|sku| self.by_sku.get(sku).copied()));
+        self.target.first_stock(tx, &stocks).await
+    }
+}
+
+fn stated(variant: &Variant) -> StatedStock {
+    StatedStock {
+        sku: variant.sku.clone(),
+        on_hand: variant.on_hand,
+        backorders: variant.backorders,
     }
 }
 
@@ -78,7 +105,7 @@ pub(super) async fn write(
     options: ImportOptions,
 ) -> Written {
     let mut outcomes: Vec<Option<Outcome>> = variants.iter().map(|_| None).collect();
-    let (mut is_set, mut warnings) = (false, Warnings::default());
+    let (mut is_set, mut warnings, mut pools) = (false, Warnings::default(), Pools::default());
     let write = async {
         let target = &*file.target;
         let warnings = &mut warnings;
@@ -91,7 +118,8 @@ pub(super) async fn write(
             warnings,
         )
         .await?;
-        let matched = (&variants[..], groups);
+        let matched = (&variants[..], &groups[..]);
+        pools = Pools::prepare(&catalog, target, matched, &mut outcomes, options).await?;
         rematch::apply(&catalog, &file, matched, &mut outcomes, options, warnings).await?;
         write_products(
             &catalog,
@@ -102,17 +130,31 @@ pub(super) async fn write(
             warnings,
         )
         .await?;
+        pools.link(target, &variants, &mut outcomes).await?;
         let imported = variants.iter().zip(&outcomes);
         let imported = imported.filter(|(_, outcome)| matches!(outcome, Some(Ok(_))));
         let imported: Vec<&Variant> = imported.map(|(variant, _)| variant).collect();
-        if options.set_stock {
-            set_stock(target, &variants, &mut outcomes).await?;
-            is_set = true;
-        }
+        later_stock(target, (&variants, &pools), &mut outcomes, options).await?;
+        is_set = options.set_stock;
         target.link_images(&imported).await
     };
     let result = write.await;
-    let mut written = Written::new(Vec::new(), warnings, result);
+    let written = Written::new(Vec::new(), warnings, result);
+    tally(written, (variants, &pools), outcomes, is_set)
+}
+
+/// Adds the outcomes to the result of a batch, and counts its quantities. Those of existing products were applied only if `is_set`.
+fn tally(
+    mut written: Written,
+    (variants, pools): (Vec<Variant>, &Pools),
+    outcomes: Vec<Option<Outcome>>,
+    is_set: bool,
+) -> Written {
+    for pool in &pools.stocks {
+        let is_applied = pool.is_new || (is_set && matches!(outcomes[pool.first], Some(Ok(_))));
+        written.counts_applied += u64::from(is_applied);
+        written.counts_skipped += u64::from(!is_applied);
+    }
     for (Variant { line, on_hand, .. }, outcome) in variants.into_iter().zip(outcomes) {
         let Some(outcome) = outcome else { continue };
         let is_applied = matches!(outcome, Ok(how) if is_set || how == Upserted::Created);
@@ -137,8 +179,11 @@ async fn write_products(
 ) -> Result<(), CatalogError> {
     let open = variants.iter().zip(outcomes).filter(|it| it.1.is_none());
     let (open, slots): (Vec<&Variant>, Vec<_>) = open.unzip();
-    let counted = open.iter().filter(|variant| variant.on_hand.is_some());
-    let by_sku = counted.map(|it| (it.sku.as_str(), *it)).collect();
+    let stocked = open
+        .iter()
+        .filter(|it| it.on_hand.is_some() || it.backorders == Some(true));
+    let stocks = Vec::from_iter(stocked.copied().map(stated));
+    let by_sku = stocks.iter().map(|it| (it.sku.as_str(), it)).collect();
     let counts = FirstCounts { target, by_sku };
     let mode = match (options.dry_run, counts.by_sku.is_empty()) {
         (true, _) => Mode::DryRun,
@@ -161,19 +206,41 @@ async fn write_products(
     edited.result
 }
 
-/// Applies the counts of products that existed before. A refused count becomes the outcome of its variant.
-async fn set_stock(
+/// Applies the stock of products and pools that existed before. A refusal becomes the outcome of its variants.
+async fn later_stock(
     target: &dyn ImportTarget,
-    variants: &[Variant],
+    (variants, pools): (&[Variant], &Pools),
     outcomes: &mut [Option<Outcome>],
+    options: ImportOptions,
 ) -> Result<(), CatalogError> {
-    let existing = variants.iter().zip(outcomes).filter(|(variant, outcome)| {
-        variant.on_hand.is_some() && matches!(outcome, Some(Ok(how)) if *how != Upserted::Created)
+    let existed = |at: &usize| matches!(outcomes[*at], Some(Ok(how)) if how != Upserted::Created);
+    let own = (0..variants.len())
+        .filter(existed)
+        // After a dry run, a variant that leaves its pool is still a bundle, which would refuse its quantity.
+        .filter(|at| !(options.dry_run && pools.changes(*at)))
+        .map(|at| (stated(&variants[at]), at));
+    let shared = pools
+        .stocks
+        .iter()
+        .filter(|pool| !pool.is_new)
+        .map(|pool| (pool.stock.clone(), pool.first));
+    let all = own.chain(shared).map(|(it, at)| {
+        (
+            StatedStock {
+                on_hand: it.on_hand.filter(|_| options.set_stock),
+                ..it
+            },
+            at,
+        )
     });
-    let (existing, slots): (Vec<&Variant>, Vec<_>) = existing.unzip();
-    for (slot, result) in slots.into_iter().zip(target.count(None, &existing).await?) {
-        if let Err(error) = result {
-            *slot = Some(Err(error));
+    let (stocks, indexes): (Vec<_>, Vec<_>) = all
+        .filter(|(it, _)| it.on_hand.is_some() || it.backorders.is_some())
+        .unzip();
+    for (at, result) in indexes.into_iter().zip(target.later_stock(&stocks).await?) {
+        match (result, &outcomes[at]) {
+            (Err(error), _) => outcomes[at] = Some(Err(error)),
+            (Ok(true), Some(Ok(Upserted::Unchanged))) => outcomes[at] = Some(Ok(Upserted::Updated)),
+            (Ok(_), _) => {}
         }
     }
     Ok(())

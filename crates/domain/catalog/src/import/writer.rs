@@ -7,17 +7,22 @@ use tokio::task::{Id, JoinError, JoinSet};
 use super::batch::Batch;
 use super::line::SkuLine;
 use super::seen::SeenSkus;
-use super::variants::FileImport;
+use super::variants::{FileImport, ImportTarget};
 use super::{BadLine, ImportEvent, ImportFailure, ImportOptions, ImportSummary, variants};
 use crate::backend::Upserted;
 use crate::shop_file::Warnings;
 use crate::upsert::{Edited, Mode};
 use crate::{Catalog, CatalogError, Product};
 
+/// Largest size of the waiting lines of bundles. Beyond it they are written, and fail if their components come later in the file.
+const MAX_BUNDLE_BYTES: usize = 64 << 20;
+
 /// Result of a batch.
 pub(super) struct Written {
     /// Outcomes of the lines. After an error, the lines that were not committed are missing.
     pub outcomes: Vec<Result<Upserted, BadLine>>,
+    /// Lines that change components, and have no outcome yet.
+    pub bundles: Vec<SkuLine>,
     pub counts_applied: u64,
     pub counts_skipped: u64,
     pub warnings: Warnings,
@@ -32,6 +37,7 @@ impl Written {
     ) -> Self {
         Self {
             outcomes,
+            bundles: Vec::new(),
             counts_applied: 0,
             counts_skipped: 0,
             warnings,
@@ -43,7 +49,7 @@ impl Written {
 /// Content of the batches.
 pub(super) enum Content {
     /// Lines of NDJSON, with their SKUs unless lines can have the same SKU.
-    Lines(Option<SeenSkus>),
+    Lines(Option<SeenSkus>, Option<Arc<dyn ImportTarget>>),
     Variants(Arc<FileImport>),
 }
 
@@ -55,6 +61,8 @@ pub(super) struct Writer<'a> {
     events: &'a mpsc::Sender<ImportEvent>,
     summary: &'a mut ImportSummary,
     warnings: Warnings,
+    /// Lines that change components. They wait for the products that they name.
+    bundles: Vec<SkuLine>,
     tasks: JoinSet<Written>,
     /// Batches that are being written, by task. They contain only the SKUs.
     running: HashMap<Id, Batch>,
@@ -75,6 +83,7 @@ impl<'a> Writer<'a> {
             events,
             summary,
             warnings: Warnings::default(),
+            bundles: Vec::new(),
             tasks: JoinSet::new(),
             running: HashMap::new(),
         }
@@ -99,9 +108,15 @@ impl<'a> Writer<'a> {
         {
             self.finish_one().await?;
         }
+        let bytes: usize = self.bundles.iter().map(|line| line.text.len()).sum();
+        let is_repeated = self.options.allow_duplicates
+            && self.bundles.iter().any(|line| batch.contains(&line.sku));
+        if bytes > MAX_BUNDLE_BYTES || is_repeated {
+            self.finish_all().await?;
+        }
         let (catalog, options) = (self.catalog.clone(), self.options);
         let task = match &self.content {
-            Content::Lines(seen) => {
+            Content::Lines(seen, _) => {
                 let write = write_batch(catalog, batch.take_lines(), options, seen.clone());
                 self.tasks.spawn(write)
             }
@@ -117,11 +132,32 @@ impl<'a> Writer<'a> {
 
     /// Waits for all batches, also after an error.
     pub(super) async fn finish(mut self) -> Result<Warnings, ImportFailure> {
+        self.finish_all().await.map(|()| self.warnings)
+    }
+
+    /// Waits for all batches, and then writes the bundles one by one.
+    async fn finish_all(&mut self) -> Result<(), ImportFailure> {
         let mut result = Ok(());
         while !self.running.is_empty() {
             result = result.and(self.finish_one().await);
         }
-        result.map(|()| self.warnings)
+        result?;
+        for line in std::mem::take(&mut self.bundles) {
+            let outcome = match (&self.content, line.edit(self.options.replace)) {
+                (Content::Lines(_, Some(target)), Ok(edit)) => {
+                    target.check()?;
+                    target.write_bundle(&line.sku, edit).await
+                }
+                _ => Err(CatalogError::ChangesComponents),
+            };
+            if let Err(error @ CatalogError::Store(_)) = outcome {
+                return Err(error.into());
+            }
+            let outcomes = vec![outcome.map_err(|error| line.bad(error.into()))];
+            self.record(Written::new(outcomes, Warnings::default(), Ok(())))
+                .await?;
+        }
+        Ok(())
     }
 
     async fn finish_one(&mut self) -> Result<(), ImportFailure> {
@@ -130,6 +166,11 @@ impl<'a> Writer<'a> {
         };
         let (id, written) = joined.unwrap_or_else(|error| (error.id(), aborted(&error)));
         self.running.remove(&id);
+        self.record(written).await
+    }
+
+    async fn record(&mut self, written: Written) -> Result<(), ImportFailure> {
+        self.bundles.extend(written.bundles);
         self.warnings.merge(written.warnings);
         if let Some(stock) = &mut self.summary.stock {
             stock.applied += written.counts_applied;
@@ -167,7 +208,7 @@ async fn write_batch(
     options: ImportOptions,
     seen: Option<SeenSkus>,
 ) -> Written {
-    let (mut written, mut warnings) = (Vec::new(), Warnings::default());
+    let (mut written, mut warnings, mut bundles) = (Vec::new(), Warnings::default(), Vec::new());
     loop {
         let Edited {
             outcomes,
@@ -177,10 +218,14 @@ async fn write_batch(
         for (found, line) in surprises.into_iter().zip(&lines) {
             warnings.add_all(line.number, found);
         }
-        for (outcome, line) in outcomes.into_iter().zip(&lines) {
+        for (outcome, line) in outcomes.into_iter().zip(lines.drain(..)) {
             let Some(outcome) = outcome else {
                 continue;
             };
+            if matches!(outcome, Err(CatalogError::ChangesComponents)) {
+                bundles.push(line);
+                continue;
+            }
             if let (Err(_), Some(seen)) = (&outcome, &seen) {
                 seen.reject(&line.sku);
             }
@@ -188,9 +233,11 @@ async fn write_batch(
         }
         let is_finished = result.is_err() || repeated.is_empty();
         let Some(seen) = seen.as_ref().filter(|_| !is_finished) else {
-            return Written::new(written, warnings, result);
+            return Written {
+                bundles,
+                ..Written::new(written, warnings, result)
+            };
         };
-        lines.clear();
         let (mut skus, mut later) = (HashSet::new(), Vec::new());
         for line in repeated {
             if skus.contains(&line.sku) {

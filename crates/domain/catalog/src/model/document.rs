@@ -19,6 +19,11 @@ impl Product {
 }
 
 impl NewProduct {
+    /// Like [`NewProduct::from_json`] for a JSON Merge Patch of a product that does not exist, in which `null` leaves a field out.
+    pub fn from_patch(patch: &Value) -> Result<Self, CatalogError> {
+        crate::patch::apply(None, patch)
+    }
+
     /// Reads and checks a product.
     ///
     /// # Errors
@@ -69,6 +74,10 @@ impl NewProduct {
 fn repair(document: &mut Value, pointer: &str) -> Option<()> {
     let valid = json!({"sku": "-", "name": "-", "category": "-", "price": {"amount": 0, "currency": "EUR"}});
     let (parent, name) = pointer.rsplit_once('/')?;
+    // Any error inside of a component drops the list, because a placeholder would cause errors of its own.
+    if pointer.starts_with("/components/") {
+        return document.as_object_mut()?.remove("components").map(drop);
+    }
     let name = name.replace("~1", "/").replace("~0", "~");
     match (document.pointer_mut(parent)?, valid.pointer(pointer)) {
         (Value::Object(fields), Some(value)) => drop(fields.insert(name, value.clone())),

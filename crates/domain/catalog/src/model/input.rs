@@ -27,6 +27,10 @@ pub(crate) const MAX_OPTIONS: usize = 8;
 const MAX_POSITION: i64 = 1_000_000_000;
 /// Largest number of collections.
 pub(crate) const MAX_COLLECTIONS: usize = 32;
+/// Largest number of components of a bundle.
+const MAX_COMPONENTS: usize = 16;
+/// Largest number of units of a component.
+const MAX_QUANTITY: i64 = 1_000_000_000;
 /// Largest number of attributes.
 pub(crate) const MAX_ATTRIBUTES: usize = 64;
 /// Largest length of an attribute name, in characters.
@@ -101,6 +105,23 @@ pub struct ProductInput<A = Attributes> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Attributes>)]
     pub private_attributes: Option<A>,
+    /// At most 16 other products that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+    /// ignored. A component can be a draft, but not a bundle.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 16)]
+    pub components: Vec<Component>,
+}
+
+/// A product in a bundle.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Component {
+    /// SKU of the product.
+    #[schema(min_length = 1, max_length = 64, example = "TENT-1")]
+    pub sku: String,
+    /// Number of its units in one bundle, 1 to 10^9.
+    #[schema(minimum = 1, maximum = 1_000_000_000, example = 2)]
+    pub quantity: i64,
 }
 
 const fn tracked() -> bool {
@@ -190,6 +211,7 @@ impl ProductInput {
             check_line(&mut errors, &pointer, name, MAX_CATEGORY);
         }
         self.check_variant(&mut errors);
+        self.check_components(&mut errors);
         if let Some(Err(message)) = self.barcode.as_deref().map(barcode::check) {
             reject(&mut errors, "/barcode", &message);
         }
@@ -212,6 +234,38 @@ impl ProductInput {
             .into_iter()
             .chain(&self.collections)
             .map(String::as_str)
+    }
+
+    fn check_components(&mut self, errors: &mut Vec<FieldError>) {
+        if self.components.len() > MAX_COMPONENTS {
+            return reject(errors, "/components", "must have at most 16 items");
+        }
+        for component in &mut self.components {
+            component.sku = normalize_sku(std::mem::take(&mut component.sku));
+        }
+        for (at, Component { sku, quantity }) in self.components.iter().enumerate() {
+            let pointer = format!("/components/{at}/sku");
+            check_line(errors, &pointer, sku, MAX_SKU);
+            if *sku == self.sku {
+                reject(errors, &pointer, "must not be the SKU of the bundle itself");
+            } else if self.components[..at]
+                .iter()
+                .any(|earlier| earlier.sku == *sku)
+            {
+                reject(
+                    errors,
+                    &pointer,
+                    "must not repeat an earlier component: add up their quantities",
+                );
+            }
+            if !(1..=MAX_QUANTITY).contains(quantity) {
+                reject(
+                    errors,
+                    &format!("/components/{at}/quantity"),
+                    "must be from 1 to 10^9",
+                );
+            }
+        }
     }
 
     fn check_variant(&self, errors: &mut Vec<FieldError>) {

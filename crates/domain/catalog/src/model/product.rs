@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 use crate::CatalogError;
 use crate::error::corrupt;
 
-use super::{Attributes, AttributesJson, Image, PrivateAttributes, ProductInput};
+use super::{Attributes, AttributesJson, Component, Image, PrivateAttributes, ProductInput};
 
 /// A stored product.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -60,6 +60,10 @@ pub struct Product {
     #[serde(default, skip_serializing_if = "always")]
     #[schema(value_type = Option<Attributes>)]
     pub private_attributes: PrivateAttributes,
+    /// The contents of a bundle. Only responses to callers with `catalog:write` contain them, because a component can be a draft.
+    /// `GET /v1/availability` lists the public ones.
+    #[serde(default, skip_serializing_if = "always")]
+    pub components: Vec<Component>,
     /// Images in order.
     pub images: Vec<Image>,
     /// Number of views in the last 30 days with two significant digits. It is not part of the JSON document, because it changes without
@@ -129,18 +133,27 @@ impl Product {
         }
     }
 
-    /// Returns the product in a form whose JSON contains the private attributes. Only callers with `catalog:write` may get it.
-    pub fn with_private_attributes(&self) -> impl Serialize {
+    /// Whether the product has private attributes or components.
+    pub fn has_private_fields(&self) -> bool {
+        self.private_attributes.reveal().is_some() || !self.components.is_empty()
+    }
+
+    /// Returns the product in a form whose JSON contains the private attributes and the components. Only callers with `catalog:write`
+    /// may get it.
+    pub fn with_private_fields(&self) -> impl Serialize {
         #[derive(Serialize)]
         struct Revealed<'a> {
             #[serde(flatten)]
             product: &'a Product,
             #[serde(skip_serializing_if = "Option::is_none")]
             private_attributes: Option<&'a AttributesJson>,
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            components: &'a [Component],
         }
         Revealed {
             product: self,
             private_attributes: self.private_attributes.reveal(),
+            components: &self.components,
         }
     }
 
@@ -159,6 +172,7 @@ impl Product {
                 .reveal()
                 .map_or(0, AttributesJson::bytes)
             + self.collections.iter().map(String::len).sum::<usize>()
+            + self.components.iter().map(|it| it.sku.len()).sum::<usize>()
             + self.images.len() * IMAGE
             + renditions.sum::<usize>() * RENDITION
     }
@@ -204,6 +218,7 @@ impl Product {
             compare_at_amount: self.compare_at_amount,
             collections: self.collections.clone(),
             private_attributes,
+            components: self.components.clone(),
         }
     }
 }

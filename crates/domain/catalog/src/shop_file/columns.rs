@@ -30,7 +30,7 @@ static TABLE: LazyLock<HashMap<(&str, String), &str>> = LazyLock::new(|| {
     table
 });
 
-fn letters(text: &str) -> String {
+pub(super) fn letters(text: &str) -> String {
     text.to_lowercase()
         .replace(|c: char| !c.is_alphabetic(), "")
 }
@@ -79,7 +79,8 @@ impl Columns {
             return Ok(woo.with_weight_unit().with_sale_dates());
         }
         let reason = if has_product && shopify.has(&["inventory"]) && !shopify.has(&["price"]) {
-            "the file is an inventory export of Shopify, which has no prices: use Export on the page Products".to_owned()
+            let format = Format::ShopifyInventory;
+            return Ok(Self { format, ..shopify });
         } else if has_product && !shopify.has(&["handle", "name"]) && shopify.has_product_fields() {
             "the file has fields of whole products, but does not say which rows belong together: add the column `Handle`".to_owned()
         } else if has_handle || (has_product && shopify.has(&["price", "sku"])) {

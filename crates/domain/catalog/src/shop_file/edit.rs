@@ -22,8 +22,8 @@ use crate::{CatalogError, Product, Status};
 pub(crate) const ORIGINAL_SKU: &str = "original_sku";
 /// Private attribute with the columns that keep a product from being active.
 const HIDDEN_BY: &str = "hidden_by";
-/// Private attribute with the columns that turn `track_stock` off.
-const UNTRACKED_BY: &str = "untracked_by";
+/// Private attribute that marks a variation whose component is the stock of its parent.
+pub(crate) const SHARES_STOCK: &str = "shares_stock";
 /// Private attribute with a sale price whose dates did not include the day of its import.
 const INACTIVE_SALE: &str = "inactive_sale_price";
 /// Private attribute that names the paragraphs of the description.
@@ -84,18 +84,13 @@ impl Cell {
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct StockCells {
-    pub untracked: Vetoes,
+    pub is_tracked: Option<bool>,
     /// Whether a new product is untracked, although the row does not say so clearly enough to change a stored one.
     pub starts_untracked: bool,
-    pub source: QuantitySource,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum QuantitySource {
-    #[default]
-    None,
-    Row,
-    Parent,
+    /// Whether the variant has the stock of its parent.
+    pub is_shared: bool,
+    /// Whether the row shows that a variation does not have the stock of its parent. If both are false, the file does not say.
+    pub is_own: bool,
 }
 
 /// The result of comparing a row with the stored products.
@@ -133,7 +128,10 @@ impl Variant {
         }
         let is_priced = self.price(current, change_currency, &private, &mut patch)?;
         self.status(current, is_priced, &private, &mut cells, &mut patch);
-        cells.track_stock(current, &private, &mut patch);
+        let starts_untracked = current.is_none() && cells.stock.starts_untracked;
+        if let Some(is_tracked) = cells.stock.is_tracked.or(starts_untracked.then_some(false)) {
+            patch["track_stock"] = is_tracked.into();
+        }
         cells.describe(current, &private, &mut patch);
         self.place(current, &mut patch);
         if current.is_some() {
@@ -188,9 +186,21 @@ impl Variant {
         }
     }
 
-    /// Whether `on_hand` is this row's part of a quantity that all variations share.
-    pub(crate) fn has_share(&self) -> bool {
-        self.cells.stock.source == QuantitySource::Parent
+    /// Whether the row shows that this variation does not share the stock of its parent.
+    pub(crate) fn has_own_stock(&self) -> bool {
+        self.cells.stock.is_own
+    }
+
+    /// Returns the fields of a new draft that holds the [shared stock](Variant::pool) of this variant, except for its SKU.
+    pub(crate) fn pool_product(&self) -> Value {
+        let name = self.patch["name"]
+            .as_str()
+            .unwrap_or(&self.identity.slug.text);
+        json!({
+            "name": format!("{} (shared stock)", clip(name, 180)),
+            "category": self.patch.get("category").unwrap_or(&self.defaults["category"]),
+            "price": {"amount": 0, "currency": self.cells.prices.currency},
+        })
     }
 
     /// Whether the file has a price column, and the row has no price.
@@ -222,9 +232,8 @@ impl Variant {
         }
         cells.hidden.retain(|_, is_hidden| *is_hidden);
         (cells.lacks_type, cells.unplaced) = (false, Vec::new());
-        if !is_shopify && cells.stock.source == QuantitySource::None {
-            let untracked = &mut cells.stock.untracked;
-            untracked.retain(|column, is_off| *column == "tracker" && !*is_off);
+        if !is_shopify {
+            cells.stock.is_tracked.take_if(|is_tracked| !*is_tracked);
         }
     }
 
@@ -377,20 +386,6 @@ impl Prices {
 }
 
 impl Cells {
-    fn track_stock(&mut self, current: Option<&Product>, private: &Value, patch: &mut Value) {
-        let vetoes = &mut self.stock.untracked;
-        if current.is_none() && self.stock.starts_untracked {
-            vetoes.insert("tracker", true);
-        }
-        if !vetoes.is_empty() {
-            let was_off = current.is_some_and(|it| !it.track_stock);
-            let recorded = was_off.then_some(&private[UNTRACKED_BY]);
-            let record = &mut patch["private_attributes"][UNTRACKED_BY];
-            let is_tracked = !is_off(vetoes, "tracker", recorded, record);
-            patch["track_stock"] = is_tracked.into();
-        }
-    }
-
     /// Completes the description with the stored parts whose columns are missing.
     fn describe(&self, current: Option<&Product>, private: &Value, patch: &mut Value) {
         let Some(new) = patch["description"].as_str() else {

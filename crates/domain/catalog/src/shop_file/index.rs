@@ -11,7 +11,7 @@ use crate::tree::slugify;
 use crate::{BadLine, Reason, normalize_sku};
 
 /// Largest number of rows of a file.
-const MAX_ROWS: u32 = 2_000_000;
+pub(super) const MAX_ROWS: u32 = 2_000_000;
 
 #[derive(Clone, Copy)]
 pub(super) struct Entry {

@@ -10,12 +10,12 @@ use super::index::{Entry, Index, handle, hash, sku};
 use super::table::Row;
 use super::values::{clip, join, list, one_line, plain_text};
 use super::{ImageLink, Warnings};
-use crate::is_slug;
 use crate::model::input::{
     MAX_ATTRIBUTE_NAME, MAX_ATTRIBUTE_TEXT, MAX_ATTRIBUTES, MAX_CATEGORY, MAX_COLLECTIONS,
     MAX_DESCRIPTION, MAX_LIST, MAX_NAME, MAX_OPTIONS,
 };
 use crate::tree::slugify;
+use crate::{StatedStock, is_slug};
 
 /// Largest number of images of a variant: the default of `media.max_per_product`.
 pub(super) const MAX_IMAGES: usize = 50;
@@ -40,8 +40,8 @@ pub(super) struct Product {
     pub variants: VecDeque<Entry>,
     /// Number of variants that were read.
     pub count: usize,
-    /// Units of the parent that were not divided yet, and the number of variants that share them.
-    pub shared_stock: Option<(i64, i64)>,
+    /// The stock of the parent, if variations share it.
+    pub pool: Option<StatedStock>,
     /// Hashes of the option values and image URLs of the variants so far.
     pub seen: HashSet<u64>,
 }
@@ -74,6 +74,27 @@ pub(super) fn role(first: &Row, is_head: bool, has_variants: bool) -> Role {
 /// Returns the slug of the product `id` if another one has `slug`.
 fn second_slug(slug: &str, id: &str) -> String {
     format!("{}-{:06x}", clip(slug, 180), hash(id) >> 40)
+}
+
+/// Lists the slugs that a handle of Shopify can have got from [`Mapper::slug`], the most specific one first.
+pub(super) fn possible_slugs(handle: &str) -> Vec<String> {
+    let stem = stem(handle);
+    match handle {
+        "" => Vec::new(),
+        _ if is_slug(handle) => vec![handle.to_owned()],
+        _ if handle.to_lowercase().replace(' ', "-") == stem => {
+            vec![second_slug(&stem, handle), stem]
+        }
+        _ => vec![second_slug(&stem, handle)],
+    }
+}
+
+fn stem(handle: &str) -> String {
+    let stem = slugify(handle);
+    Some(clip(&stem, 180))
+        .filter(|it| is_slug(it))
+        .unwrap_or("product")
+        .to_owned()
 }
 
 pub(super) fn attribute_name(text: &str) -> String {
@@ -164,10 +185,7 @@ impl Mapper {
     /// Makes a slug that no other product of the file has.
     pub(super) fn slug(&mut self, head: &Row) -> Slug {
         let handle = handle(head);
-        let stem = slugify(&handle);
-        let stem = Some(clip(&stem, 180))
-            .filter(|it| is_slug(it))
-            .unwrap_or("product");
+        let stem = &*stem(&handle);
         let mut id = match head.text("id") {
             "" if head.is_shopify() => handle.clone(),
             "" => format!("{handle}//{}", sku(head)),

@@ -186,11 +186,21 @@ impl<R: Read + Seek> Table<R> {
         }))
     }
 
-    pub(super) fn row_at(&mut self, Place(row, offset): Place) -> Result<Row, ShopFileError> {
+    /// Returns the place of the row that will be read next.
+    pub(super) fn next_place(&self) -> Place {
+        Place(self.row + 1, self.parser.position().byte())
+    }
+
+    pub(super) fn seek(&mut self, Place(row, offset): Place) -> Result<(), ShopFileError> {
         let mut position = Position::new();
         position.set_byte(offset);
         self.parser.seek(position).map_err(io::Error::from)?;
         self.row = row - 1;
+        Ok(())
+    }
+
+    pub(super) fn row_at(&mut self, place: Place) -> Result<Row, ShopFileError> {
+        self.seek(place)?;
         let changed = || io::Error::other("it has changed during the import").into();
         self.next_row()?.ok_or_else(changed)
     }

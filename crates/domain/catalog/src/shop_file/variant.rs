@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use serde_json::{Value, json};
 
-use super::edit::{Cell, Match, ORIGINAL_SKU, Prices, QuantitySource, StockCells};
+use super::edit::{Cell, Match, ORIGINAL_SKU, Prices, SHARES_STOCK, StockCells};
 use super::identity::{Claim, Identity, KeyColumns, Role, Slot};
 use super::index::{bad_row, hash, sku};
 use super::product::{MAX_IMAGES, Mapper, Product, UNCATEGORIZED, attribute_name};
@@ -13,12 +13,20 @@ use super::values::{ONE, clip, last_mark, number, round};
 use super::{ImageColumns, ImageLink, Variant};
 use crate::model::input::{MAX_ATTRIBUTE_TEXT, MAX_NAME, MAX_OPTIONS, MAX_SKU, MAX_WEIGHT};
 use crate::model::{barcode, currency};
-use crate::{BadLine, MAX_VARIANTS, normalize_sku};
+use crate::{BACKORDER_LIMIT, BadLine, MAX_VARIANTS, StatedStock, normalize_sku};
 
 /// Largest quantity that the stock accepts. A larger one would cost the product, which is created together with its stock.
-const MAX_QUANTITY: i128 = 1_000_000_000_000;
+const MAX_QUANTITY: i64 = 1_000_000_000_000;
 /// Number of option columns after which the empty ones are not recorded.
 const MAX_SLOTS: usize = 32;
+
+/// Whether a row allows backorders; `None` if it does not say.
+fn backorders(row: &Row) -> Option<bool> {
+    row.text("in_stock")
+        .ends_with("backorder")
+        .then_some(true)
+        .or(row.flag("backorders"))
+}
 
 impl Mapper {
     pub(super) fn variant(&mut self, product: &mut Product, row: &Row) -> Result<Variant, BadLine> {
@@ -43,7 +51,17 @@ impl Mapper {
         if cost != Cell::Unknown {
             patch["private_attributes"]["cost"] = json!(cost.or(None));
         }
-        let on_hand = self.stock(product, row, &mut cells.stock);
+        let (on_hand, backorders) = self.stock(product, row, &mut cells.stock);
+        cells.stock.is_own = is_variation
+            && match row.get("quantity") {
+                None | Some("parent") => false,
+                Some("") => parent.is_some_and(|it| it.get("quantity") == Some("")),
+                Some(_) => on_hand.is_some(),
+            };
+        if cells.stock.is_shared || cells.stock.is_own {
+            patch["private_attributes"][SHARES_STOCK] =
+                json!(cells.stock.is_shared.then_some(true));
+        }
         let identity = self.identity(product, row, is_variation);
         let sku = match identity.claim {
             Claim::None => identity.derived[0].clone(),
@@ -63,6 +81,8 @@ impl Mapper {
             line: row.place.0.into(),
             sku,
             on_hand,
+            backorders,
+            pool: product.pool.clone().filter(|_| cells.stock.is_shared),
             images: self.variant_images(product, row),
             image_columns: ImageColumns {
                 has_gallery: row.get("images").is_some(),
@@ -198,74 +218,86 @@ impl Mapper {
         }
     }
 
-    pub(super) fn quantity(&mut self, row: &Row) -> Option<i64> {
+    /// Reads the quantity. It stays negative only if the row allows backorders.
+    fn quantity(&mut self, row: &Row) -> Option<i64> {
         let text = row.get("quantity").filter(|text| *text != "parent")?;
-        let units = self.plain_number(row, text, false)?;
-        if units < 0 {
+        let mut units = self.plain_number(row, text, false)? / ONE;
+        if units < 0 && backorders(row) != Some(true) {
             self.warnings.add(row, "negative_quantity", text);
+            units = 0;
         }
-        if units / ONE > MAX_QUANTITY {
+        let units = i64::try_from(units)
+            .ok()
+            .filter(|it| (-BACKORDER_LIMIT..=MAX_QUANTITY).contains(it));
+        if units.is_none() {
             self.warnings.add(row, "invalid_value", text);
-            return None;
         }
-        i64::try_from(units.max(0) / ONE).ok()
+        units
     }
 
-    /// Reads the columns that decide on `track_stock`, and returns the units on hand.
-    fn stock(&mut self, product: &mut Product, row: &Row, cells: &mut StockCells) -> Option<i64> {
-        let (mut on_hand, mut owner) = (None, row);
+    /// Reads the stock of a parent that its variations share. Its SKU is not the parent's, which a later price list could publish.
+    pub(super) fn pool(&mut self, head: &Row, slug: &str) -> Option<StatedStock> {
+        let on_hand = Some(self.quantity(head)?);
+        let name = Some(sku(head))
+            .filter(|it| !it.is_empty())
+            .unwrap_or_else(|| slug.to_owned());
+        let [sku, _] = self.derive(&format!("{name}-stock"), head);
+        self.index.skus.insert(hash(&sku), (head.place.0, false));
+        self.warnings.add(head, "shared_stock", &sku);
+        Some(StatedStock {
+            sku,
+            on_hand,
+            backorders: backorders(head),
+        })
+    }
+
+    /// Reads the columns that decide on `track_stock`, and returns the units on hand and whether backorders are allowed.
+    fn stock(
+        &mut self,
+        product: &Product,
+        row: &Row,
+        cells: &mut StockCells,
+    ) -> (Option<i64>, Option<bool>) {
         let is_counted = !matches!(row.text("quantity"), "" | "parent");
-        let is_backorder = row.text("in_stock").ends_with("backorder");
-        let is_available = row.flag("in_stock").map(|flag| flag || is_backorder);
+        let is_available = row
+            .flag("in_stock")
+            .map(|flag| flag || row.text("in_stock").ends_with("backorder"));
         // Only an empty quantity together with "in stock" says that WooCommerce does not count.
         let is_empty = !row.is_shopify() && row.get("quantity") == Some("");
-        let mut is_tracked = match row.get("tracker") {
+        cells.is_shared = product.pool.is_some() && !is_counted;
+        if cells.is_shared {
+            cells.is_tracked = Some(true);
+            return (None, None);
+        }
+        if !is_counted && is_available == Some(false) {
+            cells.is_tracked = Some(true);
+            return (Some(0), is_empty.then_some(false));
+        }
+        cells.is_tracked = match row.get("tracker") {
             Some(tracker) => Some(!tracker.is_empty() && !tracker.eq_ignore_ascii_case("false")),
             None if row.is_shopify() => None,
             None if is_empty => is_available.map(|_| false),
             None => is_counted.then_some(true),
         };
-        if let Some((units, sharers)) = product.shared_stock.as_mut().filter(|_| !is_counted) {
-            self.warnings
-                .add(row, "shared_stock", product.head.text("quantity"));
-            let share = (*units + *sharers - 1) / (*sharers).max(1);
-            (*units, *sharers) = (*units - share, *sharers - 1);
-            (on_hand, is_tracked, owner) = (Some(share), Some(true), &product.head);
-            cells.source = QuantitySource::Parent;
-        } else if !is_counted && is_available == Some(false) {
-            cells.untracked.insert("tracker", false);
-            cells
-                .untracked
-                .extend(is_empty.then_some(("backorders", false)));
-            return Some(0);
-        } else if is_tracked != Some(false) {
-            on_hand = self.quantity(row);
-            cells.source = on_hand.map_or(QuantitySource::None, |_| QuantitySource::Row);
-        }
         let lacks_quantity = row.get("quantity").is_none();
-        cells.starts_untracked =
-            is_tracked.is_none() && (is_empty || (lacks_quantity && is_available == Some(true)));
-        let mut backorders = owner.flag("backorders").map(|flag| flag || is_backorder);
-        // Without quantities it is unknown whether a variation follows its own column or that of its parent.
-        if lacks_quantity && !row.is_shopify() && product.head.flag("backorders") == Some(true) {
-            backorders = backorders.filter(|is_allowed| *is_allowed);
-        }
-        let backorders = backorders.or(is_backorder.then_some(true));
+        cells.starts_untracked = cells.is_tracked.is_none()
+            && (is_empty || (lacks_quantity && is_available == Some(true)));
         let label = &product.slug.text;
-        if is_tracked == Some(false) || cells.starts_untracked {
+        if cells.is_tracked == Some(false) || cells.starts_untracked {
             self.warnings.add(row, "untracked", label);
-        } else if backorders == Some(true) {
+        }
+        if cells.is_tracked == Some(false) {
+            // The limit has no effect now, but a later file may switch on tracking alone.
+            return (None, backorders(row));
+        }
+        let (on_hand, backorders) = (self.quantity(row), backorders(row));
+        if backorders == Some(true) {
             self.warnings.add(row, "backorders", label);
-        } else if on_hand.is_none() && row.columns.has(&["name", "quantity"]) {
+        }
+        if on_hand.is_none() && !cells.starts_untracked && row.columns.has(&["name", "quantity"]) {
             self.warnings.add(row, "no_quantity", label);
         }
-        cells
-            .untracked
-            .extend(is_tracked.map(|it| ("tracker", !it)));
-        cells
-            .untracked
-            .extend(backorders.map(|it| ("backorders", it)));
-        on_hand
+        (on_hand, backorders)
     }
 
     /// Reads the option columns. Those of a simple product of WooCommerce hold attributes, so they count as empty.

@@ -57,6 +57,6 @@ pub(crate) async fn import(catalog: &Catalog, skus: Range<u32>, category: &str) 
     let line = |n| format!("{{\"sku\":\"S-{n}\",\"category\":\"{category}\",{rest}}}\n");
     let input = std::io::Cursor::new(skus.map(line).collect::<String>());
     let (events, _) = tokio::sync::mpsc::channel(1);
-    let import = catalog.import(input, ImportOptions::default(), events);
+    let import = catalog.import(input, None, ImportOptions::default(), events);
     import.await.unwrap().summary
 }

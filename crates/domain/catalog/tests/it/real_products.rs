@@ -88,6 +88,7 @@ async fn import(subject: &Subject, bytes: Vec<u8>) -> stanchion_catalog::ImportS
     tokio::join!(
         subject.catalog.import(
             std::io::Cursor::new(bytes),
+            None,
             ImportOptions::default(),
             events
         ),

@@ -27,7 +27,15 @@ fn describe(variant: &Variant) -> Value {
         images,
         ..
     } = variant;
-    json!({"line": line, "product": created(variant), "on_hand": on_hand, "images": images})
+    let mut described =
+        json!({"line": line, "product": created(variant), "on_hand": on_hand, "images": images});
+    if variant.backorders == Some(true) {
+        described["backorders"] = true.into();
+    }
+    if let Some(pool) = &variant.pool {
+        described["pool"] = json!([pool.sku, pool.on_hand, pool.backorders]);
+    }
+    described
 }
 
 #[test]

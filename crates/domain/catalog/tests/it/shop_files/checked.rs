@@ -4,7 +4,9 @@ use std::collections::HashSet;
 use std::io::Cursor;
 
 use stanchion_catalog::NewProduct;
-use stanchion_catalog::shop_file::{Options, Reader, Report, ShopFileError, ShopProduct};
+use stanchion_catalog::shop_file::{
+    Inventory, Options, Reader, Report, ShopFileError, ShopProduct,
+};
 use stanchion_kernel::Timestamp;
 
 /// Reads a file on 2030-03-17. Panics if a variant with a name and a price is invalid, or has the option values of another one.
@@ -12,6 +14,16 @@ pub(crate) fn read(
     file: &[u8],
     currency: &str,
 ) -> Result<(Vec<ShopProduct>, Report), ShopFileError> {
+    if let Ok(inventory) = Inventory::open(Cursor::new(file)) {
+        let names = inventory.locations().clone();
+        for row in inventory.flat_map(|it| it.expect("an open file can be read")) {
+            assert!(
+                row.levels
+                    .iter()
+                    .all(|(name, _)| !name.is_empty() && names.contains(name))
+            );
+        }
+    }
     let now = Timestamp::from_micros(1_900_000_000_000_000);
     let currency = currency.to_owned();
     let mut reader = Reader::open(Cursor::new(file), &Options { currency, now })?;
@@ -21,7 +33,11 @@ pub(crate) fn read(
         .collect();
     let mut taken = HashSet::new();
     for variant in products.iter().flat_map(|it| &it.variants) {
-        assert!(variant.on_hand.is_none_or(|units| units >= 0));
+        assert!(
+            variant
+                .on_hand
+                .is_none_or(|units| units >= 0 || variant.backorders == Some(true))
+        );
         let document = variant
             .edit(None, false)
             .expect("a new product has no other currency");

@@ -1,0 +1,323 @@
+//! The inventory export of Shopify, which has the quantities of a shop with several locations.
+//!
+//! It comes in three layouts. Two have a row for each variant and `Location`, with either `On hand`, or `On hand (current)` and
+//! `On hand (new)`. The third has a row for each variant, and a column for each location after the fixed ones.
+
+use std::collections::{BTreeSet, HashMap};
+use std::io::{Read, Seek};
+
+use serde_json::{Value, json};
+
+use super::columns::letters;
+use super::index::{MAX_ROWS, bad_row, sku};
+use super::product::{attribute_name, possible_slugs};
+use super::table::{Row, Table};
+use super::values::{ONE, clip, number, one_line};
+use super::{Format, ShopFileError};
+use crate::model::input::{MAX_ATTRIBUTE_TEXT, MAX_NAME};
+use crate::{BadLine, Catalog, CatalogError, Product, check_sku};
+
+/// Largest number of locations in a file, which is more than a shop can have.
+const MAX_LOCATIONS: usize = 100;
+/// The columns of quantities in a file with `Location`, as [`letters`] without `(not editable)`.
+const STATES: [&str; 6] = [
+    "onhandnew",
+    "onhandcurrent",
+    "onhand",
+    "available",
+    "committed",
+    "unavailable",
+];
+
+/// A row of an inventory export.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InventoryRow {
+    /// Row as a spreadsheet numbers it: the header is row 1.
+    pub line: u64,
+    /// The units that can be sold, by the name of each location that carries the variant. They are negative after backorders.
+    pub levels: Vec<(String, i64)>,
+    /// Further units on hand that are committed to orders or unavailable.
+    pub unsellable: i64,
+    handle: String,
+    title: String,
+    sku: String,
+    /// The name and the value of each option. The name is empty if the row has none.
+    options: Vec<(String, String)>,
+}
+
+impl InventoryRow {
+    /// Returns the SKUs of the variants that the row may describe.
+    fn candidates(&self, variants: &[Choice]) -> Vec<String> {
+        let values = |options: &[(String, String)]| {
+            let mut values = Vec::from_iter(options.iter().map(|(_, value)| value.clone()));
+            values.sort_unstable();
+            values
+        };
+        // An option may have another name or place by now, so names only separate variants such as 1 × 2 m and 2 × 1 m.
+        let own = values(&self.options);
+        let mut found = Vec::from_iter(variants.iter().filter(|it| values(&it.options) == own));
+        let has_names = |it: &&Choice| {
+            self.options
+                .iter()
+                .all(|option| it.options.contains(option))
+        };
+        if found.iter().any(has_names) {
+            found.retain(has_names);
+        }
+        if found.len() != 1 && variants.iter().any(|it| it.sku == self.sku) {
+            return vec![self.sku.clone()];
+        }
+        found.into_iter().map(|it| it.sku.clone()).collect()
+    }
+}
+
+/// A stored variant with the name and the value of each option.
+struct Choice {
+    sku: String,
+    options: Vec<(String, String)>,
+}
+
+impl From<&Product> for Choice {
+    fn from(product: &Product) -> Self {
+        let attributes = json!(product.attributes);
+        let text = |value: &Value| value.as_str().map_or(value.to_string(), str::to_owned);
+        let option = |name: &String| (name.clone(), text(&attributes[name]));
+        Self {
+            sku: product.sku.clone(),
+            options: product.options.iter().map(option).collect(),
+        }
+    }
+}
+
+enum Layout {
+    /// The column `Location`, and those of the [`STATES`].
+    Rows(usize, [Option<usize>; 6]),
+    /// The column of each location.
+    Columns(Vec<usize>),
+}
+
+/// Iterator over the rows of an inventory export. It blocks, and it holds one row at a time.
+pub struct Inventory<R> {
+    table: Table<R>,
+    layout: Layout,
+    locations: BTreeSet<String>,
+}
+
+impl<R: Read + Seek> Inventory<R> {
+    /// Reads the whole input once from its start, so an unreadable file fails before its first row.
+    pub fn open(input: R) -> Result<Self, ShopFileError> {
+        let invalid = |reason: &str| Err(ShopFileError::Invalid(reason.to_owned()));
+        let mut table = Table::open(input)?;
+        let headers = Vec::from_iter(
+            table
+                .columns
+                .headers
+                .iter()
+                .map(|it| letters(it).replace("noteditable", "")),
+        );
+        let find = |name: &str| headers.iter().position(|header| header == name);
+        let fixed = table
+            .columns
+            .fields
+            .values()
+            .copied()
+            .chain(["hscode", "coo"].into_iter().filter_map(find));
+        let named = (fixed.max().map_or(0, |last| last + 1)..headers.len())
+            .filter(|at| !table.columns.headers[*at].is_empty());
+        let layout = match (find("location"), STATES.map(find)) {
+            _ if table.columns.format != Format::ShopifyInventory => {
+                return invalid("the file is not an inventory export");
+            }
+            (Some(_), [None, None, None, None, ..]) => {
+                return invalid("the file has no quantities: add the column `On hand`");
+            }
+            (Some(location), states) => Layout::Rows(location, states),
+            (None, [None, None, None, None, ..]) => Layout::Columns(named.collect()),
+            (None, _) => {
+                return invalid(
+                    "the file does not say where its units are: add the column `Location`",
+                );
+            }
+        };
+        let (start, mut locations) = (table.next_place(), BTreeSet::new());
+        while let Some(row) = table.next_row()? {
+            locations.extend(
+                layout
+                    .read(&row)
+                    .into_iter()
+                    .flat_map(|it| it.levels)
+                    .map(|(name, _)| name),
+            );
+            if locations.len() > MAX_LOCATIONS || table.row > MAX_ROWS {
+                return invalid(
+                    "the file has more than 100 locations or 2,000,000 rows: export it in parts",
+                );
+            }
+        }
+        table.seek(start)?;
+        Ok(Self {
+            table,
+            layout,
+            locations,
+        })
+    }
+
+    /// The names of the locations that carry a variant.
+    pub fn locations(&self) -> &BTreeSet<String> {
+        &self.locations
+    }
+}
+
+impl<R: Read + Seek> Iterator for Inventory<R> {
+    type Item = Result<Result<InventoryRow, BadLine>, ShopFileError>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            match self.table.next_row().transpose()? {
+                Ok(row) if row.cells.as_slice().trim().is_empty() => {}
+                row => return Some(row.map(|row| self.layout.read(&row))),
+            }
+        }
+    }
+}
+
+impl Layout {
+    fn read(&self, row: &Row) -> Result<InventoryRow, BadLine> {
+        if row
+            .cells
+            .iter()
+            .skip(row.columns.headers.len())
+            .any(|it| !it.trim().is_empty())
+        {
+            return Err(bad_row(row.place.0, "it has more cells than the header"));
+        }
+        let (mut levels, mut unsellable) = (Vec::new(), 0);
+        match self {
+            Self::Columns(columns) => {
+                for at in columns {
+                    levels.extend(
+                        quantity(row, *at)?
+                            .map(|units| (text(&row.columns.headers[*at], MAX_NAME), units)),
+                    );
+                }
+            }
+            Self::Rows(location, states) => {
+                let state = |at: usize| states[at].map_or(Ok(None), |column| quantity(row, column));
+                let (on_hand, available) = (state(1)?.or(state(2)?), state(3)?);
+                unsellable = match (state(4)?, state(5)?) {
+                    (None, None) => on_hand.zip(available).map_or(0, |(all, free)| all - free),
+                    (committed, unavailable) => committed.unwrap_or(0) + unavailable.unwrap_or(0),
+                };
+                let units = state(0)?
+                    .or(on_hand)
+                    .map(|all| all - unsellable)
+                    .or(available);
+                levels.extend(units.map(|units| (text(row.cell(*location), MAX_NAME), units)));
+            }
+        }
+        if levels.iter().any(|(name, _)| name.is_empty()) {
+            return Err(bad_row(row.place.0, "it has a quantity, but no location"));
+        }
+        let mut options = Vec::from_iter(row.options().map(|[name, value, _]| {
+            let value = text(&value.replace("\\,", ","), MAX_ATTRIBUTE_TEXT);
+            (attribute_name(name), value)
+        }));
+        options.retain(|(_, it)| !it.is_empty() && !it.eq_ignore_ascii_case("Default Title"));
+        Ok(InventoryRow {
+            line: row.place.0.into(),
+            levels,
+            unsellable,
+            handle: clip(row.text("handle"), 1_000).to_owned(),
+            title: text(row.text("name"), MAX_NAME),
+            sku: Some(sku(row))
+                .filter(|it| check_sku(it).is_ok())
+                .unwrap_or_default(),
+            options,
+        })
+    }
+}
+
+/// Cleans a cell as the import of products does, so that the two can be compared.
+fn text(cell: &str, max_length: usize) -> String {
+    clip(
+        &one_line(&html_escape::decode_html_entities(cell)),
+        max_length,
+    )
+    .to_owned()
+}
+
+/// Parses a whole number; `None` for an empty cell, or a location that does not carry the variant.
+fn quantity(row: &Row, column: usize) -> Result<Option<i64>, BadLine> {
+    let cell = row.cell(column);
+    if cell.is_empty() || letters(cell) == "notstocked" {
+        return Ok(None);
+    }
+    let units = number(cell, "").filter(|it| it % ONE == 0 && !cell.contains(char::is_alphabetic));
+    let invalid = || {
+        bad_row(
+            row.place.0,
+            &format!("the quantity {:?} is not a whole number", clip(cell, 40)),
+        )
+    };
+    units
+        .and_then(|it| i64::try_from(it / ONE).ok())
+        .map(Some)
+        .ok_or_else(invalid)
+}
+
+impl Catalog {
+    /// Finds the SKU of the variant that each row describes.
+    ///
+    /// The handle and the options count first, because a SKU cell can be empty or shared, and the import of products has then derived
+    /// another SKU. Outside of the handle's product, a SKU matches only together with the title, if the row has one.
+    pub async fn match_inventory(
+        &self,
+        rows: &[InventoryRow],
+    ) -> Result<Vec<Result<String, BadLine>>, CatalogError> {
+        let slugs = BTreeSet::from_iter(rows.iter().flat_map(|row| possible_slugs(&row.handle)));
+        let mut groups: HashMap<String, Vec<Choice>> = HashMap::new();
+        for slugs in Vec::from_iter(slugs.iter().map(String::as_str)).chunks(50) {
+            for product in self.backend().variants(slugs).await? {
+                let choice = Choice::from(&product);
+                groups
+                    .entry(product.slug.unwrap_or_default())
+                    .or_default()
+                    .push(choice);
+            }
+        }
+        let mut matches = Vec::new();
+        for row in rows {
+            let slugs = possible_slugs(&row.handle);
+            let group = slugs.iter().find_map(|slug| groups.get(slug));
+            let mut found = group.map_or(Vec::new(), |variants| row.candidates(variants));
+            if group.is_none() && !row.sku.is_empty() {
+                let owners = self
+                    .backend()
+                    .products_by_sku(&[&row.sku], usize::MAX)
+                    .await?;
+                let is_same = |it: &Product| {
+                    it.name == row.title || (row.title.is_empty() && row.handle.is_empty())
+                };
+                found.extend(
+                    owners
+                        .into_iter()
+                        .flatten()
+                        .filter(is_same)
+                        .map(|it| it.sku),
+                );
+            }
+            let reason = match found.len() {
+                0 => "no variant has this handle and these options: import the products first",
+                _ => "several variants have this handle and these options: add the SKU",
+            };
+            let line = u32::try_from(row.line).unwrap_or(u32::MAX);
+            matches.push(
+                found
+                    .pop()
+                    .filter(|_| found.is_empty())
+                    .ok_or_else(|| bad_row(line, reason)),
+            );
+        }
+        Ok(matches)
+    }
+}
