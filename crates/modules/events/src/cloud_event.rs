@@ -21,7 +21,7 @@ enum When {
 }
 
 /// Event types with their topics in the change feed.
-const TYPES: [(&str, &str, When); 13] = [
+const TYPES: [(&str, &str, When); 14] = [
     ("product.created", PRODUCT_TOPIC, When::Kind(Kind::Created)),
     ("product.updated", PRODUCT_TOPIC, When::Kind(Kind::Updated)),
     ("product.deleted", PRODUCT_TOPIC, When::Kind(Kind::Deleted)),
@@ -31,6 +31,11 @@ const TYPES: [(&str, &str, When); 13] = [
         When::State("available"),
     ),
     ("stock.low", stanchion_stock::TOPIC, When::State("low")),
+    (
+        "stock.backorder",
+        stanchion_stock::TOPIC,
+        When::State("backorder"),
+    ),
     ("stock.out", stanchion_stock::TOPIC, When::State("out")),
     ("image.ready", IMAGE_TOPIC, When::State("ready")),
     ("image.failed", IMAGE_TOPIC, When::State("failed")),

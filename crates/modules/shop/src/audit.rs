@@ -1,12 +1,12 @@
-use stanchion_catalog::Catalog;
-use stanchion_stock::{Breach, Finding, Stock};
+use stanchion_catalog::{Catalog, Product};
+use stanchion_stock::{Breach, Finding, Stock, StockRow};
 
 use crate::ShopError;
 
 /// Number of SKUs that are compared with the catalog at once.
 const PAGE: u32 = 100;
 
-/// Audits the ledger, and finds units without a product and unreadable products. Returns up to `limit` findings.
+/// Audits the ledger, and finds units without a product, bundles that differ from their product, and unreadable products. Returns up to `limit` findings.
 pub async fn audit(
     catalog: &Catalog,
     stock: &Stock,
@@ -19,16 +19,19 @@ pub async fn audit(
         let Some(last) = rows.last() else { break };
         after.clone_from(&last.sku);
         let skus: Vec<&str> = rows.iter().map(|row| row.sku.as_str()).collect();
-        for (row, status) in rows.iter().zip(catalog.statuses(&skus).await?) {
-            // A product that lost its SKU since the first read has changed the row in the same transaction.
-            if status.is_none()
-                && row.on_hand > 0
+        for (row, product) in rows
+            .iter()
+            .zip(catalog.products_by_sku(&skus, usize::MAX).await?)
+        {
+            // A product that has changed since the first read has changed the row in the same transaction.
+            if let Some((breach, detail)) = mismatch(row, product.as_ref())
                 && stock.row(&row.sku).await?.as_ref() == Some(row)
             {
+                let subject = row.sku.clone();
                 findings.push(Finding {
-                    breach: Breach::MissingProduct,
-                    subject: row.sku.clone(),
-                    detail: format!("{} on hand, but no product has this SKU", row.on_hand),
+                    breach,
+                    subject,
+                    detail,
                 });
             }
         }
@@ -43,4 +46,27 @@ pub async fn audit(
     }
     findings.truncate(limit as usize);
     Ok(findings)
+}
+
+fn mismatch(row: &StockRow, product: Option<&Product>) -> Option<(Breach, String)> {
+    if product.is_none() && row.locations().next().is_some() {
+        return Some((
+            Breach::MissingProduct,
+            format!("{} on hand, but no product has this SKU", row.on_hand),
+        ));
+    }
+    let mut listed = Vec::from_iter(
+        product
+            .iter()
+            .flat_map(|it| &it.components)
+            .map(|it| (&it.sku, it.quantity)),
+    );
+    listed.sort_unstable();
+    let sold = Vec::from_iter(row.components.iter().map(|it| (&it.sku, it.quantity)));
+    (listed != sold).then(|| {
+        (
+            Breach::Bundle,
+            format!("sales use the components {sold:?}, but the product lists {listed:?}"),
+        )
+    })
 }

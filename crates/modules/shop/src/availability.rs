@@ -1,21 +1,26 @@
-use std::collections::HashMap;
+//! The stock as shoppers see it.
+
+use std::collections::{BTreeSet, HashMap};
 
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::Product;
-use stanchion_stock::{Level, Stock, StockRow};
-use stanchion_store::StoreError;
+use stanchion_catalog::{CatalogError, Product, Status};
+use stanchion_stock::{Level, Line, StockRow};
 use utoipa::ToSchema;
 
-/// Stock level of a SKU as shoppers see it, without counts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+use crate::Products;
+
+/// Stock level of a SKU as shoppers see it, without counts. The values are ordered from worst to best.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Availability {
-    /// More units are available than the threshold `low_stock`, or the product does not track its stock.
-    InStock,
-    /// At least one unit is available, but no more than `low_stock`.
-    Low,
     /// No unit is available.
     SoldOut,
+    /// No unit is available, but the product can be ordered for later delivery.
+    Backorder,
+    /// At least one unit is available, but no more than `low_stock`.
+    Low,
+    /// More units are available than the threshold `low_stock`, or the product does not track its stock.
+    InStock,
 }
 
 impl From<Level> for Availability {
@@ -23,35 +28,123 @@ impl From<Level> for Availability {
         match level {
             Level::Enough => Self::InStock,
             Level::Low => Self::Low,
-            Level::SoldOut => Self::SoldOut,
+            Level::Backorder => Self::Backorder,
+            // The row of a bundle has no units. `Supply` looks at its components.
+            Level::SoldOut | Level::Bundle => Self::SoldOut,
         }
     }
 }
 
 impl Availability {
-    /// Returns the availability of a tracked SKU. Without a row, it has never received stock and is sold out.
+    /// Returns the availability of a tracked SKU that is not a bundle. Without a row, it has never received stock and is sold out.
     pub fn of(row: Option<&StockRow>) -> Self {
         row.map_or(Level::SoldOut, StockRow::level).into()
     }
+}
 
-    /// Returns the availability of a product with this row.
-    pub(crate) fn of_product(product: &Product, row: Option<&StockRow>) -> Self {
-        if product.track_stock {
-            Self::of(row)
-        } else {
-            Self::InStock
+/// The stock rows of some SKUs, and the rows and products of their components.
+#[derive(Debug, Default)]
+pub(crate) struct Supply {
+    rows: HashMap<String, StockRow>,
+    /// The status and `track_stock` of each component.
+    components: HashMap<String, (Status, bool)>,
+}
+
+impl Supply {
+    /// Reads it with one statement, and with two more if there are bundles.
+    pub(crate) async fn read(products: &Products, skus: Vec<String>) -> Result<Self, CatalogError> {
+        let mut rows = products.stock().rows(skus).await?;
+        let skus = rows
+            .iter()
+            .flat_map(|row| &row.components)
+            .map(|it| it.sku.clone());
+        let (skus, mut components) = (Vec::from_iter(BTreeSet::from_iter(skus)), HashMap::new());
+        // A page of bundles can have thousands of components, and a product can be large.
+        for skus in skus.chunks(200) {
+            rows.extend(products.stock().rows(skus.to_vec()).await?);
+            let skus = Vec::from_iter(skus.iter().map(String::as_str));
+            let found = products
+                .catalog()
+                .products_by_sku(&skus, usize::MAX)
+                .await?;
+            components.extend(
+                found
+                    .into_iter()
+                    .flatten()
+                    .map(|it| (it.sku, (it.status, it.track_stock))),
+            );
         }
+        let rows = rows.into_iter().map(|row| (row.sku.clone(), row)).collect();
+        Ok(Self { rows, components })
     }
 
-    /// Reads the availability of each product, in order.
-    pub(crate) async fn read(stock: &Stock, products: &[Product]) -> Result<Vec<Self>, StoreError> {
-        let rows = stock
-            .rows(products.iter().map(|product| product.sku.clone()).collect())
-            .await?;
-        let rows: HashMap<&String, &StockRow> = rows.iter().map(|row| (&row.sku, row)).collect();
-        Ok(products
-            .iter()
-            .map(|product| Self::of_product(product, rows.get(&product.sku).copied()))
-            .collect())
+    pub(crate) async fn of_products(
+        products: &Products,
+        wanted: &[Product],
+    ) -> Result<Self, CatalogError> {
+        Self::read(products, wanted.iter().map(|it| it.sku.clone()).collect()).await
+    }
+
+    pub(crate) fn row(&self, sku: &str) -> Option<&StockRow> {
+        self.rows.get(sku)
+    }
+
+    /// The components of a bundle with the status of their products; none for another SKU.
+    pub(crate) fn components(&self, sku: &str) -> impl Iterator<Item = (&Line, Option<Status>)> {
+        let components = self.row(sku).into_iter().flat_map(|row| &row.components);
+        components.map(|it| (it, self.components.get(&it.sku).map(|(status, _)| *status)))
+    }
+
+    /// Returns whether one unit of a product can be ordered now.
+    pub(crate) fn exact(&self, product: &Product) -> Availability {
+        self.worst(
+            &product.sku,
+            product.track_stock,
+            |row, quantity| match row {
+                Some(row) if row.available() >= quantity => row.level().into(),
+                Some(row) if row.orderable() >= quantity => Availability::Backorder,
+                _ => Availability::SoldOut,
+            },
+        )
+    }
+
+    /// Like [`Supply::exact`], but as if a bundle needed one unit of each component. It changes only when the feed announces a level, so
+    /// that the cache and the search index can keep it.
+    pub(crate) fn announced(&self, sku: &str, track_stock: bool) -> Availability {
+        self.worst(sku, track_stock, |row, _| Availability::of(row))
+    }
+
+    /// Returns the number of complete bundles that the available units make up; `None` if no component is counted.
+    pub(crate) fn available_bundles(&self, sku: &str) -> Option<i64> {
+        let bundles = |it: &Line| {
+            self.row(&it.sku).map_or(0, StockRow::available).max(0) / it.quantity.max(1)
+        };
+        self.counted_components(sku).map(bundles).min()
+    }
+
+    fn worst(
+        &self,
+        sku: &str,
+        track_stock: bool,
+        level: fn(Option<&StockRow>, i64) -> Availability,
+    ) -> Availability {
+        if track_stock && self.components(sku).next().is_none() {
+            return level(self.row(sku), 1);
+        }
+        let levels = self
+            .counted_components(sku)
+            .map(|it| level(self.row(&it.sku), it.quantity));
+        levels.min().unwrap_or(Availability::InStock)
+    }
+
+    fn counted_components(&self, sku: &str) -> impl Iterator<Item = &Line> {
+        let is_counted = |it: &&Line| {
+            self.components
+                .get(&it.sku)
+                .is_none_or(|(_, is_tracked)| *is_tracked)
+        };
+        self.components(sku)
+            .map(|(component, _)| component)
+            .filter(is_counted)
     }
 }

@@ -76,8 +76,8 @@ pub struct CachedProduct {
     pub revision: Revision,
     /// Status of the product.
     pub status: Status,
-    /// Whether the product has private attributes. No cache contains them.
-    pub has_private_attributes: bool,
+    /// Whether the product has private attributes or components. No cache contains them.
+    pub has_private_fields: bool,
 }
 
 impl CachedProduct {
@@ -89,7 +89,7 @@ impl CachedProduct {
             json,
             revision: product.revision(),
             status: product.status,
-            has_private_attributes: product.private_attributes.reveal().is_some(),
+            has_private_fields: product.has_private_fields(),
         })
     }
 }

@@ -106,7 +106,7 @@ impl ShopError {
                     | CatalogError::SkuTaken { .. }
                     | CatalogError::OptionsTaken { .. }
                     | CatalogError::TooManyVariants
-            ) | Self::Stock(StockError::Reserved { .. })
+            ) | Self::Stock(StockError::Reserved { .. } | StockError::Refused(_))
                 | Self::GroupChanged
                 | Self::TooManyImages { .. }
         )

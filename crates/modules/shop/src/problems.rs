@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use serde_json::{Value, json};
 use stanchion_catalog::{CatalogError, FieldError, Status};
 use stanchion_media::{ErrorClass, MediaError};
-use stanchion_stock::{Invalid, Refusal, Short, StockError};
+use stanchion_stock::{Invalid, Refusal, Short, StockError, StockRow};
 use stanchion_store::objects::ObjectsError;
 use stanchion_web::{Problem, ProblemKind, problem_kinds, problem_sets};
 
@@ -33,6 +33,14 @@ problem_kinds! {
     STOCK_OUT_OF_BOUNDS = "stock-out-of-bounds", CONFLICT, "Stock level out of bounds";
     /// Units are reserved, so the product cannot be deleted or get another SKU; `reserved_until` is the end of the last reservation.
     STOCK_RESERVED = "stock-reserved", CONFLICT, "Units are reserved";
+    /// Units of `sku` were sold on backorder and have not arrived, so the product cannot be deleted; `shortfall` is their number.
+    STOCK_OWED = "stock-owed", CONFLICT, "Units are owed";
+    /// The request breaks a rule of bundles for the product `sku`; `reason` says which.
+    BUNDLE_CONFLICT = "bundle-conflict", CONFLICT, "Conflict with a bundle";
+    /// The location has units, for example of `sku`, or is `default`.
+    LOCATION_IN_USE = "location-in-use", CONFLICT, "Location not empty";
+    /// The shop has the maximum number of locations.
+    TOO_MANY_LOCATIONS = "too-many-locations", CONFLICT, "Too many locations";
     /// Concurrent changes of the same stock made all attempts fail.
     STOCK_CONTENDED = "stock-contended", CONFLICT, "Stock changed concurrently";
     /// The product has the maximum number of images.
@@ -45,6 +53,8 @@ problem_kinds! {
     BAD_IMAGE = "bad-image", UNPROCESSABLE_ENTITY, "Invalid image";
     /// No product has the SKU; `skus` lists it.
     UNKNOWN_SKU = "unknown-sku", UNPROCESSABLE_ENTITY, "Unknown SKU";
+    /// No location has the code; `locations` lists all unknown ones.
+    UNKNOWN_LOCATION = "unknown-location", UNPROCESSABLE_ENTITY, "Unknown location";
     /// The commit names more units than the reservation has; `lines` lists them.
     MORE_THAN_RESERVED = "more-than-reserved", UNPROCESSABLE_ENTITY, "Quantity exceeds the reservation";
     /// The server has no search index.
@@ -63,13 +73,14 @@ problem_sets! {
     CreateProblems = [
         ProblemKind::INVALID_JSON, ShopProblem::SKU_TAKEN, ProblemKind::IDEMPOTENCY_IN_PROGRESS, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ShopProblem::OPTIONS_TAKEN,
-        ShopProblem::TOO_MANY_VARIANTS,
+        ShopProblem::TOO_MANY_VARIANTS, ShopProblem::BUNDLE_CONFLICT,
     ];
     /// Problems of updating a product.
     ChangeProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::SKU_TAKEN, ShopProblem::STOCK_RESERVED,
         ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
         ProblemKind::PRECONDITION_REQUIRED, ShopProblem::OPTIONS_TAKEN, ShopProblem::TOO_MANY_VARIANTS, ShopProblem::PRODUCT_UNREADABLE,
+        ShopProblem::BUNDLE_CONFLICT,
     ];
     /// Problems of getting or exporting products.
     ReadProblems = [ShopProblem::PRODUCT_UNREADABLE];
@@ -84,13 +95,14 @@ problem_sets! {
     /// Problems of deleting a product.
     DeleteProblems = [
         ProblemKind::NOT_FOUND, ShopProblem::STOCK_RESERVED, ProblemKind::PRECONDITION_FAILED, ProblemKind::PRECONDITION_REQUIRED,
+        ShopProblem::STOCK_OWED, ShopProblem::BUNDLE_CONFLICT,
     ];
     /// Problems of counting a view of a product.
     ViewProblems = [ProblemKind::NOT_FOUND];
     /// Problems of creating a reservation.
     ReserveProblems = [
         ProblemKind::INVALID_JSON, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED,
+        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ShopProblem::UNKNOWN_LOCATION,
     ];
     /// Problems of changing a reservation.
     AmendProblems = [
@@ -108,8 +120,22 @@ problem_sets! {
     StockProblems = [
         ProblemKind::INVALID_JSON, ShopProblem::STOCK_OUT_OF_BOUNDS, ShopProblem::STOCK_CONTENDED, ProblemKind::PRECONDITION_FAILED,
         ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED,
-        ShopProblem::UNKNOWN_SKU,
+        ShopProblem::UNKNOWN_SKU, ShopProblem::UNKNOWN_LOCATION, ShopProblem::BUNDLE_CONFLICT,
     ];
+    /// Problems of changing the settings of a stock level.
+    StockSettingsProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::BUNDLE_CONFLICT, ProblemKind::PRECONDITION_FAILED,
+        ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
+    ];
+    /// Problems of getting a location.
+    LocationProblems = [ProblemKind::NOT_FOUND];
+    /// Problems of creating or replacing a location.
+    PutLocationProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::TOO_MANY_LOCATIONS, ProblemKind::PAYLOAD_TOO_LARGE,
+        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
+    ];
+    /// Problems of deleting a location.
+    DeleteLocationProblems = [ProblemKind::NOT_FOUND, ShopProblem::LOCATION_IN_USE];
     /// Problems of uploading an image.
     ImageProblems = [
         ProblemKind::NOT_FOUND, ShopProblem::TOO_MANY_IMAGES, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
@@ -280,6 +306,12 @@ fn from_stock(error: StockError) -> Problem {
             .with("sku", current.sku)
             .with("reserved", current.reserved)
             .with("reserved_until", json!(until)),
+        StockError::LocationInUse { ref sku } => Problem::new(ShopProblem::LOCATION_IN_USE)
+            .detail(error.to_string())
+            .with("sku", sku.clone()),
+        StockError::TooManyLocations => {
+            Problem::new(ShopProblem::TOO_MANY_LOCATIONS).detail(error.to_string())
+        }
         StockError::Busy { retry_after } => {
             let seconds = u32::try_from(retry_after.as_secs()).unwrap_or(u32::MAX);
             Problem::new(ProblemKind::OVERLOADED)
@@ -328,9 +360,22 @@ fn refused(refusal: &Refusal) -> Problem {
                 .map(|short| unserved(short, Some(Status::Active)));
             because(ShopProblem::INSUFFICIENT_STOCK).with("lines", lines.collect::<Vec<_>>())
         }
-        Refusal::UnknownSkus { skus } => {
-            because(ShopProblem::UNKNOWN_SKU).with("skus", skus.clone())
+        Refusal::UnknownLocations { codes } => {
+            because(ShopProblem::UNKNOWN_LOCATION).with("locations", codes.clone())
         }
+        Refusal::TooManyUnits { .. } | Refusal::TooManySkus => Problem::invalid("/lines", refusal),
+        Refusal::Owed { current } => because(ShopProblem::STOCK_OWED)
+            .with("sku", current.sku.clone())
+            .with("shortfall", current.shortfall()),
+        Refusal::HasUnits {
+            current: StockRow { sku, .. },
+        }
+        | Refusal::IsBundle { sku }
+        | Refusal::IsComponent { sku, .. }
+        | Refusal::NestedBundle { sku }
+        | Refusal::TooManyBundles { sku } => because(ShopProblem::BUNDLE_CONFLICT)
+            .with("sku", sku.clone())
+            .with("reason", refusal.name()),
         Refusal::NoReservation { .. } => Problem::new(ProblemKind::NOT_FOUND),
         Refusal::Settled { reservation } => {
             because(ShopProblem::RESERVATION_SETTLED).with("reservation", json!(reservation))
@@ -344,9 +389,10 @@ fn refused(refusal: &Refusal) -> Problem {
         Refusal::VersionConflict { current } => {
             because(ProblemKind::PRECONDITION_FAILED).with("current_version", current.version)
         }
-        Refusal::OutOfBounds { current } => because(ShopProblem::STOCK_OUT_OF_BOUNDS)
-            .with("on_hand", current.on_hand)
-            .with("reserved", current.reserved),
+        Refusal::OutOfBounds { current, location } => because(ShopProblem::STOCK_OUT_OF_BOUNDS)
+            .with("location", location.clone())
+            .with("on_hand", current.at(location).on_hand)
+            .with("reserved", current.at(location).reserved),
         Refusal::KeyReused => Problem::new(ProblemKind::IDEMPOTENCY_KEY_REUSED),
         other => {
             tracing::error!(refusal = %other, "unexpected refusal of the stock");
@@ -365,7 +411,12 @@ fn not_valid(invalid: &Invalid) -> Problem {
         Invalid::Delta => "/delta".to_owned(),
         Invalid::Reason => "/reason".to_owned(),
         Invalid::Reference => "/reference".to_owned(),
-        Invalid::Threshold => "/threshold".to_owned(),
+        Invalid::Threshold => "/low_stock".to_owned(),
+        Invalid::BackorderLimit => "/backorder_limit".to_owned(),
+        Invalid::Locations => "/locations".to_owned(),
+        Invalid::LocationName => "/name".to_owned(),
+        Invalid::SameLocation => "/to".to_owned(),
+        Invalid::Quantity => "/quantity".to_owned(),
         Invalid::Sku | Invalid::Key | _ => String::new(),
     };
     Problem::invalid(pointer, invalid)

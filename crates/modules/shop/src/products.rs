@@ -1,6 +1,7 @@
 //! Writes of products, and the rules that all writes to the catalog share.
 
 mod categories;
+mod changes;
 mod creations;
 mod groups;
 pub(crate) mod import;
@@ -116,12 +117,18 @@ impl Products {
         &self.0.stock
     }
 
-    /// Creates a product. Concurrent calls share a transaction.
+    /// Creates a product. Concurrent calls share a transaction, except for bundles.
     ///
     /// # Errors
-    /// [`CatalogError::SkuTaken`], errors of the database.
+    /// [`CatalogError::SkuTaken`], [`CatalogError::Invalid`] for an unknown component, errors of the stock and of the database.
     pub async fn create(&self, new: NewProduct) -> Result<Product, ShopError> {
         let create = async {
+            if !new.components.is_empty() {
+                let mut tx = self.begin().await?;
+                let product = self.create_in(&mut tx, new).await?;
+                tx.commit().await?;
+                return Ok(product);
+            }
             let creation = Creation {
                 new: new.clone(),
                 once: None,
@@ -155,10 +162,12 @@ impl Products {
                 new: new.clone(),
                 once: Some((key.clone(), Arc::clone(&respond))),
             };
-            if let Some((_, Some(response))) = self.0.creations.create(creation).await? {
+            if new.components.is_empty()
+                && let Some((_, Some(response))) = self.0.creations.create(creation).await?
+            {
                 return Ok(KeyedResponse::First(response));
             }
-            let alone = async |tx: &mut Tx| respond(&self.0.catalog.create(Some(tx), new).await?);
+            let alone = async |tx: &mut Tx| respond(&self.create_in(tx, new).await?);
             run_once(&self.0.host, key, alone).await
         };
         // A retry acknowledges the write too, and another server may have made it.
@@ -170,7 +179,7 @@ impl Products {
         self.write(create, written).await
     }
 
-    /// Changes a product. If its SKU changes, its stock moves to the new SKU in the same transaction.
+    /// Changes a product. If its SKU changes, its stock moves to the new SKU in the same transaction, and its bundles get that SKU.
     ///
     /// # Errors
     /// [`Reserved`](stanchion_stock::StockError::Reserved) if the SKU would change while units are reserved; errors of
@@ -183,13 +192,23 @@ impl Products {
     ) -> Result<Product, ShopError> {
         let update = async {
             // On SQLite, an update without a shared transaction is faster, because it shares its commit with other writes.
-            if matches!(&edit, Edit::Patch(patch) if patch.get("sku").is_none()) {
-                return Ok(self.0.catalog.update(None, id, precondition, edit).await?);
+            if !changes::reaches_stock(&edit, None) {
+                return Ok((
+                    self.0.catalog.update(None, id, precondition, edit).await?,
+                    Vec::new(),
+                ));
             }
-            let updated = self.change_product(id, precondition, Some(edit)).await?;
-            updated.ok_or_else(|| CatalogError::NotFound.into())
+            let changed = self.change_product(id, precondition, Some(edit)).await?;
+            Ok((
+                changed.product.ok_or(CatalogError::NotFound)?,
+                changed.bundles,
+            ))
         };
-        self.write(update, |product| Written::from(product)).await
+        let written = |(product, bundles): &(Product, Vec<Uuid>)| Written {
+            ids: Some([&[product.id], &bundles[..]].concat()),
+            ..Written::from(product)
+        };
+        Ok(self.write(update, written).await?.0)
     }
 
     /// Deletes a product and writes off its stock in the same transaction.
@@ -275,54 +294,5 @@ impl Products {
         let begin = tokio::time::timeout(self.0.stock.config().deadline, self.0.host.store.begin());
         let busy = || StoreError::Busy("other changes take too long");
         begin.await.unwrap_or_else(|_| Err(busy()))
-    }
-
-    /// Changes a product, or deletes it without an edit.
-    async fn change_product(
-        &self,
-        id: Uuid,
-        precondition: &Precondition,
-        edit: Option<Edit>,
-    ) -> Result<Option<Product>, ShopError> {
-        let mut attempts = 1..ATTEMPTS;
-        loop {
-            match self.try_change(id, precondition, edit.clone()).await {
-                Err(error) if error.is_conflict() && attempts.next().is_some() => {
-                    tracing::debug!(%error, "repeating a change of a product");
-                }
-                outcome => return outcome,
-            }
-        }
-    }
-
-    async fn try_change(
-        &self,
-        id: Uuid,
-        precondition: &Precondition,
-        edit: Option<Edit>,
-    ) -> Result<Option<Product>, ShopError> {
-        let mut tx = self.begin().await?;
-        let before = self.0.catalog.lock_product(&mut tx, id).await?;
-        let after = match edit {
-            Some(edit) => {
-                let update = self.0.catalog.update(Some(&mut tx), id, precondition, edit);
-                Some(update.await?)
-            }
-            None => {
-                let delete = self.0.catalog.delete(Some(&mut tx), id, precondition);
-                delete.await?;
-                None
-            }
-        };
-        let sku = after.as_ref().map(|product| product.sku.as_str());
-        if sku == Some(&before.sku) {
-            tx.commit().await?;
-            return Ok(after);
-        }
-        self.0.stock.transfer(&before.sku, sku, &mut tx).await?;
-        tx.commit().await?;
-        let changed = [before.sku.as_str()].into_iter().chain(sku);
-        self.0.statuses.remove(changed);
-        Ok(after)
     }
 }

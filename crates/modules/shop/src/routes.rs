@@ -8,6 +8,7 @@ mod changes;
 mod extract;
 mod groups;
 mod images;
+mod locations;
 mod media;
 mod products;
 mod replay;
@@ -37,6 +38,7 @@ pub(crate) fn all() -> Vec<Route<Arc<Shop>>> {
         of_groups(),
         of_categories(),
         of_images(),
+        of_locations(),
         of_stock(),
     ]
     .concat()
@@ -106,6 +108,15 @@ fn of_images() -> Vec<Route<Arc<Shop>>> {
     ]
 }
 
+fn of_locations() -> Vec<Route<Arc<Shop>>> {
+    vec![
+        Route::new(routes!(locations::list_locations), Key(StockRead), Lists),
+        Route::new(routes!(locations::get_location), Key(StockRead), Reads),
+        Route::new(routes!(locations::replace_location), SELL, Writes),
+        Route::new(routes!(locations::delete_location), SELL, Writes),
+    ]
+}
+
 fn of_stock() -> Vec<Route<Arc<Shop>>> {
     vec![
         Route::new(routes!(stock::list::list_stock), Key(StockRead), Lists).compressed(),
@@ -126,11 +137,8 @@ fn of_stock() -> Vec<Route<Arc<Shop>>> {
         Route::new(routes!(stock::counts::count_stock), SELL, Bulk)
             .kind(RouteKind::Stream)
             .schema::<stock::counts::CountLine>(),
-        Route::new(
-            routes!(stock::low_stock::update_low_stock_threshold),
-            SELL,
-            Writes,
-        ),
+        Route::new(routes!(stock::transfer::transfer_stock), SELL, Writes),
+        Route::new(routes!(stock::patch::update_stock), SELL, Writes),
         Route::new(
             routes!(reservations::get::get_reservation),
             Key(StockRead),

@@ -8,8 +8,8 @@ use stanchion_catalog::{CatalogError, Status};
 use stanchion_kernel::Uuid;
 use stanchion_stock::command::End;
 use stanchion_stock::{
-    Adjust, Amend, Count, Counted, Lines, Reservation, Reserve, SetLowStock, Short, State, Stock,
-    StockError, StockRow,
+    Adjust, Amend, Configure, Count, Counted, Line, Lines, Location, Locations, Reservation,
+    Reserve, Short, State, Stock, StockError, StockRow, Transaction, Transfer,
 };
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -29,6 +29,7 @@ const LOCK_POLL: Duration = Duration::from_millis(20);
 pub struct Sales {
     products: Products,
     stock: Stock,
+    locations: Locations,
     replays: Arc<Replays>,
 }
 
@@ -38,6 +39,7 @@ impl Sales {
         let stock = products.stock().clone();
         Self {
             replays: Arc::new(Replays::new(stock.clone())),
+            locations: Locations::new(&products.host().store),
             products,
             stock,
         }
@@ -48,45 +50,84 @@ impl Sales {
         Ok(self.products.statuses(&[sku]).await? != [None])
     }
 
+    /// Returns the locations, for reads.
+    pub fn locations(&self) -> &Locations {
+        &self.locations
+    }
+
+    /// Creates or replaces a location. Returns whether it is new.
+    pub async fn put_location(&self, location: &Location) -> Result<bool, ShopError> {
+        self.products.check_writable()?;
+        Ok(self.locations.put(location).await?)
+    }
+
+    /// Deletes a location without units. Returns whether it existed.
+    pub async fn delete_location(&self, code: &str) -> Result<bool, ShopError> {
+        self.products.check_writable()?;
+        Ok(self.locations.delete(code).await?)
+    }
+
     /// Changes the number of units on hand of an existing product. The product is locked, so that it cannot be deleted or get another
     /// SKU at the same time.
     ///
     /// # Errors
     /// [`ShopError::UnknownSkus`], errors of the stock.
-    pub async fn adjust(&self, mut adjust: Adjust) -> Result<StockRow, ShopError> {
+    pub async fn adjust(&self, adjust: Adjust) -> Result<StockRow, ShopError> {
+        self.change(Change::Adjust(adjust)).await
+    }
+
+    /// Moves units to another location. Otherwise like [`Sales::adjust`].
+    pub async fn transfer(&self, transfer: Transfer) -> Result<StockRow, ShopError> {
+        self.change(Change::Transfer(transfer)).await
+    }
+
+    /// Sets the low-stock threshold and the backorder limit. Otherwise like [`Sales::adjust`].
+    pub async fn configure(&self, configure: Configure) -> Result<StockRow, ShopError> {
+        self.change(Change::Configure(configure)).await
+    }
+
+    async fn change(&self, mut change: Change) -> Result<StockRow, ShopError> {
         self.products.check_writable()?;
         // An attempt with the same key finds the outcome of a lost commit.
-        adjust.key.get_or_insert_with(|| self.stock.new_key());
+        let (sku, key) = change.sku_and_key();
+        let (sku, key) = (
+            sku.to_owned(),
+            key.get_or_insert_with(|| self.stock.new_key()).clone(),
+        );
         let mut attempts = 1..ATTEMPTS;
         loop {
-            match self.try_adjust(adjust.clone()).await {
+            match self.try_change(&sku, &key, change.clone()).await {
                 Err(error)
                     if (error.is_conflict() || error.is_lost()) && attempts.next().is_some() =>
                 {
-                    tracing::debug!(%error, "repeating a stock adjustment");
+                    tracing::debug!(%error, "repeating a change of stock");
                 }
                 outcome => return outcome,
             }
         }
     }
 
-    async fn try_adjust(&self, adjust: Adjust) -> Result<StockRow, ShopError> {
+    async fn try_change(
+        &self,
+        sku: &str,
+        key: &IdempotencyKey,
+        change: Change,
+    ) -> Result<StockRow, ShopError> {
         let mut tx = self.products.begin().await?;
         let catalog = self.products.catalog();
-        let locked = catalog.lock_skus(&mut tx, &[&adjust.sku], true).await?;
-        if !locked.is_empty() {
-            let adjusted = self.stock.adjust(adjust, Some(&mut tx)).await;
+        if !catalog.lock_skus(&mut tx, &[sku], true).await?.is_empty() {
+            let changed = change.apply(&self.stock, Some(&mut tx)).await;
             // A retry with the same key also gets a refusal again.
-            if matches!(adjusted, Ok(_) | Err(StockError::Refused(_))) {
+            if matches!(changed, Ok(_) | Err(StockError::Refused(_))) {
                 tx.commit().await?;
             }
-            return Ok(adjusted?);
+            return Ok(changed?);
         }
         tx.rollback().await?;
-        if self.is_retry(adjust.key.as_ref()).await? {
-            return Ok(self.stock.adjust(adjust, None).await?);
+        if self.is_retry(Some(key)).await? {
+            return Ok(change.apply(&self.stock, None).await?);
         }
-        Err(ShopError::UnknownSkus(vec![adjust.sku]))
+        Err(ShopError::UnknownSkus(vec![sku.to_owned()]))
     }
 
     /// Reserves units of active products.
@@ -95,8 +136,13 @@ impl Sales {
     /// [`ShopError::Unserved`], errors of the stock.
     pub async fn reserve(&self, reserve: Reserve) -> Result<Reservation, ShopError> {
         self.products.check_writable()?;
-        self.check_for_sale(&reserve.lines, None, reserve.key.as_ref())
-            .await?;
+        self.check_for_sale(
+            &reserve.lines,
+            &reserve.locations,
+            None,
+            reserve.key.as_ref(),
+        )
+        .await?;
         Ok(self.stock.reserve(reserve, None).await?)
     }
 
@@ -107,7 +153,7 @@ impl Sales {
     pub async fn amend(&self, id: Uuid, amend: Amend) -> Result<Reservation, ShopError> {
         self.products.check_writable()?;
         if let Some(lines) = &amend.lines {
-            self.check_for_sale(lines, Some(id), amend.key.as_ref())
+            self.check_for_sale(lines, &[], Some(id), amend.key.as_ref())
                 .await?;
         }
         Ok(self.stock.amend(id, amend, None).await?)
@@ -180,18 +226,6 @@ impl Sales {
         Ok(self.stock.settle(id, end, if_version, key, None).await?)
     }
 
-    /// Sets the level at which the stock of a product counts as low.
-    ///
-    /// # Errors
-    /// [`CatalogError::NotFound`] without a product, errors of the stock.
-    pub async fn set_low_stock(&self, set: SetLowStock) -> Result<StockRow, ShopError> {
-        self.products.check_writable()?;
-        if !self.has_product(&set.sku).await? {
-            return Err(CatalogError::NotFound.into());
-        }
-        Ok(self.stock.set_low_stock(set, None).await?)
-    }
-
     /// Returns whether the stock has an outcome for an idempotency key. A retry gets it even if the product was archived or
     /// deleted after the first request.
     async fn is_retry(&self, key: Option<&IdempotencyKey>) -> Result<bool, StockError> {
@@ -206,6 +240,7 @@ impl Sales {
     async fn check_for_sale(
         &self,
         lines: &Lines,
+        locations: &[String],
         id: Option<Uuid>,
         key: Option<&IdempotencyKey>,
     ) -> Result<(), ShopError> {
@@ -215,46 +250,84 @@ impl Sales {
         if statuses.iter().all(is_active) || self.is_retry(key).await? {
             return Ok(());
         }
-        let mut held = Vec::new();
-        if let Some(id) = id {
-            match self.stock.reservation(id).await? {
-                Some(found) if found.state == State::Held => held = found.lines,
+        let held = match id {
+            Some(id) => match self.stock.reservation(id).await? {
+                Some(found) if found.state == State::Held => Some(found),
                 // The stock refuses the change for this reason.
                 _ => return Ok(()),
-            }
-        }
-        let catalog = self.products.catalog();
-        let products = catalog.products_by_sku(&skus, usize::MAX).await?;
-        let rows = self.stock.rows(lines.skus().map(str::to_owned).collect());
-        let rows = rows.await?;
-        let unserved = lines.iter().zip(products).filter_map(|(line, product)| {
-            let held = held.iter().find(|held| held.sku == line.sku);
-            let kept = held.map_or(0, |held| held.quantity);
-            let available = match &product {
-                Some(product) if product.status == Status::Active && !product.track_stock => {
-                    return None;
-                }
-                Some(product) if product.status == Status::Active => {
-                    let row = rows.iter().find(|row| row.sku == line.sku);
-                    let free = row.map_or(0, StockRow::available);
-                    kept.max(free + held.filter(|held| held.counted).map_or(0, |_| kept))
-                }
-                _ => kept,
+            },
+            None => None,
+        };
+        let (mut servable, mut unserved) = (Vec::new(), Vec::new());
+        for (line, status) in lines.iter().zip(statuses) {
+            let kept = held
+                .iter()
+                .flat_map(|it| &it.lines)
+                .find(|it| it.sku == line.sku);
+            let available = if is_active(&status) {
+                line.quantity
+            } else {
+                kept.map_or(0, |it| it.quantity)
             };
-            (available < line.quantity).then(|| UnservedLine {
-                short: Short {
-                    sku: line.sku.clone(),
-                    requested: line.quantity,
-                    available,
-                },
-                status: product.map(|product| product.status),
-            })
-        });
-        let unserved: Vec<_> = unserved.collect();
+            let (sku, requested) = (line.sku.clone(), line.quantity);
+            servable.extend((available > 0).then(|| Line {
+                sku: sku.clone(),
+                quantity: available.min(requested),
+            }));
+            let short = Short {
+                sku,
+                requested,
+                available,
+                component: None,
+            };
+            unserved.extend((available < requested).then_some(UnservedLine { short, status }));
+        }
         // The stock decides on a mere shortage under its locks.
-        match unserved.iter().all(|line| is_active(&line.status)) {
-            true => Ok(()),
-            false => Err(ShopError::Unserved(unserved)),
+        if unserved.is_empty() {
+            return Ok(());
+        }
+        if let Ok(servable) = Lines::new(servable) {
+            let short = self
+                .stock
+                .shortages(servable, locations.to_vec(), held)
+                .await?;
+            let status = Some(Status::Active);
+            unserved.extend(
+                short
+                    .into_iter()
+                    .map(|short| UnservedLine { short, status }),
+            );
+            unserved.sort_by(|a, b| a.short.sku.cmp(&b.short.sku));
+        }
+        Err(ShopError::Unserved(unserved))
+    }
+}
+
+/// A change of the stock of one SKU, during which its product is locked.
+#[derive(Clone)]
+enum Change {
+    Adjust(Adjust),
+    Transfer(Transfer),
+    Configure(Configure),
+}
+
+impl Change {
+    fn sku_and_key(&mut self) -> (&str, &mut Option<IdempotencyKey>) {
+        let (Self::Adjust(Adjust { sku, key, .. })
+        | Self::Transfer(Transfer { sku, key, .. })
+        | Self::Configure(Configure { sku, key, .. })) = self;
+        (sku, key)
+    }
+
+    async fn apply(
+        self,
+        stock: &Stock,
+        tx: Option<&mut dyn Transaction>,
+    ) -> Result<StockRow, StockError> {
+        match self {
+            Self::Adjust(adjust) => stock.adjust(adjust, tx).await,
+            Self::Transfer(transfer) => stock.transfer(transfer, tx).await,
+            Self::Configure(configure) => stock.configure(configure, tx).await,
         }
     }
 }

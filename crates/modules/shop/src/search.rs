@@ -1,5 +1,6 @@
 //! The search index of a server. A background task feeds it from the change feed, so that writes never wait for it.
 
+mod bundles;
 mod documents;
 mod indexer;
 mod peers;

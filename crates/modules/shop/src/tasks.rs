@@ -30,6 +30,12 @@ pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: 
         stock::sweep(stock, interval)
     });
     background.run("stock-prune", stock.clone(), stock::prune);
+    if let Some(days) = settings.stock.retention_days {
+        let keep = Duration::from_hours(24 * days);
+        background.run("stock-retention", products.clone(), move |products| {
+            stock::retain(products, keep)
+        });
+    }
     let interval = Duration::from_millis(settings.media.sweep_ms);
     background.run("image-sweep", images.clone(), move |images| async move {
         images.sweep(interval).await;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::Context as _;
 use clap::Args;
-use stanchion_catalog::shop_file::Warning;
+use stanchion_catalog::shop_file::{Format, Warning};
 use stanchion_catalog::{ImportEvent, ImportOptions, ImportReport, ImportedImages, ImportedStock};
 use stanchion_shop::{Import, ImportInput, Products, ShopFileQueue};
 use tokio::io::AsyncRead;
@@ -36,12 +36,15 @@ pub(crate) struct Arguments {
     /// Print the report without writing anything
     #[arg(long)]
     dry_run: bool,
-    /// CSV, required: currency of the prices, such as EUR
+    /// Product CSV, required: currency of the prices, such as EUR
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
     /// CSV: also apply the quantities to SKUs that exist already; an old file then undoes sales
     #[arg(long)]
     set_stock: bool,
+    /// Inventory CSV: name of the file's location that is `default` here
+    #[arg(long, value_name = "NAME")]
+    default_location: Option<String>,
     /// CSV: let products that exist already get another currency; otherwise their rows are rejected
     #[arg(long)]
     change_currency: bool,
@@ -74,6 +77,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         directory: settings.media.directory(),
         queue: ShopFileQueue::default(),
         currency: arguments.currency,
+        default_location: arguments.default_location,
         options: ImportOptions {
             replace: arguments.replace,
             allow_duplicates: arguments.allow_duplicates,
@@ -176,12 +180,17 @@ fn print_report(
             skipped.saturating_sub(summary.failed),
             "; existing SKUs need --set-stock",
         );
-        lines.extend([
-            format!("format    {:?} CSV", file.format),
-            format!("products  {}", file.products),
-            format!("variants  {counts}"),
-            format!("stock     {applied} counts applied, {skipped} skipped{existing}"),
-        ]);
+        lines.push(format!("format    {:?} CSV", file.format));
+        match file.format {
+            Format::ShopifyInventory => lines.push(format!("rows      {counts}")),
+            _ => lines.extend([
+                format!("products  {}", file.products),
+                format!("variants  {counts}"),
+            ]),
+        }
+        lines.push(format!(
+            "stock     {applied} counts applied, {skipped} skipped{existing}"
+        ));
         lines.extend(summary.images.into_iter().flat_map(describe_images));
         let warnings = file.warnings.iter().chain(warnings);
         lines.extend(warnings.flat_map(|it| describe_warning(it, "row")));

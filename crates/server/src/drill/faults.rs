@@ -60,16 +60,7 @@ async fn hold_locks(drills: &Drills, skus: &[String]) -> anyhow::Result<()> {
     for sku in skus {
         drills
             .stock
-            .adjust(
-                Adjust {
-                    sku: sku.clone(),
-                    delta: 1,
-                    reason: None,
-                    if_version: None,
-                    key: None,
-                },
-                Some(&mut tx),
-            )
+            .adjust(Adjust::new(sku, 1), Some(&mut tx))
             .await?;
     }
     sleep(Duration::from_millis(700)).await;

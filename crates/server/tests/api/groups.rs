@@ -77,10 +77,8 @@ fn each(items: &Value, pointer: &str) -> Value {
 async fn a_group_has_its_active_variants_in_order(shop: Shop) {
     let Shop { world, key } = &shop;
     shop.receive("L").await;
-    let low = world
-        .request(Method::PUT, "/v1/stock/L/low-stock")
-        .bearer_auth(key);
-    low.json(&json!({"threshold": 2})).fetch().ok().await;
+    let low = world.request(Method::PATCH, "/v1/stock/L").bearer_auth(key);
+    low.json(&json!({"low_stock": 2})).fetch().ok().await;
     let all = world.get_as(key, TEE).fetch().ok().await;
     assert_eq!(all["options"][0]["values"], json!(["S", "M", "L"]));
     let group = world.get(TEE).fetch().ok().await;

@@ -74,6 +74,32 @@ async fn each_switch_rejects_only_its_requests() {
     }
 }
 
+/// Returns a media type and a body that a route of the shop would accept.
+fn valid_body(route: &str) -> (&'static str, serde_json::Value) {
+    match route {
+        "POST /v1/products" | "PUT /v1/products/{id}" => {
+            ("application/json", product("B", "active"))
+        }
+        "POST /v1/products/import" | "POST /v1/stock/counts" => {
+            ("application/x-ndjson", product("B", "active"))
+        }
+        "POST /v1/products/{id}/images" => ("image/jpeg", json!("")),
+        "POST /v1/reservations" => (
+            "application/json",
+            json!({"lines": [{"sku": "A", "quantity": 1}]}),
+        ),
+        "POST /v1/stock/{sku}/adjustments" => {
+            ("application/json", json!({"delta": 1, "reason": "count"}))
+        }
+        "POST /v1/stock/{sku}/transfers" => (
+            "application/json",
+            json!({"from": "a", "to": "b", "quantity": 1}),
+        ),
+        "PUT /v1/locations/{code}" => ("application/json", json!({"name": "A"})),
+        _ => ("application/json", json!({})),
+    }
+}
+
 /// A new route that writes to the shop fails this test until it has a request here.
 #[tokio::test]
 async fn read_only_rejects_every_write_of_the_shop() {
@@ -88,31 +114,14 @@ async fn read_only_rejects_every_write_of_the_shop() {
     let writes: Vec<_> = writes
         .filter(|route| route.access.scope().is_some_and(is_of_shop))
         .collect();
-    assert_eq!(writes.len(), 20);
+    assert_eq!(writes.len(), 23);
     for (route, has_key) in writes
         .iter()
         .flat_map(|route| [(route, false), (route, true)])
     {
-        let (media_type, body) = match route.name().as_str() {
-            "POST /v1/products" | "PUT /v1/products/{id}" => {
-                ("application/json", product("B", "active"))
-            }
-            "POST /v1/products/import" | "POST /v1/stock/counts" => {
-                ("application/x-ndjson", product("B", "active"))
-            }
-            "POST /v1/products/{id}/images" => ("image/jpeg", json!("")),
-            "POST /v1/reservations" => (
-                "application/json",
-                json!({"lines": [{"sku": "A", "quantity": 1}]}),
-            ),
-            "POST /v1/stock/{sku}/adjustments" => {
-                ("application/json", json!({"delta": 1, "reason": "count"}))
-            }
-            "PUT /v1/stock/{sku}/low-stock" => ("application/json", json!({"threshold": 1})),
-            _ => ("application/json", json!({})),
-        };
+        let (media_type, body) = valid_body(&route.name());
         let path = route.path.replace("{sku}", "A").replace("{name}", "lamps");
-        let path = path.replace("{slug}", "a");
+        let path = path.replace("{slug}", "a").replace("{code}", "a");
         // A view of an unknown product would get 404 if it reached the database.
         let path = path.replace("{id}/views", "00000000-0000-7000-8000-000000000000/views");
         let path = path.replace("{id}", lamp["id"].as_str().unwrap());

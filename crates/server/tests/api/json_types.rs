@@ -9,6 +9,13 @@ use crate::world::{Fetch as _, World, id_of};
 const FOREIGN: &str =
     "struct enum variant sequence map tuple unit field fields u8 u16 u32 u64 usize i32 i64 f64";
 
+/// Messages for an array in place of an object. A group rejects some fields whatever their value.
+const REJECTIONS: [&str; 3] = [
+    "must be an object",
+    "must be a JSON object",
+    "change each product instead",
+];
+
 /// Returns a value of each JSON type for a schema, and for each of its fields and items. The flag marks an array in place of an object.
 fn bodies(document: &Value, schema: &Value) -> Vec<(Value, bool)> {
     if let Some(reference) = schema["$ref"].as_str() {
@@ -61,8 +68,7 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
                 let text = request.read_text().await;
                 let mut words = text.split(|c: char| !c.is_alphanumeric());
                 let is_foreign = words.any(|word| FOREIGN.split(' ').any(|other| other == word));
-                let is_rejected =
-                    text.contains("must be an object") || text.contains("must be a JSON object");
+                let is_rejected = REJECTIONS.iter().any(|it| text.contains(it));
                 arrays += usize::from(is_array);
                 if is_foreign || (is_array && !is_rejected) {
                     wrong.push(format!("{method} {path} {body}: {text}"));

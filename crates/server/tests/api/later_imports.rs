@@ -8,9 +8,15 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, World};
+use crate::world::{Fetch as _, FromWorld, Pending as _, World, id_of};
 
-on_both_databases! { a_later_file_changes_only_what_it_states a_copy_in_another_batch_leaves_the_sku_to_the_original }
+on_both_databases! {
+    a_later_file_changes_only_what_it_states
+    no_order_of_files_doubles_a_quantity_or_undoes_a_sale
+    a_copy_in_another_batch_leaves_the_sku_to_the_original
+    an_export_with_bundles_can_be_imported
+    an_inventory_export_needs_the_right_to_change_stock
+}
 
 struct Shop {
     world: World,
@@ -35,7 +41,8 @@ impl Shop {
         lines.collect()
     }
 
-    /// Returns the products by SKU, each with its `units` and the `listed` images of its imports.
+    /// Returns the products by SKU, each with its `units`, those `at` each location, its `backorder_limit`, and the `listed` images of its
+    /// imports.
     async fn products(&self) -> BTreeMap<String, Value> {
         let export = self.world.get_as(&self.key, "/v1/products/export");
         let mut products = BTreeMap::new();
@@ -50,8 +57,13 @@ impl Shop {
             products.get_mut(&list.sku).unwrap()["listed"] = json!(Vec::from_iter(images));
         }
         for row in self.world.stock.rows(skus).await.unwrap() {
-            if let Some(product) = products.get_mut(&row.sku).filter(|_| row.on_hand > 0) {
+            let product = products.get_mut(&row.sku).unwrap();
+            for (location, units) in row.locations() {
                 product["units"] = row.on_hand.into();
+                product["at"][location] = units.on_hand.into();
+            }
+            if row.backorder_limit > 0 {
+                product["backorder_limit"] = row.backorder_limit.into();
             }
         }
         products
@@ -61,25 +73,74 @@ impl Shop {
         let products = self.products().await;
         let skus = Vec::from_iter(products.keys().map(String::as_str));
         let stored = self.world.catalog.products_by_sku(&skus, 1 << 24).await;
-        for product in stored.unwrap().into_iter().flatten() {
-            let path = format!("/v1/products/{}", product.id);
-            let request = self.world.request(Method::DELETE, &path);
-            let request = request.bearer_auth(&self.key).header("if-match", "*");
-            let status = request.status().await;
-            assert_eq!(status, StatusCode::NO_CONTENT);
+        let mut stored = Vec::from_iter(stored.unwrap().into_iter().flatten());
+        // Neither a component nor a product with backorders can be deleted.
+        stored.sort_by_key(|it| it.components.is_empty());
+        for product in stored {
+            if let Some(owed @ ..0) = products[&product.sku]["at"]["default"].as_i64() {
+                let path = format!("/v1/stock/{}/adjustments", product.sku);
+                self.post(&path, json!({"delta": -owed})).await;
+            }
+            self.delete(&format!("/v1/products/{}", product.id)).await;
         }
         assert!(self.products().await.is_empty());
+        for location in self.locations().await.as_array().unwrap() {
+            let path = format!("/v1/locations/{}", location["code"].as_str().unwrap());
+            if location["code"] == "default" {
+                let request = self
+                    .world
+                    .request(Method::PUT, &path)
+                    .bearer_auth(&self.key);
+                request.json(&json!({"name": "Default"})).fetch().ok().await;
+            } else {
+                self.delete(&path).await;
+            }
+        }
+    }
+
+    async fn locations(&self) -> Value {
+        let list = self.world.get_as(&self.key, "/v1/locations");
+        list.read_json().await["items"].take()
+    }
+
+    async fn post(&self, path: &str, body: Value) -> Value {
+        let response = self
+            .world
+            .post_as(&self.key, path)
+            .json(&body)
+            .fetch()
+            .await;
+        let (status, body) = (response.status(), response.json().await.unwrap());
+        assert!(status.is_success(), "{path}: {body}");
+        body
+    }
+
+    async fn delete(&self, path: &str) {
+        let request = self.world.overwrite(Method::DELETE, path);
+        let status = request.bearer_auth(&self.key).status().await;
+        assert_eq!(status, StatusCode::NO_CONTENT, "{path}");
+    }
+
+    /// Sells the units of a line such as `2 MUG`.
+    async fn sell(&self, line: &str) {
+        let (quantity, sku) = line.split_once(' ').unwrap();
+        let cart = json!({"lines": [{"sku": sku, "quantity": quantity.parse::<i64>().unwrap()}]});
+        let order = self.post("/v1/reservations", cart).await;
+        let commit = format!("/v1/reservations/{}/commit", id_of(&order));
+        self.post(&commit, json!({})).await;
     }
 
     /// Runs one import of `cases.txt`, first as a dry run. Returns the expectations that it misses.
     async fn step(&self, step: &str) -> Vec<String> {
         let (query, rest) = step.split_once('\n').unwrap();
         let lines = rest.lines().filter(|it| !it.starts_with('#'));
-        let (expected, rows): (Vec<_>, Vec<_>) = lines.partition(|it| it.starts_with(['=', '!']));
+        let (expected, rows): (Vec<_>, Vec<_>) =
+            lines.partition(|it| it.starts_with(['=', '!', '$']));
         let (query, file) = (query.trim(), rows.join("\n"));
-        let before = self.products().await;
+        let state = async || (self.products().await, self.locations().await);
+        let before = state().await;
         let foreseen = self.import(&format!("{query}&dry_run=true"), &file).await;
-        assert_eq!(self.products().await, before, "{step}");
+        assert_eq!(state().await, before, "{step}");
         let report = self.import(query, &file).await;
         let (text, products) = (json!(report).to_string(), self.products().await);
         let mut missed = Vec::new();
@@ -92,6 +153,10 @@ impl Shop {
         for line in expected {
             let is_met = match line.split_once(' ').unwrap() {
                 ("=", expected) => counts.map(Value::to_string).join("/") == expected,
+                ("$", sale) => {
+                    self.sell(sale).await;
+                    continue;
+                }
                 ("!", part) => text.contains(part),
                 ("!!", part) => !text.contains(part),
                 (sku, fields) => products.get(&sku[1..]).is_some_and(|product| {
@@ -111,11 +176,16 @@ impl Shop {
 }
 
 async fn a_later_file_changes_only_what_it_states(shop: Shop) {
+    run_cases(&shop, include_str!("later_imports/cases.txt")).await;
+}
+
+async fn no_order_of_files_doubles_a_quantity_or_undoes_a_sale(shop: Shop) {
+    run_cases(&shop, include_str!("later_imports/stock.txt")).await;
+}
+
+async fn run_cases(shop: &Shop, cases: &str) {
     let mut failures = Vec::new();
-    for case in include_str!("later_imports/cases.txt")
-        .split("\n\n")
-        .skip(1)
-    {
+    for case in cases.split("\n\n").skip(1) {
         let mut steps = case.split("\n>");
         let title = steps.next().unwrap();
         for step in steps {
@@ -138,4 +208,29 @@ async fn a_copy_in_another_batch_leaves_the_sku_to_the_original(shop: Shop) {
     let products = shop.products().await;
     assert_eq!(products["100"]["slug"], "mug");
     assert_eq!(products["mug-copy"]["price"]["amount"], 500);
+}
+
+async fn an_export_with_bundles_can_be_imported(shop: Shop) {
+    let mut kit = crate::world::product("A-KIT", "active");
+    kit["components"] = json!([{"sku": "Z-PART", "quantity": 2}]);
+    let between = (0..1_000).map(|n| crate::world::product(&format!("P{n}"), "active"));
+    let part = crate::world::product("Z-PART", "draft");
+    let lines = [kit].into_iter().chain(between).chain([part]);
+    let file = String::from_iter(lines.map(|it| format!("{it}\n")));
+    assert_eq!(shop.import("", &file).await[0]["summary"]["created"], 1_002);
+    let export = shop.world.get_as(&shop.key, "/v1/products/export");
+    let report = shop.import("replace=true", &export.read_text().await).await;
+    assert_eq!(report[0]["summary"]["unchanged"], 1_002, "{report:?}");
+    shop.post("/v1/stock/Z-PART/adjustments", json!({"delta": 5}))
+        .await;
+    shop.sell("2 A-KIT").await;
+    assert_eq!(shop.products().await["Z-PART"]["units"], 1);
+}
+
+async fn an_inventory_export_needs_the_right_to_change_stock(shop: Shop) {
+    let key = shop.world.key(&[Scope::CatalogWrite]).await;
+    let file = "Handle,Title,Option1 Name,Option1 Value,SKU,Location,On hand\nmug,Mug,,,,Shop,3";
+    let request = shop.world.post_as(&key, "/v1/products/import").body(file);
+    request.fetch().refused(403, "forbidden").await;
+    assert_eq!(shop.locations().await.as_array().unwrap().len(), 1);
 }

@@ -33,6 +33,10 @@ impl FromWorld for Shop {
             .ok()
             .await;
         let made = post("/v1/reservations", lines(1)).await;
+        let location = world
+            .request(Method::PUT, "/v1/locations/a")
+            .bearer_auth(&key);
+        assert_eq!(location.json(&json!({"name": "A"})).status().await, 201);
         let put = world.request(Method::PUT, "/v1/limits/a").bearer_auth(&key);
         assert_eq!(put.json(&limit()).status().await, 201);
         let tag = made.headers().get("etag");
@@ -51,7 +55,7 @@ impl Shop {
         let path = route.replace("/v1/products/{id}", &self.product);
         let mut path = path.replace("/v1/reservations/{id}", &self.cart);
         path = path.replace("{id}", "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11");
-        for name in ["{sku}", "{slug}", "{name}", "{queue}", "{key}"] {
+        for name in ["{sku}", "{slug}", "{code}", "{name}", "{queue}", "{key}"] {
             path = path.replace(name, "a");
         }
         let request = self.world.request(method.parse().unwrap(), &path);
@@ -124,7 +128,9 @@ async fn no_route_ignores_a_precondition(shop: Shop) {
             ("PUT", "/v1/products/{id}") => product("a", "active"),
             ("PUT", "/v1/limits/{name}") => limit(),
             (_, "/v1/stock/{sku}/adjustments") => json!({"delta": 1}),
-            (_, "/v1/stock/{sku}/low-stock") => json!({"threshold": 1}),
+            (_, "/v1/stock/{sku}/transfers") => {
+                json!({"from": "default", "to": "a", "quantity": 1})
+            }
             _ => json!({}),
         };
         let mut cases = vec![("If-Unmodified-Since", "Sat, 01 Jan 2000 00:00:00 GMT", 400)];
@@ -210,10 +216,10 @@ async fn the_retry_of_a_conditional_change_succeeds(mut shop: Shop) {
             ("PATCH", CART, "", lines(1)),
             ("POST", CART, &format!("/{end}"), json!({})),
             (
-                "PUT",
+                "PATCH",
                 "/v1/stock/a",
-                "/low-stock",
-                json!({"threshold": end.len() + usize::from(has_key) * 10}),
+                "",
+                json!({"low_stock": end.len() + usize::from(has_key) * 10}),
             ),
         ];
         for (number, (method, resource, action, body)) in changes.into_iter().enumerate() {

@@ -74,8 +74,8 @@ on_both_databases! {
 }
 
 async fn the_stock_moves_to_the_new_sku(shop: Shop) {
-    let threshold = json!({"threshold": 3});
-    let set = shop.send(Method::PUT, "/v1/stock/OLD/low-stock", threshold);
+    let threshold = json!({"low_stock": 3});
+    let set = shop.send(Method::PATCH, "/v1/stock/OLD", threshold);
     assert_eq!(set.await.status(), StatusCode::OK);
     assert_eq!(shop.rename("NEW").ok().await["sku"], "NEW");
     assert_eq!(shop.stock("NEW").await, Some((10, 3)));

@@ -193,7 +193,7 @@ impl<'a> Delivery<'a> {
 
 /// Whether an event would announce low or sold-out stock of a product that is always available.
 async fn is_false_shortage(host: &Host, r#type: &str, sku: &str) -> Result<bool, StoreError> {
-    if !matches!(r#type, "stock.low" | "stock.out") {
+    if !matches!(r#type, "stock.low" | "stock.backorder" | "stock.out") {
         return Ok(false);
     }
     let catalog = Catalog::new(&host.store, host.ids.clone());

@@ -34,7 +34,7 @@ fn write_product(product: &Option<Arc<CachedProduct>>) -> Vec<u8> {
     let status = status.and_then(|at| u8::try_from(at).ok());
     let mut bytes = Vec::with_capacity(HEADER + product.json.len());
     bytes.push(status.unwrap_or(u8::MAX));
-    bytes.push(product.has_private_attributes.into());
+    bytes.push(product.has_private_fields.into());
     bytes.extend_from_slice(&product.revision.version.to_le_bytes());
     bytes.extend_from_slice(&product.revision.updated_at.as_micros().to_le_bytes());
     bytes.extend_from_slice(&product.json);
@@ -54,7 +54,7 @@ fn read_product(bytes: &Bytes) -> Option<Option<Arc<CachedProduct>>> {
             updated_at: Timestamp::from_micros(i64::from_le_bytes(*updated_at)),
         },
         status: *Status::ALL.get(usize::from(*status))?,
-        has_private_attributes: *private != 0,
+        has_private_fields: *private != 0,
         json: bytes.slice(HEADER..),
         hash: body_hash(&bytes[HEADER..]),
     };
@@ -76,7 +76,7 @@ mod tests {
                     updated_at: Timestamp::from_micros(8),
                 },
                 status,
-                has_private_attributes: status == Status::Active,
+                has_private_fields: status == Status::Active,
             };
             let written = write_product(&Some(Arc::new(product.clone())));
             let read = read_product(&written.into()).flatten().unwrap();

@@ -1,7 +1,9 @@
 //! Imports of NDJSON and of shop files.
 
 mod galleries;
+mod inventory;
 
+use std::collections::HashMap;
 use std::fs::File;
 use std::io::{self, Cursor, ErrorKind};
 use std::path::PathBuf;
@@ -11,21 +13,25 @@ use async_trait::async_trait;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use serde_json::Value;
-use stanchion_catalog::shop_file::{self, DETECT_BYTES, Reader, ShopFileError, Variant, Warning};
+use stanchion_catalog::shop_file::{
+    self, DETECT_BYTES, Format, Inventory, Reader, ShopFileError, Variant, Warning,
+};
 use stanchion_catalog::{
-    CatalogError, Edit, FieldError, ImportError, ImportEvent, ImportFailure, ImportOptions,
-    ImportReport, ImportSummary, ImportTarget, ImportedImages, Precondition, Product,
+    BACKORDER_LIMIT, CatalogError, Edit, FieldError, ImportError, ImportEvent, ImportFailure,
+    ImportOptions, ImportReport, ImportSummary, ImportTarget, ImportedImages, NewProduct,
+    Precondition, Product, StatedStock, Upserted,
 };
 use stanchion_guard::Switch;
 use stanchion_jobs::JobsError;
 use stanchion_kernel::Timestamp;
-use stanchion_stock::{COUNT_CHUNK, Count, Counted, StockError};
+use stanchion_stock::{COUNT_CHUNK, Configure, Count, Counted, Refusal, StockError};
 use stanchion_store::{StoreError, Tx};
 use stanchion_web::guard::SwitchedOff;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::sync::mpsc;
 use tokio_util::io::{ReaderStream, StreamReader};
 
+use self::inventory::InventoryImport;
 use super::Products;
 use super::shop_files::{AdmittedFile, ShopFileQueue, Turn};
 use crate::images::StatedImages;
@@ -50,6 +56,8 @@ pub struct ImportInput {
     pub queue: ShopFileQueue,
     /// Currency of the prices in a shop file.
     pub currency: Option<String>,
+    /// Name of the location in an inventory export that is `default` here.
+    pub default_location: Option<String>,
     /// Further options.
     pub options: ImportOptions,
 }
@@ -63,6 +71,8 @@ pub struct Import {
 enum Source {
     Lines(Stream),
     ShopFile(Box<Reader<AdmittedFile>>, Turn),
+    /// An inventory export with the name of the default location.
+    Inventory(Box<Inventory<AdmittedFile>>, Option<String>),
 }
 
 impl Import {
@@ -76,6 +86,13 @@ impl Import {
         let (options, stream) = (input.options, Cursor::new(start).chain(input.stream));
         let refuse = |reason: &str| Err(ImportFailure::Options(reason.to_owned()));
         let currency = match (format, input.currency) {
+            (format, _)
+                if input.default_location.is_some() && format != Some(Format::ShopifyInventory) =>
+            {
+                return refuse(
+                    "the default location applies only to an inventory export of Shopify: leave it out",
+                );
+            }
             (None, None) if !options.set_stock && !options.change_currency => {
                 let source = Source::Lines(Box::new(stream));
                 return Ok(Self { source, options });
@@ -90,12 +107,13 @@ impl Import {
                     "the options to replace products and to allow duplicates apply only to NDJSON, and this is CSV: leave them out",
                 );
             }
+            (Some(Format::ShopifyInventory), _) => None,
             (_, None) => {
                 return refuse(
                     "a CSV export does not name its currency: add it, as in `--currency EUR` or `?currency=EUR`",
                 );
             }
-            (_, Some(currency)) => currency,
+            (_, currency) => currency,
         };
         let file = match input.file {
             Some(file) => file,
@@ -103,15 +121,25 @@ impl Import {
         };
         let turn = input.queue.wait().await;
         let file = AdmittedFile::new(file, &turn);
-        let open = move || Reader::open(file, &shop_file::Options { currency, now });
+        let open = move || match currency {
+            Some(currency) => Reader::open(file, &shop_file::Options { currency, now })
+                .map(|it| Source::ShopFile(Box::new(it), turn)),
+            None => Inventory::open(file)
+                .map(|it| Source::Inventory(Box::new(it), input.default_location)),
+        };
         let source = match tokio::task::spawn_blocking(open)
             .await
             .map_err(io::Error::other)?
         {
             Err(error @ ShopFileError::Currency(_)) => return refuse(&error.to_string()),
-            reader => Source::ShopFile(Box::new(reader.map_err(io::Error::from)?), turn),
+            source => source.map_err(io::Error::from)?,
         };
         Ok(Self { source, options })
+    }
+
+    /// Whether the import can change the quantities of existing products.
+    pub fn changes_stock(&self) -> bool {
+        self.options.set_stock || matches!(self.source, Source::Inventory(..))
     }
 
     /// Whether the input is read while it is imported, so that its position shows the progress.
@@ -180,12 +208,24 @@ impl Products {
         Ok(Box::pin(async move {
             let mut outcome = match source {
                 Source::Lines(input) => {
-                    let (chunks, target) = (
+                    let (chunks, checked) = (
                         ReaderStream::with_capacity(input, CHUNK_BYTES),
                         Arc::clone(&target),
                     );
-                    let input = StreamReader::new(chunks.map(move |it| target.check().and(it)));
-                    inner.catalog.import(input, options, events).await
+                    let input = StreamReader::new(chunks.map(move |it| checked.check().and(it)));
+                    inner
+                        .catalog
+                        .import(input, Some(target.clone()), options, events)
+                        .await
+                }
+                Source::Inventory(file, default_location) => {
+                    return InventoryImport::run(
+                        &target,
+                        file,
+                        (options.set_stock, default_location),
+                        &events,
+                    )
+                    .await;
                 }
                 Source::ShopFile(reader, _turn) => {
                     let target = Arc::clone(&target);
@@ -238,6 +278,27 @@ impl Target {
         self.warnings.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Counts the stock of existing products, or foresees the results in a dry run.
+    async fn count(&self, counts: &[Count]) -> Result<Vec<Counted>, CatalogError> {
+        let (sales, mut results) = (Sales::new(self.products.clone()), Vec::new());
+        for counts in counts.chunks(COUNT_CHUNK) {
+            if self.dry_run {
+                results.extend(
+                    self.products
+                        .stock()
+                        .preview_counts(counts)
+                        .await
+                        .map_err(to_catalog)?,
+                );
+            } else {
+                // Without a result, another client has just deleted or renamed the product.
+                let counted = sales.count(counts).await.map_err(to_catalog)?;
+                results.extend(counted.into_iter().map(|it| it.unwrap_or(Counted::Locked)));
+            }
+        }
+        Ok(results)
+    }
+
     fn warn(&self, new: Warning) {
         let mut warnings = self.warnings();
         match warnings.iter_mut().find(|it| it.kind == new.kind) {
@@ -273,7 +334,7 @@ impl ImportTarget for Target {
         if !self.dry_run {
             // A new option divides the units among several variants, so this one keeps only its part.
             let options = patch["options"].as_array().map_or(0, Vec::len);
-            if let Some((row, on_hand)) = row.zip(on_hand)
+            if let Some((row, on_hand)) = row.zip(on_hand.map(|it| it.max(0)))
                 && options > product.options.len()
                 && on_hand < row.on_hand
             {
@@ -281,55 +342,117 @@ impl ImportTarget for Target {
                     sku: row.sku,
                     on_hand,
                     expected: Some(row.on_hand),
+                    ..Count::default()
                 };
                 let counted = Sales::new(products.clone()).count(&[count]).await;
                 let counted = counted.map_err(to_catalog)?;
                 counted.into_iter().flatten().try_for_each(applied)?;
             }
-            let (same_sku, edit) = (Precondition::HasSku(old.clone()), Edit::Patch(patch));
-            let changed = products.change_product(product.id, &same_sku, Some(edit));
+            let (unchanged, edit) = (Precondition::same_stock(product), Edit::Patch(patch));
+            let changed = products.change_product(product.id, &unchanged, Some(edit));
             changed.await.map_err(to_catalog)?;
         }
         Ok(())
     }
 
-    async fn count(
-        &self,
-        tx: Option<&mut Tx>,
-        variants: &[&Variant],
-    ) -> Result<Vec<Result<(), CatalogError>>, CatalogError> {
-        let count = |variant: &&Variant| Count {
-            sku: variant.sku.clone(),
-            on_hand: variant.on_hand.unwrap_or_default(),
-            expected: None,
-        };
-        let (stock, counts) = (
-            self.products.stock(),
-            Vec::from_iter(variants.iter().map(count)),
-        );
+    async fn write_bundle(&self, sku: &str, edit: Edit) -> Result<Upserted, CatalogError> {
+        let products = &self.products;
         if self.dry_run {
-            let rows = stock
-                .rows(counts.iter().map(|it| it.sku.clone()).collect())
-                .await?;
-            let foresee = |count: &Count| {
-                let row = rows
-                    .iter()
-                    .find(|row| row.reserved > count.on_hand && row.sku == count.sku);
-                row.map_or(Ok(()), |row| applied(Counted::BelowReserved(row.clone())))
+            let row = products.stock().rows(vec![sku.to_owned()]).await?.pop();
+            return match row.filter(|row| row.locations().next().is_some()) {
+                Some(current) => Err(to_catalog(StockError::Refused(Refusal::HasUnits {
+                    current,
+                }))),
+                None => Ok(Upserted::Updated),
             };
-            return Ok(counts.iter().map(foresee).collect());
         }
-        if let Some(tx) = tx {
-            let counted = stock.count(&counts, Some("import"), Some(tx)).await;
-            return Ok(Vec::from_iter(
-                counted.map_err(to_catalog)?.into_iter().map(applied),
-            ));
+        let written = match (
+            products
+                .catalog()
+                .products_by_sku(&[sku], usize::MAX)
+                .await?
+                .pop()
+                .flatten(),
+            edit,
+        ) {
+            (Some(stored), edit) => {
+                let changed = products
+                    .change_product(stored.id, &Precondition::same_stock(&stored), Some(edit))
+                    .await;
+                changed.map(|_| Upserted::Updated)
+            }
+            (None, Edit::Replace(new)) => products.create(*new).await.map(|_| Upserted::Created),
+            (None, Edit::Patch(patch)) => products
+                .create(NewProduct::from_patch(&patch)?)
+                .await
+                .map(|_| Upserted::Created),
+        };
+        written.map_err(to_catalog)
+    }
+
+    async fn first_stock(&self, tx: &mut Tx, stocks: &[&StatedStock]) -> Result<(), CatalogError> {
+        let stock = self.products.stock();
+        let limits = Vec::from_iter(stocks.iter().filter_map(|it| new_limit(it, 0)));
+        if !limits.is_empty() {
+            let results = stock.configure_all(limits, tx).await.map_err(to_catalog)?;
+            results
+                .into_iter()
+                .try_for_each(|it| it.map(drop))
+                .map_err(to_catalog)?;
         }
+        let counts = Vec::from_iter(stocks.iter().filter_map(|it| new_count(it)));
+        let counted = stock.count(&counts, Some("import"), Some(tx)).await;
+        counted
+            .map_err(to_catalog)?
+            .into_iter()
+            .try_for_each(applied)
+    }
+
+    async fn later_stock(
+        &self,
+        stocks: &[StatedStock],
+    ) -> Result<Vec<Result<bool, CatalogError>>, CatalogError> {
+        let rows = self
+            .products
+            .stock()
+            .rows(stocks.iter().map(|it| it.sku.clone()).collect())
+            .await?;
+        let rows: HashMap<_, _> = rows.iter().map(|row| (&row.sku, row)).collect();
         let (sales, mut results) = (Sales::new(self.products.clone()), Vec::new());
-        for counts in counts.chunks(COUNT_CHUNK) {
-            let counted = sales.count(counts).await.map_err(to_catalog)?.into_iter();
-            // Without a result, another client has just deleted or renamed the product.
-            results.extend(counted.map(|it| applied(it.unwrap_or(Counted::Locked))));
+        for stock in stocks {
+            let row = rows.get(&stock.sku);
+            // The components of a bundle have limits of their own.
+            let limit = new_limit(stock, row.map_or(0, |it| it.backorder_limit))
+                .filter(|_| row.is_none_or(|it| it.components.is_empty()));
+            results.push(match limit {
+                Some(limit) if !self.dry_run => {
+                    match sales.configure(limit).await.map_err(to_catalog) {
+                        Err(error @ CatalogError::Store(_)) => return Err(error),
+                        result => result.map(|_| true),
+                    }
+                }
+                limit => Ok(limit.is_some()),
+            });
+        }
+        let counts = stocks
+            .iter()
+            .zip(&mut results)
+            .filter_map(|(it, result)| Some((new_count(it)?, result)));
+        let (counts, slots): (Vec<_>, Vec<_>) = counts.unzip();
+        for ((counted, count), slot) in self
+            .count(&counts)
+            .await?
+            .into_iter()
+            .zip(&counts)
+            .zip(slots)
+        {
+            // A dry run has not raised the limit that a negative quantity needs.
+            let lacks_limit = self.dry_run
+                && count.may_owe
+                && matches!((&counted, &*slot), (Counted::BelowReserved(_), Ok(true)));
+            if let (Err(error), false) = (applied(counted), lacks_limit) {
+                *slot = Err(error);
+            }
         }
         Ok(results)
     }
@@ -356,10 +479,34 @@ impl ImportTarget for Target {
     }
 }
 
+/// Returns the change of a backorder limit that a file asks for. A limit that the merchant has chosen stays.
+fn new_limit(stock: &StatedStock, present: i64) -> Option<Configure> {
+    let limit = match (stock.backorders?, present) {
+        (true, 0) => BACKORDER_LIMIT,
+        (false, BACKORDER_LIMIT) => 0,
+        _ => return None,
+    };
+    Some(Configure {
+        sku: stock.sku.clone(),
+        backorder_limit: Some(limit),
+        ..Configure::default()
+    })
+}
+
+fn new_count(stock: &StatedStock) -> Option<Count> {
+    stock.on_hand.map(|on_hand| Count {
+        sku: stock.sku.clone(),
+        on_hand,
+        may_owe: on_hand < 0,
+        ..Count::default()
+    })
+}
+
 fn applied(counted: Counted) -> Result<(), CatalogError> {
     let reason = match counted {
         Counted::Changed(_) | Counted::Unchanged(_) => return Ok(()),
         Counted::BelowReserved(row) => format!("{} units are reserved", row.reserved),
+        Counted::Refused(refusal) => refusal.to_string(),
         Counted::Invalid(invalid) => invalid.to_string(),
         Counted::Conflict(_) | Counted::Locked => "another client is changing the stock".to_owned(),
     };
@@ -383,6 +530,12 @@ fn to_catalog(error: impl Into<ShopError>) -> CatalogError {
         | ShopError::Jobs(JobsError::Store(error)) => error.into(),
         ShopError::Stock(error @ (StockError::Reserved { .. } | StockError::Busy { .. })) => {
             invalid("/sku", format!("cannot change now, because {error}"))
+        }
+        ShopError::Stock(StockError::Refused(refusal)) => {
+            invalid("/components", format!("cannot be set, because {refusal}"))
+        }
+        error @ (ShopError::UnknownSkus(_) | ShopError::Stock(StockError::TooManyLocations)) => {
+            invalid("/sku", format!("is rejected, because {error}"))
         }
         other => StoreError::Unavailable(other.to_string()).into(),
     }

@@ -6,11 +6,13 @@ use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse as _, Response};
 use serde::Serialize;
 use stanchion_catalog::{Price, Product, normalize_sku};
+use stanchion_stock::Line;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Parameters, unknown};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
+use crate::availability::Supply;
 use crate::problems::to_problem;
 use crate::routes::visibility::can_read;
 use crate::{Availability, Shop};
@@ -35,6 +37,9 @@ struct Offer {
     #[serde(skip_serializing_if = "Option::is_none")]
     compare_at_amount: Option<i64>,
     availability: Availability,
+    /// The contents of a bundle, without the products that the caller cannot read.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    components: Vec<Line>,
 }
 
 /// Get prices and availability, for example of a cart
@@ -73,16 +78,21 @@ pub(crate) async fn get_availability(
         .filter(|product| can_read(&caller, product.status))
         .filter(|product| shop.products.catalog().check_readable(product).is_ok())
         .collect();
-    let levels = Availability::read(shop.products.stock(), &products).await?;
-    let items = products
-        .into_iter()
-        .zip(levels)
-        .map(|(product, availability)| Offer {
+    let supply = Supply::of_products(&shop.products, &products)
+        .await
+        .map_err(to_problem)?;
+    let items = products.into_iter().map(|product| {
+        let components = supply.components(&product.sku);
+        let readable =
+            components.filter(|(_, status)| status.is_some_and(|it| can_read(&caller, it)));
+        Offer {
+            availability: supply.exact(&product),
+            components: readable.map(|(component, _)| component.clone()).collect(),
             sku: product.sku,
             price: product.price,
             compare_at_amount: product.compare_at_amount,
-            availability,
-        });
+        }
+    });
     let list = OfferList {
         items: items.collect(),
     };

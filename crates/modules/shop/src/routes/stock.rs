@@ -4,6 +4,7 @@ pub(crate) mod adjust;
 pub(crate) mod counts;
 pub(crate) mod get;
 pub(crate) mod list;
-pub(crate) mod low_stock;
 pub(crate) mod movements;
+pub(crate) mod patch;
 mod representation;
+pub(crate) mod transfer;

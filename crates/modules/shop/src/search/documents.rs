@@ -11,8 +11,9 @@ use utoipa::ToSchema;
 use crate::availability::Availability;
 
 /// The meaning of each availability in the index.
-pub(crate) const LEVELS: [Availability; 3] = [
+pub(crate) const LEVELS: [Availability; 4] = [
     Availability::SoldOut,
+    Availability::Backorder,
     Availability::Low,
     Availability::InStock,
 ];
@@ -112,7 +113,7 @@ fn variant(product: &Product, position: i64, shared_image: Option<&Image>) -> Va
         price: item.price.amount,
         currency: item.price.currency,
         status: product.status.to_string(),
-        is_always_available: !product.track_stock,
+        is_always_available: !product.track_stock && product.components.is_empty(),
         position,
     }
 }

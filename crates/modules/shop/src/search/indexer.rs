@@ -20,6 +20,7 @@ use stanchion_store::StoreError;
 use stanchion_store::feed::{ClientPosition, Consumer, Page};
 use tokio::time::sleep;
 
+use super::bundles::Bundles;
 use super::{Index, Inner, LEVELS, documents};
 use crate::catalog_cache::{ALL, PURGE};
 use crate::error::ShopError;
@@ -129,6 +130,7 @@ struct Indexer<'a> {
     /// Position in the feed at which the index was opened or built.
     start: ClientPosition,
     labels: Arc<BTreeMap<String, String>>,
+    bundles: Bundles,
     is_damaged: Arc<AtomicBool>,
     /// Monotonic times at which the indexer has begun to follow the feed, and of the last commit.
     following_since: Duration,
@@ -213,6 +215,7 @@ impl<'a> Indexer<'a> {
             writer,
             start,
             labels: Arc::default(),
+            bundles: Bundles::default(),
             is_damaged: Arc::default(),
             following_since: now,
             saved_at: now,
@@ -275,11 +278,15 @@ impl<'a> Indexer<'a> {
     }
 
     /// Replaces products and their whole groups. Returns whether one of them has a new category.
-    async fn replace(&self, ids: &[Uuid]) -> Result<bool, Failure> {
+    async fn replace(&mut self, ids: &[Uuid]) -> Result<bool, Failure> {
         let catalog = self.search.products.catalog();
         let (mut slugs, mut has_new_category) = (BTreeSet::new(), false);
         for ids in ids.chunks(PRODUCTS).map(<[_]>::to_vec) {
             let mut products = catalog.products(&ids).await?;
+            // `track_stock` of a component affects its bundles.
+            products
+                .iter()
+                .for_each(|it| self.bundles.sku_changed(&it.sku));
             let is_new = |name| !self.labels.contains_key(name);
             has_new_category |= products
                 .iter()
@@ -350,13 +357,23 @@ impl<'a> Indexer<'a> {
         .await
     }
 
-    async fn set_availability(&self, levels: Vec<(String, Level)>) -> Result<(), Failure> {
-        if levels.is_empty() {
+    /// Sets the levels of SKUs, and those of the bundles that depend on them.
+    async fn set_availability(&mut self, levels: Vec<(String, Level)>) -> Result<(), Failure> {
+        let mut known = Vec::new();
+        for (sku, level) in levels {
+            self.bundles.sku_changed(&sku);
+            match level {
+                Level::Bundle => self.bundles.bundle_changed(sku),
+                _ => known.push((sku, level.into())),
+            }
+        }
+        known.extend(self.bundles.refresh(&self.search.products).await?);
+        if known.is_empty() {
             return Ok(());
         }
         self.write(move |writer| {
-            for (sku, level) in levels {
-                let rank = LEVELS.iter().position(|known| *known == level.into());
+            for (sku, availability) in known {
+                let rank = LEVELS.iter().position(|level| *level == availability);
                 writer.set_availability(&sku, rank.unwrap_or(0) as u8);
             }
             Ok(())

@@ -13,6 +13,9 @@ stanchion_kernel::section! {
         attempts: u32 = StockConfig::default().attempts, Integer(1..=1_000);
         /// Interval at which expired reservations are released.
         sweep_ms: u64 = 500, Integer(10..=60_000);
+        /// Days after which movements are folded into opening balances, and finished reservations are deleted. Without it, the
+        /// ledger is kept forever.
+        retention_days: Option<u64> = None, Integer(45..=36_500);
     }
 }
 

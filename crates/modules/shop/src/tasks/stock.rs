@@ -1,13 +1,18 @@
-//! Expiry of reservations and of idempotency keys.
+//! Expiry of reservations, of idempotency keys and of the old part of the ledger.
 
 use std::time::Duration;
 
-use stanchion_stock::Stock;
+use stanchion_guard::Switch;
+use stanchion_stock::{Removed, Retention, Stock};
+
+use crate::Products;
 
 /// Maximum number of expired reservations that one transaction releases.
 const SWEEP_BATCH: u32 = 500;
 /// Interval at which stored responses of old requests are deleted.
 const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
+/// Interval at which the retention is applied. Each run looks at the oldest movement of every SKU.
+const RETENTION_INTERVAL: Duration = Duration::from_hours(6);
 
 /// Releases expired reservations at this interval, forever. Several servers can do so at the same time.
 pub(crate) async fn sweep(stock: Stock, interval: Duration) {
@@ -39,5 +44,32 @@ pub(crate) async fn prune(stock: Stock) {
                 tracing::warn!(%error, "cannot delete stored responses of old stock requests");
             }
         }
+    }
+}
+
+/// Removes the part of the ledger that is older than `keep`, forever. It pauses while the switch `read-only` is enabled.
+pub(crate) async fn retain(products: Products, keep: Duration) {
+    let (host, retention) = (products.host(), Retention::new(&products.host().store));
+    loop {
+        let mut pause = PRUNE_INTERVAL;
+        if !host.guard.mitigations.switch(&Switch::ReadOnly).is_enabled {
+            match retention.apply(keep).await {
+                Ok(Removed {
+                    movements,
+                    reservations,
+                }) => {
+                    tracing::info!(
+                        movements,
+                        reservations,
+                        "removed the old part of the stock ledger"
+                    );
+                    pause = RETENTION_INTERVAL;
+                }
+                Err(error) => {
+                    tracing::warn!(%error, "cannot remove the old part of the stock ledger");
+                }
+            }
+        }
+        tokio::time::sleep(pause).await;
     }
 }

@@ -37,7 +37,7 @@ fn count(sku: &str) -> Count {
     Count {
         sku: sku.to_owned(),
         on_hand: 3,
-        expected: None,
+        ..Count::default()
     }
 }
 
@@ -89,6 +89,7 @@ async fn a_product_that_never_had_stock_is_out_of_stock() {
         sku: "A-1".to_owned(),
         requested: 2,
         available: 0,
+        component: None,
     };
     assert_eq!(lines, [expected]);
 }

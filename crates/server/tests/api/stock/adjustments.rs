@@ -61,10 +61,10 @@ async fn each_count_is_applied_or_rejected_alone(shop: Shop) {
 async fn a_low_stock_threshold_is_set() {
     let shop = Shop::from_world(World::start().await).await;
     shop.receive("LAMP", 3).await;
-    let request = shop.world.request(Method::PUT, "/v1/stock/LAMP/low-stock");
+    let request = shop.world.request(Method::PATCH, "/v1/stock/LAMP");
     let response = request
         .bearer_auth(&shop.key)
-        .json(&json!({"threshold": 5}));
+        .json(&json!({"low_stock": 5}));
     let response: Value = response.read_json().await;
     assert_eq!(response["low_stock"], 5);
     assert_eq!(response["version"], 2);

@@ -15,9 +15,9 @@ on_both_databases! {
 async fn stock_is_listed_by_availability_and_hides_inactive_products(shop: Shop) {
     shop.receive("LAMP", 5).await;
     shop.receive("VASE", 5).await;
-    let low = shop.world.request(Method::PUT, "/v1/stock/VASE/low-stock");
+    let low = shop.world.request(Method::PATCH, "/v1/stock/VASE");
     low.bearer_auth(&shop.key)
-        .json(&json!({"threshold": 5}))
+        .json(&json!({"low_stock": 5}))
         .fetch()
         .ok()
         .await;
@@ -34,7 +34,7 @@ async fn stock_is_listed_by_availability_and_hides_inactive_products(shop: Shop)
     let invalid = shop.get("/v1/stock?state=gone").refused(400, "bad-request");
     assert_eq!(
         invalid.await["detail"],
-        "`state` must be one of `in_stock`, `low`, `sold_out`"
+        "`state` must be one of `sold_out`, `backorder`, `low`, `in_stock`"
     );
     let key = shop.world.key(&[Scope::StockRead]).await;
     let reader = Shop { key, ..shop };

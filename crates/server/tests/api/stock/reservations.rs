@@ -29,7 +29,10 @@ async fn units_are_received_reserved_sold_and_released(shop: Shop) {
     assert_eq!(settled["state"], "committed");
     assert_eq!(
         settled["lines"][0],
-        json!({"sku": "LAMP", "quantity": 4, "counted": true, "committed": 3})
+        json!({
+            "sku": "LAMP", "quantity": 4, "counted": true, "backordered": 0, "committed": 3,
+            "allocations": [{"location": "default", "quantity": 4, "committed": 3}],
+        })
     );
     assert_eq!(shop.quantities("LAMP").await, (7, 0, 7));
     let returned = shop.create_reservation("LAMP", 7).await;

@@ -1,7 +1,10 @@
 //! Test server and request helpers for stock and reservations.
 
+use std::time::Duration;
+
 use reqwest::{Method, Response, StatusCode};
 use serde_json::{Value, json};
+use stanchion_testkit::eventually;
 use stanchion_web::auth::Scope;
 
 use crate::world::{Fetch as _, FromWorld, Pending as _, World, header, id_of};
@@ -58,6 +61,51 @@ impl Shop {
             .json(&body)
             .fetch()
             .await
+    }
+
+    pub(super) async fn send(&self, method: Method, path: &str, body: Value) -> Response {
+        let request = self.world.request(method, path).bearer_auth(&self.key);
+        request.json(&body).fetch().await
+    }
+
+    pub(super) async fn delete_product(&self, sku: &str) -> Response {
+        let found = self.get(&format!("/v1/products?sku={sku}")).ok().await;
+        let path = format!("/v1/products/{}", id_of(&found["items"][0]));
+        self.world
+            .overwrite(Method::DELETE, &path)
+            .bearer_auth(&self.key)
+            .fetch()
+            .await
+    }
+
+    /// Checks all routes that show the availability of a product, whose slug is its SKU in lowercase. The cache and the search index
+    /// follow the stock through the change feed.
+    pub(super) async fn assert_availability(&self, sku: &str, level: &str) {
+        let in_stock = level != "sold_out";
+        for path in [
+            format!("/v1/availability?sku={sku}"),
+            format!("/v1/groups/{}", sku.to_lowercase()),
+            format!("/v1/search?q={sku}&in_stock={in_stock}"),
+        ] {
+            eventually(
+                &format!("{path} is {level}"),
+                Duration::from_secs(30),
+                || async {
+                    let shown = self.get(&path).ok().await;
+                    shown.pointer("/items/0").unwrap_or(&shown)["availability"] == level
+                },
+            )
+            .await;
+        }
+        let listed = self
+            .list_field(&format!("/v1/stock?state={level}"), "sku")
+            .await;
+        assert!(listed.as_array().unwrap().contains(&json!(sku)), "{listed}");
+    }
+
+    pub(super) async fn assert_sound(&self) {
+        let findings = stanchion_shop::audit(&self.world.catalog, &self.world.stock, 10).await;
+        assert_eq!(findings.unwrap(), []);
     }
 
     /// Applies a merge patch to the product with this SKU.

@@ -7,6 +7,7 @@ use stanchion_catalog::{AttributeValue, CatalogError, Image, Product, Status, gr
 use stanchion_store::StoreError;
 use utoipa::ToSchema;
 
+use crate::availability::Supply;
 use crate::{Availability, Products};
 
 /// The variants of a slug, with everything that a product page shows.
@@ -54,10 +55,13 @@ impl Group {
         if variants.is_empty() {
             return Ok(None);
         }
-        let levels = Availability::read(products.stock(), &variants).await?;
-        let best = [Availability::InStock, Availability::Low]
-            .into_iter()
-            .find(|level| levels.contains(level));
+        let supply = Supply::of_products(products, &variants).await?;
+        let levels = Vec::from_iter(
+            variants
+                .iter()
+                .map(|it| supply.announced(&it.sku, it.track_stock)),
+        );
+        let best = levels.iter().max().copied();
         Ok(Some(Self {
             slug,
             revision: group_revision(&variants),

@@ -12,7 +12,8 @@ use crate::problems::DeleteProblems;
 
 /// Delete a product
 ///
-/// Its SKU can be used again. Its stock is written off, so a product with reserved units cannot be deleted.
+/// Its SKU can be used again. Its stock is written off, so a product with reserved or owed units cannot be deleted. Neither can
+/// a component of a bundle.
 #[utoipa::path(delete, path = "/v1/products/{id}", tag = "catalog",
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),

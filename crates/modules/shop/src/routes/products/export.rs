@@ -20,7 +20,7 @@ use crate::routes::visibility::can_read_inactive;
 ///
 /// The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If the
 /// database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
-/// export. Only callers with `catalog:write` get `private_attributes`.
+/// export. Only callers with `catalog:write` get `private_attributes` and `components`.
 #[utoipa::path(get, path = "/v1/products/export", tag = "catalog",
     params(("complete" = Option<bool>, Query, description = "Whether the lines are complete products with `id` and `version`, as in \
         `GET /v1/products/{id}`. An import ignores the additional fields")),

@@ -20,7 +20,7 @@ use crate::{Cached, CachedProduct, Freshness, Shop, Source};
 /// Callers without `catalog:write` see only active products. The response can come from the cache of the server, which contains all
 /// writes that this server has acknowledged. With `Cache-Control: no-cache`, it contains the writes of all servers. While the database
 /// is unavailable, it can be stale, unless the request has `Cache-Control: stale-if-error=0`. Only callers with `catalog:write` get
-/// `private_attributes`.
+/// `private_attributes` and `components`.
 #[utoipa::path(get, path = "/v1/products/{id}", tag = "catalog",
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),
@@ -62,7 +62,7 @@ pub(crate) async fn get_product(
         && found
             .value
             .as_ref()
-            .is_some_and(|product| product.has_private_attributes);
+            .is_some_and(|product| product.has_private_fields);
     if is_private {
         found = Box::pin(read_for_writer(&shop, &caller, id)).await?;
     }

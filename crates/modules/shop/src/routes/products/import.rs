@@ -70,7 +70,8 @@ type Outcome = Result<ImportReport, ImportError>;
 
 /// Import products
 ///
-/// The body is NDJSON, or the product CSV of Shopify or WooCommerce with at most 256 MiB. The first bytes decide.
+/// The body is NDJSON, or the product CSV of Shopify or WooCommerce with at most 256 MiB. The first bytes decide. It can
+/// also be the inventory CSV of Shopify, which needs the scope `stock:write`.
 ///
 /// NDJSON has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it
 /// changes only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while
@@ -85,11 +86,12 @@ type Outcome = Result<ImportReport, ImportError>;
             Missing fields then get their default values"),
         ("allow_duplicates" = Option<bool>, Query, description = "NDJSON: whether several lines can have the same SKU. The last \
             one wins. By default, only the first one is imported"),
-        ("currency" = Option<String>, Query, description = "CSV, required: ISO 4217 code of the prices"),
+        ("currency" = Option<String>, Query, description = "Product CSV, required: ISO 4217 code of the prices"),
         ("set_stock" = Option<bool>, Query, description = "CSV: whether quantities also apply to SKUs that exist already. It needs \
             the scope `stock:write`"),
         ("change_currency" = Option<bool>, Query, description = "CSV: whether stored products may get another currency. By default, \
             their rows are rejected"),
+        ("default_location" = Option<String>, Query, description = "Inventory CSV: name of the file's location that is `default` here"),
         ("dry_run" = Option<bool>, Query, description = "Whether to report without writing"),
     ),
     responses(
@@ -102,7 +104,7 @@ pub(crate) async fn import_products(
     parameters: Parameters,
     request: Request,
 ) -> Result<Response, Problem> {
-    let (options, currency) = read(parameters)?;
+    let (options, currency, default_location) = read(parameters)?;
     if options.set_stock && !caller.scopes.allows(Scope::StockWrite) {
         return Err(forbidden(Scope::StockWrite));
     }
@@ -122,12 +124,15 @@ pub(crate) async fn import_products(
         directory: shop.settings.media.directory(),
         queue: shop.shop_files.clone(),
         currency,
+        default_location,
         options,
     };
     let import = Import::open(input, shop.host.clock.now()).await;
-    let import = shop
-        .products
-        .import(import.map_err(|it| problem(&it))?, sender)?;
+    let import = import.map_err(|it| problem(&it))?;
+    if import.changes_stock() && !caller.scopes.allows(Scope::StockWrite) {
+        return Err(forbidden(Scope::StockWrite));
+    }
+    let import = shop.products.import(import, sender)?;
     let import = AbortOnDropHandle::new(tokio::spawn(import));
     let Some(first) = events.recv().await else {
         // The response has not started, so that an early failure can still set the status.
@@ -145,11 +150,13 @@ pub(crate) async fn import_products(
     Ok(ndjson(body))
 }
 
-/// Reads the options and the currency.
-fn read(parameters: Parameters) -> Result<(ImportOptions, Option<String>), Problem> {
+/// Reads the options, the currency and the default location.
+fn read(
+    parameters: Parameters,
+) -> Result<(ImportOptions, Option<String>, Option<String>), Problem> {
     let (mut replace, mut allow_duplicates, mut set_stock, mut dry_run, mut currency) =
         Default::default();
-    let mut change_currency = None;
+    let (mut change_currency, mut default_location) = (None, None);
     for (name, value) in parameters {
         match name.as_str() {
             "replace" => once(&mut replace, &name, boolean(&name, &value)?)?,
@@ -157,6 +164,7 @@ fn read(parameters: Parameters) -> Result<(ImportOptions, Option<String>), Probl
             "set_stock" => once(&mut set_stock, &name, boolean(&name, &value)?)?,
             "change_currency" => once(&mut change_currency, &name, boolean(&name, &value)?)?,
             "dry_run" => once(&mut dry_run, &name, boolean(&name, &value)?)?,
+            "default_location" => once(&mut default_location, &name, value)?,
             "currency" => once(&mut currency, &name, value)?,
             _ => return Err(unknown(&name)),
         }
@@ -168,7 +176,7 @@ fn read(parameters: Parameters) -> Result<(ImportOptions, Option<String>), Probl
         change_currency: change_currency.unwrap_or_default(),
         dry_run: dry_run.unwrap_or_default(),
     };
-    Ok((options, currency))
+    Ok((options, currency, default_location))
 }
 
 type Running = (mpsc::Receiver<ImportEvent>, AbortOnDropHandle<Outcome>);

@@ -64,13 +64,13 @@ pub(super) fn precondition(shop: &Shop, headers: &HeaderMap) -> Result<Precondit
 
 /// Writes a product with its private attributes. The hash, and so the entity tag, differs from that of the public document.
 pub(super) fn for_writer(product: &Product) -> Result<CachedProduct, CatalogError> {
-    let json = json(&product.with_private_attributes())?;
+    let json = json(&product.with_private_fields())?;
     Ok(CachedProduct {
         hash: body_hash(&json),
         json,
         revision: product.revision(),
         status: product.status,
-        has_private_attributes: product.private_attributes.reveal().is_some(),
+        has_private_fields: product.has_private_fields(),
     })
 }
 

@@ -26,6 +26,11 @@ pub(crate) struct ReservationInput {
     /// The units, with at most one line for each SKU.
     #[schema(min_items = 1, max_items = 100)]
     lines: Vec<Line>,
+    /// Codes of the locations from which units may be reserved, in order; by default all of them by priority. A location that has the
+    /// whole cart is preferred. Backorders need `default` in the list.
+    #[serde(default)]
+    #[schema(min_items = 1, max_items = 32)]
+    locations: Option<Vec<String>>,
     /// Lifetime of the reservation, from 1 second to 7 days. The default is 15 minutes.
     #[serde(default)]
     #[schema(minimum = 1, maximum = 604_800, example = 900)]
@@ -65,6 +70,13 @@ pub(crate) async fn create_reservation(
     let lines = super::checked(input.value.lines)?;
     let mut reserve = Reserve::new(lines);
     reserve.ttl = input.value.ttl_seconds.map(Duration::from_secs);
+    if input.value.locations.as_ref().is_some_and(Vec::is_empty) {
+        return Err(Problem::invalid(
+            "/locations",
+            "must not be empty: omit it to use all locations",
+        ));
+    }
+    reserve.locations = input.value.locations.unwrap_or_default();
     reserve.reference = input.value.reference;
     let change = async |key| {
         let made = shop.sales.reserve(Reserve { key, ..reserve }).await;

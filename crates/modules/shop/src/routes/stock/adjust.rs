@@ -31,6 +31,10 @@ pub(crate) struct AdjustmentInput {
         example = 25
     )]
     delta: i64,
+    /// Code of the location; the default is `default`.
+    #[serde(default)]
+    #[schema(example = "berlin")]
+    location: Option<String>,
     /// The reason of the change, for people.
     #[serde(default)]
     #[schema(min_length = 1, max_length = 200, example = "delivery 4711")]
@@ -39,7 +43,7 @@ pub(crate) struct AdjustmentInput {
 
 /// Adjust the stock level of a SKU
 ///
-/// Adds received units or corrects `on_hand`, which cannot be lower than the number of reserved units. With `If-Match`, the stock
+/// Adds received units or corrects `on_hand`, which cannot fall below the reserved units of the location. With `If-Match`, the stock
 /// is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response and changes nothing.
 #[utoipa::path(post, path = "/v1/stock/{sku}/adjustments", tag = "stock", request_body = AdjustmentInput,
     params(
@@ -67,6 +71,7 @@ pub(crate) async fn adjust_stock(
     let change = async |key| {
         let adjust = Adjust {
             delta: input.value.delta,
+            location: input.value.location,
             reason: input.value.reason,
             if_version: required_version(&shop.host, &sku, &headers)?,
             key,

@@ -8,7 +8,7 @@ use futures_util::stream::{self, StreamExt as _};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{Line, Lines, Reason, check_sku, normalize_sku};
 use stanchion_kernel::json::{self, JsonError};
-use stanchion_stock::{COUNT_CHUNK, Count, Counted, Hold, StockRow};
+use stanchion_stock::{COUNT_CHUNK, Count, Counted, DEFAULT_LOCATION, Hold, Refusal, StockRow};
 use stanchion_web::body;
 use stanchion_web::extract::require_media_type;
 use stanchion_web::problem::{NestedProblem, Problem, ProblemKind, ProblemSchema};
@@ -29,6 +29,7 @@ const WAITING: usize = 4;
 #[serde(deny_unknown_fields)]
 struct CountInput {
     sku: String,
+    location: Option<String>,
     on_hand: i64,
     expected: Option<i64>,
 }
@@ -63,7 +64,15 @@ pub(crate) enum CountReason {
     Invalid(String),
     /// No product has the SKU.
     UnknownSku,
-    /// The stock does not have the `expected` units.
+    /// No location has the code.
+    UnknownLocation,
+    /// The line has no `location`, although the SKU has units outside of `default`.
+    AmbiguousLocation,
+    /// The SKU is a bundle, which has no stock of its own.
+    Bundle,
+    /// `on_hand` is negative, and the line has no `expected` to confirm that it erases the owed units.
+    Owed(PresentStock),
+    /// The location does not have the `expected` units.
     Conflict(PresentStock),
     /// More units are reserved than were counted.
     BelowReserved(ReservedStock),
@@ -101,7 +110,7 @@ pub(crate) struct CountSummary {
 /// Set the stock levels of many SKUs
 ///
 /// The body has one JSON object per line, with the `sku`, the counted units `on_hand` including reserved ones, and optionally the
-/// `expected` previous value. Lines are applied in their order. The response is a stream: read it while sending the request. It has
+/// `location` and the `expected` previous value. Lines are applied in their order. The response is a stream: read it while sending the request. It has
 /// one line for each rejected line and ends with a line that contains the `summary`.
 #[utoipa::path(post, path = "/v1/stock/counts", tag = "stock",
     request_body(
@@ -188,23 +197,35 @@ impl Counting {
                 return Ok(());
             }
             let results = self.shop.sales.count(&counts).await?;
-            for (number, result) in numbers.into_iter().zip(results) {
-                if let Err(reason) = self.tally(result).await {
+            for ((number, count), result) in numbers.into_iter().zip(&counts).zip(results) {
+                if let Err(reason) = self.tally(count, result).await {
                     self.reject(number, reason).await;
                 }
             }
         }
     }
 
-    async fn tally(&mut self, result: Option<Counted>) -> Result<(), CountReason> {
+    async fn tally(&mut self, count: &Count, result: Option<Counted>) -> Result<(), CountReason> {
+        let location = count.location.as_deref().unwrap_or(DEFAULT_LOCATION);
+        let present = |row: &StockRow| PresentStock {
+            on_hand: row.at(location).on_hand,
+        };
         match result.ok_or(CountReason::UnknownSku)? {
             Counted::Changed(_) => self.summary.updated += 1,
             Counted::Unchanged(_) => self.summary.unchanged += 1,
-            Counted::Conflict(StockRow { on_hand, .. }) => {
-                return Err(CountReason::Conflict(PresentStock { on_hand }));
+            Counted::Conflict(row) => return Err(CountReason::Conflict(present(&row))),
+            Counted::Refused(refusal) => {
+                return Err(match refusal {
+                    Refusal::UnknownLocations { .. } => CountReason::UnknownLocation,
+                    Refusal::AmbiguousCount { .. } => CountReason::AmbiguousLocation,
+                    Refusal::IsBundle { .. } => CountReason::Bundle,
+                    Refusal::Owed { current } => CountReason::Owed(present(&current)),
+                    other => CountReason::Invalid(other.to_string()),
+                });
             }
-            Counted::BelowReserved(row @ StockRow { reserved, .. }) => {
-                let holds = self.shop.products.stock().holds(&row).await.ok();
+            Counted::BelowReserved(row) => {
+                let holds = self.shop.products.stock().holds(&row, location).await.ok();
+                let reserved = row.at(location).reserved;
                 return Err(CountReason::BelowReserved(ReservedStock {
                     reserved,
                     holds,
@@ -235,6 +256,8 @@ fn parse(text: Result<Vec<u8>, Reason>) -> Result<Count, String> {
     Ok(Count {
         sku,
         on_hand: input.on_hand,
+        location: input.location,
         expected: input.expected,
+        ..Count::default()
     })
 }

@@ -6,6 +6,7 @@ use stanchion_web::problem::{Problem, ProblemKind};
 
 use super::representation::StockView;
 use crate::Shop;
+use crate::availability::Supply;
 use crate::problems::to_problem;
 use crate::routes::extract::Sku;
 
@@ -25,13 +26,15 @@ pub(crate) async fn get_stock(
     State(shop): State<Arc<Shop>>,
     Sku(sku): Sku,
 ) -> Result<Response, Problem> {
-    let row = shop.products.stock().row(&sku).await.map_err(to_problem)?;
+    let supply = Supply::read(&shop.products, vec![sku.clone()])
+        .await
+        .map_err(to_problem)?;
     let catalog = shop.products.catalog();
     let found = catalog.products_by_sku(&[&sku], usize::MAX).await;
-    let view = match (found.map_err(to_problem)?.pop().flatten(), row) {
-        (Some(product), row) => StockView::of(product, row),
+    let view = match (found.map_err(to_problem)?.pop().flatten(), supply.row(&sku)) {
+        (Some(product), _) => StockView::of(product, &supply),
         // The row of an earlier product remains without units.
-        (None, Some(row)) if row.on_hand > 0 => StockView::from(row),
+        (None, Some(row)) if row.locations().next().is_some() => StockView::from(row.clone()),
         (None, _) => return Err(Problem::new(ProblemKind::NOT_FOUND)),
     };
     Ok(view.respond(&shop))

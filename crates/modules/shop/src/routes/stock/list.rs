@@ -1,4 +1,3 @@
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use axum::Json;
@@ -12,6 +11,7 @@ use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
 use super::representation::StockView;
+use crate::availability::Supply;
 use crate::problems::to_problem;
 use crate::routes::visibility::can_read;
 use crate::{Availability, Shop};
@@ -69,13 +69,12 @@ pub(crate) async fn list_stock(
             .is_empty(),
         None => false,
     };
-    let rows = shop.products.stock().rows(skus.clone()).await?.into_iter();
-    let mut rows: HashMap<_, _> = rows.map(|row| (row.sku.clone(), row)).collect();
+    let supply = Supply::read(&shop.products, skus.clone())
+        .await
+        .map_err(to_problem)?;
     let levels = products.into_iter().zip(skus).map(|(product, sku)| {
-        let row = rows.remove(&sku);
-        let is_wanted =
-            state.is_none_or(|state| state == Availability::of_product(&product, row.as_ref()));
-        (sku, is_wanted.then(|| StockView::of(product, row)))
+        let is_wanted = state.is_none_or(|state| state == supply.exact(&product));
+        (sku, is_wanted.then(|| StockView::of(product, &supply)))
     });
     let Page { items, next } = Page::of(levels, limit, has_more);
     Ok(Json(StockPage {

@@ -3,7 +3,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use serde::Serialize;
-use stanchion_stock::LedgerEntry;
+use stanchion_stock::{LedgerEntry, OpeningBalance, Retention};
 use stanchion_web::extract::{PageRequest, Parameters};
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
@@ -17,13 +17,16 @@ use crate::routes::extract::Sku;
 pub(crate) struct MovementPage {
     /// Movements, newest first.
     items: Vec<LedgerEntry>,
+    /// The sums of older movements that `stock.retention_days` has removed, by location; only on the last page.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    opening_balances: Vec<OpeningBalance>,
     /// Value of `cursor` for the next page; `null` on the last page.
     next_cursor: Option<String>,
 }
 
 /// List the movements of a SKU
 ///
-/// The movements add up to the stock level. They remain after the product is deleted, and an unknown SKU has none.
+/// The movements and the opening balances add up to the stock level. They remain after the product is deleted, and an unknown SKU has none.
 #[utoipa::path(get, path = "/v1/stock/{sku}/movements", tag = "stock",
     params(
         ("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64),
@@ -43,8 +46,16 @@ pub(crate) async fn list_movements(
     let PageRequest { limit, cursor } = parameters.page()?;
     let page = shop.products.stock().movements(&sku, cursor, limit).await;
     let page = page.map_err(to_problem)?;
+    let (mut items, mut opening_balances) = (page.items, Vec::new());
+    if page.next.is_none() && items.last().is_none_or(|oldest| oldest.version > 1) {
+        let retention = Retention::new(&shop.host.store);
+        opening_balances = retention.opening_balances(&sku).await.map_err(to_problem)?;
+        // Movements may have been folded since they were read.
+        items.retain(|item| opening_balances.iter().all(|it| it.version < item.version));
+    }
     Ok(Json(MovementPage {
-        items: page.items,
+        items,
+        opening_balances,
         next_cursor: page.next.map(|version| version.to_string()),
     }))
 }

@@ -4,11 +4,12 @@ use axum::response::Response;
 use serde::Serialize;
 use stanchion_catalog::Product;
 use stanchion_kernel::Timestamp;
-use stanchion_stock::StockRow;
+use stanchion_stock::{Line, StockRow, Units};
 use stanchion_web::conditional::versioned;
 use utoipa::ToSchema;
 
 use crate::Shop;
+use crate::availability::Supply;
 
 /// The stock level of a SKU.
 #[derive(Default, Serialize, ToSchema)]
@@ -19,12 +20,22 @@ pub(crate) struct StockView {
     /// `track_stock` of the product; only in responses to `GET`. If it is `false`, the product is available whatever its units.
     #[serde(skip_serializing_if = "Option::is_none")]
     track_stock: Option<bool>,
-    /// Units in the warehouse, including reserved ones.
+    /// Units at all locations, including reserved ones. Sold backorders can make it negative.
     on_hand: i64,
     /// Reserved units.
     reserved: i64,
-    /// Units that are on hand and not reserved.
+    /// Units that are on hand and not reserved; negative if more are owed. For a bundle, the number that the available units of its
+    /// counted components make up.
     available: i64,
+    /// Units that `default` has promised beyond its stock.
+    shortfall: i64,
+    /// Largest shortfall that reservations may cause.
+    backorder_limit: i64,
+    /// The locations at which units are on hand, reserved or owed: `default` first, then by code.
+    locations: Vec<LocationLevel>,
+    /// The contents of a bundle, which has no units of its own.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    components: Vec<Line>,
     /// Number of movements of this SKU.
     version: i64,
     /// Largest number of available units that is announced as low; 0 announces only sold-out stock.
@@ -35,13 +46,34 @@ pub(crate) struct StockView {
     updated_at: Option<Timestamp>,
 }
 
+/// The units of a SKU at one location.
+#[derive(Serialize, ToSchema)]
+struct LocationLevel {
+    /// Code of the location.
+    location: String,
+    /// Units at the location, including reserved ones.
+    on_hand: i64,
+    /// Reserved units.
+    reserved: i64,
+    /// Units that are on hand and not reserved. Only `default` can have fewer than 0.
+    available: i64,
+}
+
 impl StockView {
     /// The stock level of a product. It has no row before its first receipt.
-    pub(super) fn of(product: Product, row: Option<StockRow>) -> Self {
+    pub(super) fn of(product: Product, supply: &Supply) -> Self {
+        let own = supply
+            .row(&product.sku)
+            .cloned()
+            .map(Self::from)
+            .unwrap_or_default();
         Self {
+            available: supply
+                .available_bundles(&product.sku)
+                .unwrap_or(own.available),
             sku: product.sku,
             track_stock: Some(product.track_stock),
-            ..row.map(Self::from).unwrap_or_default()
+            ..own
         }
     }
 
@@ -53,13 +85,23 @@ impl StockView {
 
 impl From<StockRow> for StockView {
     fn from(row: StockRow) -> Self {
+        let level = |(location, units): (&str, Units)| LocationLevel {
+            location: location.to_owned(),
+            on_hand: units.on_hand,
+            reserved: units.reserved,
+            available: units.available(),
+        };
         Self {
             available: row.available(),
+            shortfall: row.shortfall(),
+            backorder_limit: row.backorder_limit,
+            locations: row.locations().map(level).collect(),
+            components: row.components,
             on_hand: row.on_hand,
             reserved: row.reserved,
             version: row.version,
             low_stock: row.low_stock,
-            updated_at: Some(row.updated_at),
+            updated_at: (row.version > 0).then_some(row.updated_at),
             sku: row.sku,
             track_stock: None,
         }

@@ -1,0 +1,202 @@
+//! Changes of a product that reach its stock: another SKU, other components, and the deletion.
+//!
+//! A bundle is recorded twice: as `components` of its product, which clients edit, and in its stock row, which sales lock. Both are
+//! written here, in one transaction.
+//!
+//! An edit of a kit locks the kit and then its tent, whereas a new SKU for the tent locks the tent and then the kit. So all these changes
+//! first take one common lock. Sales and other edits never need it.
+
+use serde_json::json;
+use stanchion_catalog::{
+    CatalogError, Component, Edit, FieldError, NewProduct, Precondition, Product,
+};
+use stanchion_kernel::Uuid;
+use stanchion_stock::Line;
+use stanchion_store::Tx;
+use stanchion_store::query::Query;
+
+use super::{ATTEMPTS, Products};
+use crate::error::ShopError;
+
+const LOCK: &str = "SELECT 1
+    FROM pg_advisory_xact_lock(hashtextextended('stanchion bundles', 0)) --? postgres";
+
+/// The result of a change.
+pub(crate) struct Changed {
+    /// The product afterwards; `None` if it is deleted.
+    pub(crate) product: Option<Product>,
+    /// Ids of the bundles in which its SKU was replaced.
+    pub(crate) bundles: Vec<Uuid>,
+}
+
+/// Whether an edit can change the SKU or the components of a product. Without the `current` product, every replacement can.
+pub(super) fn reaches_stock(edit: &Edit, current: Option<&Product>) -> bool {
+    match edit {
+        Edit::Patch(patch) => patch.get("sku").is_some() || patch.get("components").is_some(),
+        Edit::Replace(new) => {
+            current.is_none_or(|it| it.sku != new.sku || it.components != new.components)
+        }
+    }
+}
+
+impl Products {
+    /// Creates a product in a transaction, and records its components in the stock.
+    pub(super) async fn create_in(
+        &self,
+        tx: &mut Tx,
+        new: NewProduct,
+    ) -> Result<Product, ShopError> {
+        if new.components.is_empty() {
+            return Ok(self.catalog().create(Some(tx), new).await?);
+        }
+        lock_bundles(tx).await?;
+        let product = self.catalog().create(Some(tx), new).await?;
+        self.record_components(tx, &product).await?;
+        Ok(product)
+    }
+
+    /// Changes a product, or deletes it without an edit. The caller applies the write to the cache.
+    pub(crate) async fn change_product(
+        &self,
+        id: Uuid,
+        precondition: &Precondition,
+        edit: Option<Edit>,
+    ) -> Result<Changed, ShopError> {
+        let mut attempts = 1..ATTEMPTS;
+        loop {
+            match self.try_change(id, precondition, edit.clone()).await {
+                Err(error) if error.is_conflict() && attempts.next().is_some() => {
+                    tracing::debug!(%error, "repeating a change of a product");
+                }
+                outcome => return outcome,
+            }
+        }
+    }
+
+    async fn try_change(
+        &self,
+        id: Uuid,
+        precondition: &Precondition,
+        edit: Option<Edit>,
+    ) -> Result<Changed, ShopError> {
+        let (catalog, mut tx) = (self.catalog(), self.begin().await?);
+        // Most replacements keep the SKU and the components, and need not wait for the common lock.
+        if let Some(edit @ Edit::Replace(_)) = &edit {
+            if !reaches_stock(edit, Some(&catalog.lock_product(&mut tx, id).await?)) {
+                let product = Some(
+                    catalog
+                        .update(Some(&mut tx), id, precondition, edit.clone())
+                        .await?,
+                );
+                tx.commit().await?;
+                return Ok(Changed {
+                    product,
+                    bundles: Vec::new(),
+                });
+            }
+            tx.rollback().await?;
+            tx = self.begin().await?;
+        }
+        lock_bundles(&mut tx).await?;
+        let before = catalog.lock_product(&mut tx, id).await?;
+        let product = match edit {
+            Some(edit) => Some(
+                catalog
+                    .update(Some(&mut tx), id, precondition, edit)
+                    .await?,
+            ),
+            None => catalog
+                .delete(Some(&mut tx), id, precondition)
+                .await
+                .map(|_| None)?,
+        };
+        let (sku, mut bundles) = (product.as_ref().map(|it| it.sku.as_str()), Vec::new());
+        if sku != Some(&before.sku) {
+            if let Some(sku) = sku {
+                bundles = self.rename_component(&mut tx, &before.sku, sku).await?;
+            }
+            self.stock().rename(&before.sku, sku, &mut tx).await?;
+        }
+        // Unreadable components are read as none.
+        if let Some(product) = product
+            .as_ref()
+            .filter(|it| it.components != before.components || !before.unreadable.is_empty())
+        {
+            self.record_components(&mut tx, product).await?;
+        }
+        tx.commit().await?;
+        if sku != Some(&before.sku) {
+            self.0
+                .statuses
+                .remove([before.sku.as_str()].into_iter().chain(sku));
+        }
+        Ok(Changed { product, bundles })
+    }
+
+    /// Checks that the components of a product exist, and writes them to its stock row.
+    async fn record_components(&self, tx: &mut Tx, product: &Product) -> Result<(), ShopError> {
+        let skus = Vec::from_iter(product.components.iter().map(|it| it.sku.as_str()));
+        let known = self.catalog().lock_skus(tx, &skus, true).await?;
+        let unknown = skus
+            .iter()
+            .enumerate()
+            .filter(|(_, sku)| !known.iter().any(|it| it == *sku));
+        let errors = Vec::from_iter(unknown.map(|(at, sku)| FieldError {
+            pointer: format!("/components/{at}/sku"),
+            message: format!("must be the SKU of a product, and none has `{sku}`"),
+        }));
+        if !errors.is_empty() {
+            return Err(CatalogError::Invalid(errors).into());
+        }
+        let line = |it: &Component| Line {
+            sku: it.sku.clone(),
+            quantity: it.quantity,
+        };
+        let lines = product.components.iter().map(line).collect();
+        self.stock()
+            .set_components(&product.sku, lines, Some(tx))
+            .await?;
+        Ok(())
+    }
+
+    /// Replaces a SKU in the products of its bundles, and returns their ids.
+    async fn rename_component(
+        &self,
+        tx: &mut Tx,
+        old: &str,
+        new: &str,
+    ) -> Result<Vec<Uuid>, ShopError> {
+        let (catalog, mut ids) = (self.catalog(), Vec::new());
+        for sku in self.stock().bundles_of(old, tx).await? {
+            // The common lock keeps its SKU and its components as they are, so it can be read outside of the transaction.
+            let Some(mut bundle) = catalog
+                .products_by_sku(&[&sku], usize::MAX)
+                .await?
+                .pop()
+                .flatten()
+            else {
+                continue;
+            };
+            bundle
+                .components
+                .iter_mut()
+                .filter(|it| it.sku == old)
+                .for_each(|it| new.clone_into(&mut it.sku));
+            let edit = Edit::Patch(json!({"components": bundle.components}));
+            ids.push(
+                catalog
+                    .update(Some(tx), bundle.id, &Precondition::Exists, edit)
+                    .await?
+                    .id,
+            );
+        }
+        Ok(ids)
+    }
+}
+
+async fn lock_bundles(tx: &mut Tx) -> Result<(), ShopError> {
+    Query::new("product_lock_bundles", LOCK)
+        .run_in(tx, |_| Ok(()))
+        .await?;
+    Ok(())
+}

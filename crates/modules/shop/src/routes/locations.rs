@@ -1,0 +1,131 @@
+//! Places that keep stock.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{FromRequestParts, State};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use serde::{Deserialize, Serialize};
+use stanchion_stock::Location;
+use stanchion_web::extract::{Strict, named};
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::{IntoParams, ToSchema};
+
+use crate::Shop;
+use crate::problems::{DeleteLocationProblems, LocationProblems, PutLocationProblems, to_problem};
+
+/// Code of a location in a path.
+#[derive(IntoParams)]
+#[into_params(names("code"), parameter_in = Path)]
+pub(crate) struct Code(
+    /// Code of the location
+    #[param(pattern = "^[a-z0-9][a-z0-9_-]{0,31}$", example = "berlin")]
+    String,
+);
+
+impl<S: Send + Sync> FromRequestParts<S> for Code {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        named(parts, state, Some).await.map(Self)
+    }
+}
+
+/// All locations.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct LocationList {
+    /// At most 32 locations, in the order in which reservations try them.
+    items: Vec<Location>,
+}
+
+/// The fields of a location that clients set.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct LocationInput {
+    /// Ignored if it is the code in the path, so that a client can send a location back.
+    #[serde(default)]
+    code: Option<String>,
+    /// Name for people.
+    #[schema(min_length = 1, max_length = 200, example = "Berlin warehouse")]
+    name: String,
+    /// Reservations try locations with a lower number first. The default is 0.
+    #[serde(default)]
+    priority: i32,
+}
+
+/// List locations
+///
+/// The location `default` always exists.
+#[utoipa::path(get, path = "/v1/locations", tag = "stock",
+    responses((status = 200, description = "All locations", body = LocationList)))]
+pub(crate) async fn list_locations(
+    State(shop): State<Arc<Shop>>,
+) -> Result<Json<LocationList>, Problem> {
+    let items = shop.sales.locations().list().await.map_err(to_problem)?;
+    Ok(Json(LocationList { items }))
+}
+
+/// Get a location
+#[utoipa::path(get, path = "/v1/locations/{code}", tag = "stock", params(Code),
+    responses((status = 200, description = "The location", body = Location), LocationProblems))]
+pub(crate) async fn get_location(
+    State(shop): State<Arc<Shop>>,
+    Code(code): Code,
+) -> Result<Json<Location>, Problem> {
+    let all = shop.sales.locations().list().await.map_err(to_problem)?;
+    let location = all.into_iter().find(|location| location.code == code);
+    Ok(Json(location.ok_or(ProblemKind::NOT_FOUND)?))
+}
+
+/// Create or replace a location
+///
+/// A new priority applies to later reservations. Existing ones keep their allocations.
+#[utoipa::path(put, path = "/v1/locations/{code}", tag = "stock", params(Code), request_body = LocationInput,
+    responses(
+        (status = 200, description = "Replaced location", body = Location),
+        (status = 201, description = "New location", body = Location),
+        PutLocationProblems,
+    ))]
+pub(crate) async fn replace_location(
+    State(shop): State<Arc<Shop>>,
+    Code(code): Code,
+    input: Strict<LocationInput>,
+) -> Result<(StatusCode, Json<Location>), Problem> {
+    let LocationInput {
+        code: repeated,
+        name,
+        priority,
+    } = input.value;
+    if repeated.is_some_and(|repeated| repeated != code) {
+        return Err(Problem::invalid(
+            "/code",
+            "cannot change: create another location, and transfer the units",
+        ));
+    }
+    let location = Location {
+        code,
+        name,
+        priority,
+    };
+    let status = match shop.sales.put_location(&location).await? {
+        true => StatusCode::CREATED,
+        false => StatusCode::OK,
+    };
+    Ok((status, Json(location)))
+}
+
+/// Delete a location without units
+///
+/// Its movements remain in the ledger. The location `default` cannot be deleted.
+#[utoipa::path(delete, path = "/v1/locations/{code}", tag = "stock", params(Code),
+    responses((status = 204, description = "Deleted"), DeleteLocationProblems))]
+pub(crate) async fn delete_location(
+    State(shop): State<Arc<Shop>>,
+    Code(code): Code,
+) -> Result<StatusCode, Problem> {
+    match shop.sales.delete_location(&code).await? {
+        true => Ok(StatusCode::NO_CONTENT),
+        false => Err(ProblemKind::NOT_FOUND.into()),
+    }
+}

@@ -1,0 +1,70 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::Response;
+use serde::Deserialize;
+use stanchion_stock::Configure;
+use stanchion_web::conditional::required_version;
+use stanchion_web::describe::OptionalIfMatch;
+use stanchion_web::extract::Strict;
+use stanchion_web::json::not_null;
+use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::ToSchema;
+
+use super::representation::StockView;
+use crate::problems::StockSettingsProblems;
+use crate::routes::extract::Sku;
+use crate::{Shop, ShopError};
+
+/// Settings of the stock of a SKU. Missing fields keep their values.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct StockPatch {
+    /// Largest number of available units that is announced as low; 0 announces only sold-out stock.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(
+        nullable = false,
+        minimum = 0,
+        maximum = 1_000_000_000_000_i64,
+        example = 5
+    )]
+    low_stock: Option<i64>,
+    /// Number of units that may be promised beyond the stock; 0 allows no backorders.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false, minimum = 0, maximum = 1_000_000_000, example = 20)]
+    backorder_limit: Option<i64>,
+}
+
+/// Update the low-stock threshold or the backorder limit of a SKU
+///
+/// The SKU need not have received units yet. A lower limit always succeeds: it stops new backorders, and the existing ones can still be
+/// committed.
+#[utoipa::path(patch, path = "/v1/stock/{sku}", tag = "stock",
+    request_body(content((StockPatch = "application/merge-patch+json"), (StockPatch = "application/json")),
+        description = "Fields to change"),
+    params(("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64), OptionalIfMatch),
+    responses(
+        (status = 200, description = "New stock level", body = StockView, headers(
+            ("ETag" = String, description = "Current version of the stock level"),
+        )),
+        StockSettingsProblems,
+    ))]
+pub(crate) async fn update_stock(
+    State(shop): State<Arc<Shop>>,
+    Sku(sku): Sku,
+    headers: HeaderMap,
+    input: Strict<StockPatch>,
+) -> Result<Response, Problem> {
+    let configure = Configure {
+        if_version: required_version(&shop.host, &sku, &headers)?,
+        sku,
+        low_stock: input.value.low_stock,
+        backorder_limit: input.value.backorder_limit,
+        key: None,
+    };
+    match shop.sales.configure(configure).await {
+        Err(ShopError::UnknownSkus(_)) => Err(ProblemKind::NOT_FOUND.into()),
+        row => Ok(StockView::from(row?).respond(&shop)),
+    }
+}

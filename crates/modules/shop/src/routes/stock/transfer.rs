@@ -1,0 +1,92 @@
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::Response;
+use serde::Deserialize;
+use stanchion_stock::{StockRow, Transfer};
+use stanchion_web::auth::Caller;
+use stanchion_web::conditional::required_version;
+use stanchion_web::describe::{IdempotencyKey, OptionalIfMatch};
+use stanchion_web::extract::Strict;
+use stanchion_web::idempotency;
+use stanchion_web::problem::Problem;
+use utoipa::ToSchema;
+
+use super::representation::StockView;
+use crate::Shop;
+use crate::problems::{StockProblems, to_problem};
+use crate::routes::extract::Sku;
+use crate::routes::replay::once_in_stock;
+
+/// A move of units from one location to another.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Transfer)]
+pub(crate) struct TransferInput {
+    /// Code of the location that loses the units.
+    #[schema(example = "default")]
+    from: String,
+    /// Code of the location that receives them.
+    #[schema(example = "berlin")]
+    to: String,
+    /// Number of units.
+    #[schema(minimum = 1, maximum = 1_000_000_000_000_i64, example = 10)]
+    quantity: i64,
+    /// The reason of the transfer, for people.
+    #[serde(default)]
+    #[schema(min_length = 1, max_length = 200, example = "shipment 17")]
+    reason: Option<String>,
+}
+
+/// Transfer units to another location
+///
+/// Only available units can move, because reservations keep their locations. Both movements are stored together or not at all. With an
+/// `Idempotency-Key`, a retry returns the first response and changes nothing.
+#[utoipa::path(post, path = "/v1/stock/{sku}/transfers", tag = "stock", request_body = TransferInput,
+    params(
+        ("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64),
+        IdempotencyKey,
+        OptionalIfMatch,
+    ),
+    responses(
+        (status = 200, description = "New stock level", body = StockView, headers(
+            ("ETag" = String, description = "Current version of the stock level"),
+        )),
+        (status = 404, description = "The SKU is invalid (`not-found`)", body = stanchion_web::problem::ProblemSchema,
+            content_type = "application/problem+json"),
+        StockProblems,
+    ))]
+pub(crate) async fn transfer_stock(
+    State(shop): State<Arc<Shop>>,
+    Sku(sku): Sku,
+    caller: Caller,
+    headers: HeaderMap,
+    input: Strict<TransferInput>,
+) -> Result<Response, Problem> {
+    let route = "POST /v1/stock/{sku}/transfers";
+    let key = idempotency::key(&caller, route, Some(&sku), &headers, &input.bytes)?;
+    let TransferInput {
+        from,
+        to,
+        quantity,
+        reason,
+    } = input.value;
+    let change = async |key| {
+        let if_version = required_version(&shop.host, &sku, &headers)?;
+        let transfer = Transfer {
+            sku,
+            from,
+            to,
+            quantity,
+            reason,
+            if_version,
+            key,
+        };
+        Ok(StockView::from(shop.sales.transfer(transfer).await?).respond(&shop))
+    };
+    let replay = async |outcome| {
+        Ok(StockView::from(StockRow::try_from(outcome).map_err(to_problem)?).respond(&shop))
+    };
+    once_in_stock(&shop, key, change, replay).await
+}

@@ -1,0 +1,191 @@
+//! Products that consist of others.
+
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+
+use super::shop::{Shop, one_line};
+use crate::world::{Fetch as _, Pending as _, id_of, merged, product};
+
+on_both_databases! {
+    a_kit_follows_its_components
+    a_kit_is_edited_renamed_and_deleted
+    invalid_bundles_change_nothing
+}
+
+fn kit(sku: &str, components: &Value) -> Value {
+    merged(
+        product(sku, "active"),
+        &json!({"slug": sku.to_lowercase(), "components": components}),
+    )
+}
+
+async fn a_kit_follows_its_components(shop: Shop) {
+    shop.world.product(&shop.key, "SECRET", "draft").await;
+    let components = json!([{"sku": "SECRET", "quantity": 1}, {"sku": "LAMP", "quantity": 2}]);
+    let body = merged(kit("KIT", &components), &json!({"track_stock": false}));
+    let made = shop.post("/v1/products", Some("kit"), body).created().await;
+    let path = format!("/v1/products/{}", id_of(&made));
+    assert_eq!(shop.get(&path).ok().await["components"], components);
+    shop.receive("LAMP", 3).await;
+    shop.assert_availability("KIT", "sold_out").await;
+    shop.edit_product("SECRET", json!({"track_stock": false}))
+        .ok()
+        .await;
+    shop.assert_availability("KIT", "in_stock").await;
+    assert_eq!(shop.quantities("KIT").await, (0, 0, 1));
+
+    for public in [
+        &path,
+        "/v1/products",
+        "/v1/groups/kit",
+        "/v1/search?q=KIT",
+        "/v1/availability?sku=KIT",
+    ] {
+        let text = shop.world.get(public).read_text().await;
+        assert!(text.contains("KIT") && !text.contains("SECRET"), "{text}");
+    }
+    // A line that is not for sale does not hide the short one.
+    for (other, quantity) in [("LAMP", 2), ("OLD", 1)] {
+        let cart = json!([{"sku": "KIT", "quantity": 2}, {"sku": other, "quantity": quantity}]);
+        let refused = shop
+            .reserve(None, cart)
+            .refused(409, "insufficient-stock")
+            .await;
+        assert_eq!(
+            [
+                &refused["lines"][0]["sku"],
+                &refused["lines"][0]["component"]
+            ],
+            ["KIT", "LAMP"]
+        );
+    }
+    shop.create_reservation("KIT", 1).await;
+    let offer = shop
+        .world
+        .get("/v1/availability?sku=KIT")
+        .fetch()
+        .ok()
+        .await;
+    assert_eq!(
+        offer["items"][0]["availability"], "sold_out",
+        "one lamp is not enough"
+    );
+    assert_eq!(offer["items"][0]["components"], one_line("LAMP", 2));
+    let last = shop.create_reservation("LAMP", 1).await;
+    shop.assert_availability("KIT", "sold_out").await;
+    shop.settle(&last, "release").ok().await;
+    shop.receive("LAMP", 1).await;
+    shop.assert_availability("KIT", "in_stock").await;
+    shop.assert_sound().await;
+}
+
+async fn a_kit_is_edited_renamed_and_deleted(shop: Shop) {
+    shop.receive("LAMP", 4).await;
+    shop.receive("VASE", 4).await;
+    let made = shop
+        .post("/v1/products", None, kit("KIT", &one_line("LAMP", 2)))
+        .created()
+        .await;
+    let path = format!("/v1/products/{}", id_of(&made));
+    let order = shop.create_reservation("KIT", 1).await;
+    let replacement = merged(
+        made,
+        &json!({"sku": "SET", "slug": "set", "components": one_line("VASE", 1)}),
+    );
+    shop.world
+        .overwrite(Method::PUT, &path)
+        .bearer_auth(&shop.key)
+        .json(&replacement)
+        .fetch()
+        .ok()
+        .await;
+    shop.settle(&order, "commit").ok().await;
+    assert_eq!(
+        [shop.quantities("LAMP").await, shop.quantities("VASE").await],
+        [(2, 0, 2), (4, 0, 4)]
+    );
+
+    let before = shop.get(&path).ok().await;
+    shop.edit_product("VASE", json!({"sku": "URN"})).ok().await;
+    let after = shop.get(&path).ok().await;
+    assert_eq!(after["components"], one_line("URN", 1));
+    assert_ne!(after["version"], before["version"]);
+    let order = shop.create_reservation("SET", 4).await;
+    shop.assert_availability("SET", "sold_out").await;
+    shop.settle(&order, "release").ok().await;
+    shop.assert_availability("SET", "in_stock").await;
+
+    shop.patch(&path, json!({"components": null})).ok().await;
+    shop.assert_availability("SET", "sold_out").await;
+    shop.patch(&path, json!({"components": one_line("URN", 2)}))
+        .ok()
+        .await;
+    for sku in ["SET", "URN"] {
+        assert_eq!(
+            shop.delete_product(sku).await.status(),
+            StatusCode::NO_CONTENT
+        );
+    }
+    shop.assert_sound().await;
+}
+
+async fn invalid_bundles_change_nothing(shop: Shop) {
+    shop.receive("VASE", 1).await;
+    shop.post("/v1/products", None, kit("KIT", &one_line("LAMP", 1_000)))
+        .created()
+        .await;
+    let state = async || {
+        [
+            shop.get("/v1/products").ok().await,
+            shop.get("/v1/stock").ok().await,
+        ]
+    };
+    let before = state().await;
+    for (components, pointer) in [
+        (one_line("SET", 1), "/components/0/sku"),
+        (one_line("NONE", 1), "/components/0/sku"),
+        (one_line("LAMP", 0), "/components/0/quantity"),
+        (json!([{"sku": "LAMP"}]), "/components/0/quantity"),
+    ] {
+        shop.post("/v1/products", None, kit("SET", &components))
+            .invalid_at(pointer)
+            .await;
+    }
+    let contains = |sku| json!({"components": one_line(sku, 1)});
+    let (nested, limit) = (
+        kit("SET", &one_line("KIT", 1)),
+        json!({"backorder_limit": 1}),
+    );
+    let delivery = json!({"delta": 1});
+    for (response, reason) in [
+        (
+            shop.post("/v1/products", None, nested).await,
+            "nested_bundle",
+        ),
+        (
+            shop.edit_product("VASE", contains("LAMP")).await,
+            "has_units",
+        ),
+        (
+            shop.edit_product("LAMP", contains("VASE")).await,
+            "is_component",
+        ),
+        (shop.delete_product("LAMP").await, "is_component"),
+        (
+            shop.post("/v1/stock/KIT/adjustments", None, delivery).await,
+            "is_bundle",
+        ),
+        (shop.patch("/v1/stock/KIT", limit).await, "is_bundle"),
+    ] {
+        let problem = async { response }.refused(409, "bundle-conflict").await;
+        assert_eq!(problem["reason"], reason);
+    }
+    shop.patch("/v1/groups/kit", json!({"components": null}))
+        .invalid_at("/components")
+        .await;
+    shop.reserve(None, one_line("KIT", 1_000_000_000))
+        .invalid_at("/lines")
+        .await;
+    assert_eq!(state().await, before);
+    shop.assert_sound().await;
+}

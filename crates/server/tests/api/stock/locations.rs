@@ -1,0 +1,163 @@
+//! Locations, transfers and backorders.
+
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+
+use super::shop::{Shop, one_line};
+use crate::world::{Pending as _, id_of};
+
+on_both_databases! {
+    a_second_warehouse_is_opened_used_and_closed
+    a_backorder_is_sold_and_delivered
+}
+
+const BERLIN: &str = "/v1/locations/berlin";
+const TRANSFERS: &str = "/v1/stock/LAMP/transfers";
+
+fn transfer(from: &str, to: &str, quantity: i64) -> Value {
+    json!({"from": from, "to": to, "quantity": quantity})
+}
+
+async fn a_second_warehouse_is_opened_used_and_closed(shop: Shop) {
+    let berlin = shop
+        .send(
+            Method::PUT,
+            BERLIN,
+            json!({"name": "Berlin", "priority": -1}),
+        )
+        .created()
+        .await;
+    assert_eq!(
+        shop.send(Method::PUT, BERLIN, berlin.clone()).ok().await,
+        shop.get(BERLIN).ok().await
+    );
+    let default = json!({"code": "default", "name": "Default", "priority": 0});
+    assert_eq!(
+        shop.get("/v1/locations").ok().await["items"],
+        json!([berlin, default])
+    );
+    shop.send(Method::PUT, "/v1/locations/New York", json!({"name": "NY"}))
+        .refused(422, "validation")
+        .await;
+
+    shop.receive("LAMP", 5).await;
+    for _retry in 0..2 {
+        shop.post(TRANSFERS, Some("truck-1"), transfer("default", "berlin", 2))
+            .ok()
+            .await;
+    }
+    let order = shop.reserve(None, one_line("LAMP", 4)).created().await;
+    let allocations =
+        json!([{"location": "berlin", "quantity": 2}, {"location": "default", "quantity": 2}]);
+    assert_eq!(order["lines"][0]["allocations"], allocations);
+    let before = shop.get("/v1/stock/LAMP").ok().await;
+    assert_eq!(
+        before["locations"][1],
+        json!({"location": "berlin", "on_hand": 2, "reserved": 2, "available": 0})
+    );
+
+    send_invalid_requests(&shop).await;
+    assert_eq!(shop.get("/v1/stock/LAMP").ok().await, before);
+
+    shop.settle(&format!("/v1/reservations/{}", id_of(&order)), "commit")
+        .ok()
+        .await;
+    assert_eq!(
+        shop.send(Method::DELETE, BERLIN, Value::Null)
+            .await
+            .status(),
+        StatusCode::NO_CONTENT
+    );
+    shop.get(BERLIN).refused(404, "not-found").await;
+    let ledger = shop
+        .list_field("/v1/stock/LAMP/movements?", "location")
+        .await;
+    assert_eq!(
+        ledger,
+        json!([
+            "default", "berlin", "default", "berlin", "berlin", "default", "default"
+        ])
+    );
+    shop.assert_sound().await;
+}
+
+/// Expects a shop whose two lamps in Berlin are reserved.
+async fn send_invalid_requests(shop: &Shop) {
+    shop.post(TRANSFERS, None, transfer("berlin", "default", 1))
+        .refused(409, "stock-out-of-bounds")
+        .await;
+    shop.post(TRANSFERS, None, transfer("berlin", "berlin", 1))
+        .invalid_at("/to")
+        .await;
+    shop.post(TRANSFERS, None, transfer("default", "rome", 1))
+        .refused(422, "unknown-location")
+        .await;
+    for (locations, status, problem) in [
+        (json!(["rome"]), 422, "unknown-location"),
+        (json!([]), 422, "validation"),
+        (json!(["berlin", "berlin"]), 422, "validation"),
+        (json!(["berlin"]), 409, "insufficient-stock"),
+    ] {
+        let cart = json!({"lines": one_line("LAMP", 1), "locations": locations});
+        shop.post("/v1/reservations", None, cart)
+            .refused(status, problem)
+            .await;
+    }
+    let counts = [json!(null), json!("rome"), json!("berlin")]
+        .map(|it| json!({"sku": "LAMP", "location": it, "on_hand": 1}));
+    let counted = shop.post_ndjson("/v1/stock/counts", &counts).await;
+    assert_eq!(
+        [&counted[0]["reason"], &counted[1]["reason"]],
+        ["ambiguous_location", "unknown_location"]
+    );
+    assert_eq!(
+        counted[2]["reason"]["below_reserved"]["holds"][0]["quantity"],
+        2
+    );
+    for path in [BERLIN, "/v1/locations/default"] {
+        shop.send(Method::DELETE, path, Value::Null)
+            .refused(409, "location-in-use")
+            .await;
+    }
+}
+
+async fn a_backorder_is_sold_and_delivered(shop: Shop) {
+    shop.edit_product("LAMP", json!({"slug": "lamp"}))
+        .ok()
+        .await;
+    shop.patch("/v1/stock/NONE", json!({"backorder_limit": 1}))
+        .refused(404, "not-found")
+        .await;
+    shop.patch("/v1/stock/LAMP", json!({"backorder_limit": -1}))
+        .invalid_at("/backorder_limit")
+        .await;
+    shop.patch("/v1/stock/LAMP", json!({"backorder_limit": 3}))
+        .ok()
+        .await;
+    let stock = shop
+        .patch("/v1/stock/LAMP", json!({"low_stock": 2}))
+        .ok()
+        .await;
+    assert_eq!([&stock["backorder_limit"], &stock["low_stock"]], [3, 2]);
+    shop.assert_availability("LAMP", "backorder").await;
+
+    let order = shop.create_reservation("LAMP", 3).await;
+    assert_eq!(
+        shop.settle(&order, "commit").ok().await["lines"][0]["backordered"],
+        3
+    );
+    assert_eq!(shop.quantities("LAMP").await, (-3, 0, -3));
+    shop.assert_availability("LAMP", "sold_out").await;
+    let counted = shop
+        .post_ndjson("/v1/stock/counts", &[json!({"sku": "LAMP", "on_hand": 0})])
+        .await;
+    assert_eq!(counted[0]["reason"], json!({"owed": {"on_hand": -3}}));
+    assert_eq!(
+        shop.delete_product("LAMP").refused(409, "stock-owed").await["shortfall"],
+        3
+    );
+
+    assert_eq!(shop.receive("LAMP", 4).await["shortfall"], 0);
+    shop.assert_availability("LAMP", "low").await;
+    shop.assert_sound().await;
+}
