@@ -1,6 +1,6 @@
 import { money } from "./money.js";
 
-export const AVAILABILITY = { in_stock: "In stock", low: "Only a few left", sold_out: "Sold out" };
+export const AVAILABILITY = { in_stock: "In stock", low: "Only a few left", backorder: "Ships later", sold_out: "Sold out" };
 
 // Creates an element. Strings among the children become text nodes and are never parsed, so product data cannot inject a script.
 export function h(tag, attributes = {}, ...children) {

@@ -10,7 +10,7 @@ use stanchion_kernel::Entropy;
 pub use product::{Attribute, Attributes, Price, Product, Status, Variant};
 use vocabulary::{Category, Extra, Noun, VOCABULARY};
 
-/// Number of demo products.
+/// Number of generated demo products. The demo adds a bundle to them.
 pub const PRODUCTS: usize = 2_400;
 /// Seed of the demo products.
 pub const SEED: u64 = 20_261_124;
@@ -50,6 +50,38 @@ pub fn products(seed: u64, count: usize) -> impl Iterator<Item = Product> {
             ..variant(first, &categories[at], number)
         }
     })
+}
+
+/// Returns the demo's bundle, which is not among the [`products`], and the SKUs of its components.
+pub(crate) fn bundle() -> (Product, Vec<String>) {
+    let pans = products(SEED, PRODUCTS)
+        .filter(|it| it.category == "kitchen" && it.status == Status::Active);
+    let pans = Vec::from_iter(pans.take(2));
+    let amount = pans.iter().map(|it| it.price.amount).sum::<i64>();
+    let mut set = Product {
+        sku: "KIT-SET".to_owned(),
+        name: "Set of two pans".to_owned(),
+        description: format!(
+            "The set contains one {} and one {}.",
+            pans[0].name, pans[1].name
+        ),
+        compare_at_amount: Some(amount),
+        collections: vec![SALE],
+        ..pans[0].clone()
+    };
+    set.price.amount = amount / 1_000 * 900;
+    set.attributes.0.retain(|(name, _)| *name == "color");
+    set.variant = Some(Variant {
+        slug: slug(&set),
+        options: &[],
+        position: 0,
+    });
+    (set, pans.into_iter().map(|it| it.sku).collect())
+}
+
+/// Returns all products of the demo, the oldest first.
+pub(crate) fn catalog() -> impl Iterator<Item = Product> {
+    products(SEED, PRODUCTS).chain([bundle().0])
 }
 
 /// Derives the product with this number in its category from the first one of its group.

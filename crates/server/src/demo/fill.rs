@@ -5,11 +5,15 @@ use std::collections::HashSet;
 use anyhow::{Context as _, ensure};
 use futures_util::future::try_join_all;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
-use serde_json::json;
-use stanchion_catalog::{Catalog, CategoryEdit, NewProduct, ProductInput, Status, View};
+use serde_json::{Value, json};
+use stanchion_catalog::{
+    Catalog, CatalogError, CategoryEdit, NewProduct, ProductInput, Status, View,
+};
 use stanchion_kernel::Entropy;
-use stanchion_shop::Products;
-use stanchion_stock::{Adjust, Refusal, SetLowStock, Stock, StockError};
+use stanchion_shop::{Products, Sales, ShopError};
+use stanchion_stock::{
+    Adjust, Configure, DEFAULT_LOCATION, Location, Refusal, Stock, StockError, Transfer,
+};
 use stanchion_web::auth::{ApiKey, Scope};
 use stanchion_web::keys::{Keys, NewKey};
 
@@ -25,6 +29,10 @@ const VIEWED: usize = 23;
 const MAX_VIEWS: usize = 200;
 /// Threshold of low stock for the SKUs that have sold most of their units.
 const LOW_STOCK: i64 = 5;
+/// Backorder limit of some sold-out SKUs.
+const BACKORDER_LIMIT: i64 = 20;
+/// Code of the second location.
+const STORE: &str = "store";
 /// Number of keys in one query.
 const KEYS: u32 = 200;
 
@@ -44,7 +52,7 @@ pub(crate) async fn prepare(products: &Products, keys: &Keys) -> anyhow::Result<
             tracing::warn!(%error, "cannot fill the demo catalog");
             return new_key(keys, scopes).await;
         }
-        fill(products.catalog(), products.stock()).await?;
+        fill(products).await?;
     }
     // The keys of a server that has crashed are useless, but lists would show them as valid.
     for id in earlier {
@@ -54,16 +62,10 @@ pub(crate) async fn prepare(products: &Products, keys: &Keys) -> anyhow::Result<
     new_key(keys, scopes).await
 }
 
-async fn fill(catalog: &Catalog, stock: &Stock) -> anyhow::Result<()> {
-    let products = demo::products(demo::SEED, demo::PRODUCTS);
-    let products: Vec<_> = products
-        .map(|product| {
-            let input: ProductInput = serde_json::from_value(serde_json::to_value(product)?)?;
-            input
-                .check()
-                .map_err(|errors| anyhow::anyhow!("invalid demo product: {errors:?}"))
-        })
-        .collect::<anyhow::Result<_>>()?;
+async fn fill(shop: &Products) -> anyhow::Result<()> {
+    let catalog = shop.catalog();
+    let products = demo::products(demo::SEED, demo::PRODUCTS).map(|it| to_new(json!(it)));
+    let products: Vec<_> = products.collect::<anyhow::Result<_>>()?;
     add_categories(catalog)
         .await
         .context("cannot add the demo categories")?;
@@ -73,9 +75,15 @@ async fn fill(catalog: &Catalog, stock: &Stock) -> anyhow::Result<()> {
             .await
             .context("cannot fill the demo catalog")?;
     }
-    add_stock(stock, &products)
+    add_locations(shop)
+        .await
+        .context("cannot add the demo locations")?;
+    add_stock(shop.stock(), &products)
         .await
         .context("cannot add the demo stock")?;
+    add_bundle(shop)
+        .await
+        .context("cannot add the demo bundle")?;
     let viewed: Vec<&str> = products
         .iter()
         .step_by(VIEWED)
@@ -84,6 +92,40 @@ async fn fill(catalog: &Catalog, stock: &Stock) -> anyhow::Result<()> {
     view(catalog, &viewed).await?;
     tracing::info!(products = products.len(), "filled the demo catalog");
     Ok(())
+}
+
+fn to_new(product: Value) -> anyhow::Result<NewProduct> {
+    let input: ProductInput = serde_json::from_value(product)?;
+    input
+        .check()
+        .map_err(|errors| anyhow::anyhow!("invalid demo product: {errors:?}"))
+}
+
+async fn add_locations(shop: &Products) -> Result<(), ShopError> {
+    for (code, name, priority) in [(DEFAULT_LOCATION, "Warehouse", 0), (STORE, "City store", 1)] {
+        let (code, name) = (code.to_owned(), name.to_owned());
+        Sales::new(shop.clone())
+            .put_location(&Location {
+                code,
+                name,
+                priority,
+            })
+            .await?;
+    }
+    Ok(())
+}
+
+async fn add_bundle(shop: &Products) -> anyhow::Result<()> {
+    let (bundle, parts) = demo::bundle();
+    let mut bundle = json!(bundle);
+    bundle["components"] = parts
+        .iter()
+        .map(|sku| json!({"sku": sku, "quantity": 1}))
+        .collect();
+    match shop.create(to_new(bundle)?).await {
+        Ok(_) | Err(ShopError::Catalog(CatalogError::SkuTaken { .. })) => Ok(()),
+        Err(error) => Err(error.into()),
+    }
 }
 
 /// Creates the category tree. The categories of a level are written concurrently, so that they share a commit.
@@ -102,19 +144,36 @@ async fn add_categories(catalog: &Catalog) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Adds 20 to 219 units of each SKU that has no stock movement yet. Some SKUs then sell out, or sell down to low stock.
+/// What happens to a SKU after its first delivery.
+#[derive(Clone, Copy)]
+enum Fate {
+    /// This number of units moves to the store.
+    Shared(i64),
+    /// It is sold down to a few units or none, and can then be backordered up to the limit.
+    Sold { left: i64, backorder_limit: i64 },
+}
+
+/// Adds 20 to 219 units of each SKU that has no stock movement yet.
 async fn add_stock(stock: &Stock, products: &[NewProduct]) -> Result<(), StockError> {
     let amounts = Entropy::seeded(demo::SEED);
     let stocked = products.iter().enumerate().map(|(index, product)| {
         let delivered = 20 + i64::try_from(amounts.below(200)).unwrap_or_default();
-        let left = match index {
-            // Drills buy the first products by name.
-            _ if product.name.starts_with('A') => delivered,
-            _ if index % 19 == 7 => 0,
-            _ if index % 13 == 5 => 1 + delivered % LOW_STOCK,
-            _ => delivered,
+        let sold = |left, backorder_limit| {
+            Some(Fate::Sold {
+                left,
+                backorder_limit,
+            })
         };
-        stock_sku(stock, &product.sku, delivered, left)
+        let fate = match index {
+            // Drills buy the first products by name.
+            _ if product.name.starts_with('A') => None,
+            _ if index % 57 == 26 => sold(0, BACKORDER_LIMIT),
+            _ if index % 19 == 7 => sold(0, 0),
+            _ if index % 13 == 5 => sold(1 + delivered % LOW_STOCK, 0),
+            _ if index % 5 == 0 => Some(Fate::Shared(delivered / 4)),
+            _ => None,
+        };
+        stock_sku(stock, &product.sku, delivered, fate)
     });
     stream::iter(stocked)
         .buffer_unordered(BATCH)
@@ -122,32 +181,61 @@ async fn add_stock(stock: &Stock, products: &[NewProduct]) -> Result<(), StockEr
         .await
 }
 
-async fn stock_sku(stock: &Stock, sku: &str, delivered: i64, left: i64) -> Result<(), StockError> {
-    let adjust = async |version, delta, reason: &str| {
-        let adjust = Adjust {
-            sku: sku.to_owned(),
-            delta,
-            reason: Some(reason.to_owned()),
-            if_version: Some(version),
-            key: None,
-        };
-        match stock.adjust(adjust, None).await {
-            Ok(_) | Err(StockError::Refused(Refusal::VersionConflict { .. })) => Ok(()),
-            Err(error) => Err(error),
-        }
+/// Each step requires a version, so that an interrupted fill does not repeat it.
+async fn stock_sku(
+    stock: &Stock,
+    sku: &str,
+    delivered: i64,
+    fate: Option<Fate>,
+) -> Result<(), StockError> {
+    let once = |result| match result {
+        Ok(_) | Err(StockError::Refused(Refusal::VersionConflict { .. })) => Ok(()),
+        Err(error) => Err(error),
     };
-    adjust(0, delivered, "first delivery").await?;
-    if left < delivered {
-        adjust(1, left - delivered, "sold in the store").await?;
-        let low = SetLowStock {
-            sku: sku.to_owned(),
-            threshold: LOW_STOCK,
-            if_version: None,
-            key: None,
-        };
-        stock.set_low_stock(low, None).await?;
+    let adjust = |version, delta, reason: &str| Adjust {
+        sku: sku.to_owned(),
+        delta,
+        reason: Some(reason.to_owned()),
+        if_version: Some(version),
+        ..Adjust::default()
+    };
+    once(
+        stock
+            .adjust(adjust(0, delivered, "first delivery"), None)
+            .await,
+    )?;
+    match fate {
+        None => Ok(()),
+        Some(Fate::Shared(quantity)) => {
+            let transfer = Transfer {
+                sku: sku.to_owned(),
+                from: DEFAULT_LOCATION.to_owned(),
+                to: STORE.to_owned(),
+                quantity,
+                reason: Some("for the shelves".to_owned()),
+                if_version: Some(1),
+                key: None,
+            };
+            once(stock.transfer(transfer, None).await)
+        }
+        Some(Fate::Sold {
+            left,
+            backorder_limit,
+        }) => {
+            once(
+                stock
+                    .adjust(adjust(1, left - delivered, "sold at a fair"), None)
+                    .await,
+            )?;
+            let settings = Configure {
+                sku: sku.to_owned(),
+                low_stock: Some(LOW_STOCK),
+                backorder_limit: Some(backorder_limit),
+                ..Configure::default()
+            };
+            once(stock.configure(settings, None).await)
+        }
     }
-    Ok(())
 }
 
 /// Counts views of products. The second product has half as many as the first one, and the third product a third.
@@ -172,7 +260,7 @@ async fn view(catalog: &Catalog, skus: &[&str]) -> anyhow::Result<()> {
 
 /// Whether the catalog is empty or contains demo products only.
 async fn may_fill(catalog: &Catalog) -> anyhow::Result<bool> {
-    let ours: HashSet<_> = demo::products(demo::SEED, demo::PRODUCTS)
+    let ours: HashSet<_> = demo::catalog()
         .map(|product| (product.sku, product.name))
         .collect();
     let all = [Status::Draft, Status::Active, Status::Archived];

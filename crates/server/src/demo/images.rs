@@ -19,7 +19,7 @@ pub(crate) async fn add(catalog: Catalog, images: Images) {
 }
 
 async fn fill(catalog: &Catalog, images: &Images) -> anyhow::Result<usize> {
-    let mut waiting: Vec<_> = demo::products(demo::SEED, demo::PRODUCTS)
+    let mut waiting: Vec<_> = demo::catalog()
         .filter_map(|product| Some((demo::look(&product)?, product.sku)))
         .collect();
     let mut added = 0;

@@ -10,6 +10,8 @@ use stanchion_testkit::{Postgres, TempDir, assert_contains};
 use crate::process::{fail, import, stanchion, succeed};
 use crate::server::{Fetch as _, Server, serve, status};
 
+const WITH_BUNDLE: usize = demo::PRODUCTS + 1;
+
 #[tokio::test]
 async fn a_demo_start_creates_a_catalog_and_a_key() {
     let directory = TempDir::new().expect("a directory");
@@ -193,7 +195,7 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(
         exported.lines().count(),
-        demo::PRODUCTS,
+        WITH_BUNDLE,
         "one was added and one deleted"
     );
     assert!(exported.contains("\"MINE-1\""));
@@ -223,7 +225,7 @@ async fn a_demo_start_continues_an_interrupted_fill() {
     import(stanchion(directory.path()), &lines).await;
     Server::demo(directory.path()).await.stop().await;
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
-    assert_eq!(exported.lines().count(), demo::PRODUCTS);
+    assert_eq!(exported.lines().count(), WITH_BUNDLE);
 }
 
 #[tokio::test]

@@ -45,6 +45,17 @@ async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
         levels.contains(&0) && levels.iter().any(|level| (1..=5).contains(level)),
         "{levels:?}"
     );
+    let locations = server.get("/v1/locations").await;
+    assert_eq!(locations["items"][1]["name"], "City store");
+    let sellable = [
+        json!("KIT-SET"),
+        server.get("/v1/stock?state=backorder").await["items"][0]["sku"].take(),
+    ];
+    let lines = sellable.map(|sku| json!({"sku": sku, "quantity": 1}));
+    let held = server
+        .post("/v1/reservations", json!({"lines": lines}))
+        .await;
+    assert_contains(&held.to_string(), r#""backordered":1"#);
     let sku = "KIT-000077".to_owned();
     let line = json!({"lines": [{"sku": sku, "quantity": 2}]});
     assert_eq!(post(&server, "/v1/reservations", line).await.0, 201);

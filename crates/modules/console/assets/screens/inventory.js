@@ -10,7 +10,8 @@ import { badge, button, card, empty, linkButton, page, paged, region, stat, stat
 const PAGE_SIZE = 25;
 /** Lists with a filter do not refresh by themselves, because each of their pages is a scan. */
 const REFRESH_MS = 5000;
-const LEVELS = { "": "All stock", low: "Low", sold_out: "Sold out" };
+const LEVELS = { "": "All stock", low: "Low", backorder: "On backorder", sold_out: "Sold out" };
+const NOTHING = { low: "Nothing is running low", backorder: "Nothing is on backorder", sold_out: "Nothing is sold out" };
 const STATES = { "": "All states", held: "Held", committed: "Committed", released: "Released", expired: "Expired" };
 
 /** @param {View} view */
@@ -40,14 +41,15 @@ const rowAction = (label, action) => can("stock:write") && button(label, action,
 const skuLink = (sku) => h("a", { href: href(["inventory", "stock", sku]) }, sku);
 
 /** @param {Schemas["Stock"]} stock */
-function levelBadge({ track_stock, available, low_stock }) {
+function levelBadge({ track_stock, available, low_stock, shortfall, backorder_limit, components }) {
+  if (components) return badge("Bundle", "info");
   if (track_stock === false) return badge("Not tracked");
-  if (available <= 0) return badge("Sold out", "bad");
+  if (available <= 0) return shortfall < backorder_limit ? badge("Backorder", "warn") : badge("Sold out", "bad");
   return available <= low_stock ? badge("Low", "warn") : badge("In stock", "good");
 }
 
 /** @param {Schemas["Stock"]} stock */
-const availableUnits = ({ track_stock, available }) => (track_stock === false ? "Always" : number(available));
+const availableUnits = ({ track_stock, available, components }) => (track_stock === false && !components ? "Always" : number(available));
 
 /** @param {View} view @param {string | undefined} state */
 function levels(view, state) {
@@ -59,10 +61,10 @@ function levels(view, state) {
     { title: "Reserved", kind: "number", cell: ({ reserved }) => number(reserved) },
     { title: "On hand", kind: "number", cell: ({ on_hand }) => number(on_hand) },
     { title: "Last movement", kind: "number", cell: ({ updated_at }) => time(updated_at) },
-    { title: "Actions", kind: "actions", cell: (stock) => rowAction("Adjust", () => adjust(stock, list.refresh)) },
+    { title: "Actions", kind: "actions", cell: (stock) => !stock.components && rowAction("Adjust", () => adjust(stock, list.refresh)) },
   ];
   const nothing = state
-    ? empty({ icon: "check", title: state === "low" ? "Nothing is running low" : "Nothing is sold out" })
+    ? empty({ icon: "check", title: NOTHING[/** @type {keyof typeof NOTHING} */ (state)] })
     : empty({ icon: "inventory", title: "No stock yet", text: "Every product of the catalog appears here with its SKU." });
   const list = paged(view, {
     load: (cursor, signal) => api.get("/v1/stock", { query: { state, cursor, limit: PAGE_SIZE }, signal }),
@@ -74,7 +76,7 @@ function levels(view, state) {
 }
 
 /** @param {Schemas["Stock"]} stock @param {() => unknown} refresh */
-function adjust({ sku, on_hand, reserved }, refresh) {
+function adjust({ sku, locations }, refresh) {
   /** @param {Values} values @param {HTMLFormElement} form */
   async function submit(values, form) {
     const body = { delta: integerIn(values, "delta", { min: -Infinity }), reason: values.reason || null };
@@ -82,7 +84,9 @@ function adjust({ sku, on_hand, reserved }, refresh) {
     toast(`${sku} has ${number(stock.on_hand)} on hand`);
     refresh();
   }
-  const hint = `${number(on_hand)} on hand, of which ${number(reserved)} reserved. A negative number removes units.`;
+  const { on_hand = 0, reserved = 0 } = locations.find(({ location }) => location === "default") ?? {};
+  const place = locations.some(({ location }) => location !== "default") ? " at the default location" : "";
+  const hint = `${number(on_hand)} on hand${place}, of which ${number(reserved)} reserved. A negative number removes units.`;
   return formDialog(
     { title: `Adjust ${sku}`, action: "Adjust", submit },
     // The numeric keyboard of a phone may have no minus sign.
@@ -95,7 +99,7 @@ function adjust({ sku, on_hand, reserved }, refresh) {
 function setThreshold({ sku, low_stock }, refresh) {
   /** @param {Values} values */
   const submit = (values) =>
-    api.put("/v1/stock/{sku}/low-stock", { path: { sku }, body: { threshold: integerIn(values, "threshold") } }).then(refresh);
+    api.patch("/v1/stock/{sku}", { path: { sku }, body: { low_stock: integerIn(values, "threshold") } }).then(refresh);
   const control = integerInput("threshold", { required: true, value: low_stock });
   return formDialog(
     { title: "Low-stock threshold", action: "Save", submit },
@@ -133,16 +137,14 @@ function reservationList(view, filters, onReleased) {
     return formDialog(
       { title: "Release this reservation?", action: "Release", danger: true, submit },
       h("p", {}, "These units become available again, and the checkout that holds them can no longer buy them:"),
-      h("div", {}, shown.lines.map(line)),
+      h("div", {}, shown.lines.map(heldLine)),
     );
   }
-  /** @param {Schemas["HeldLine"]} line */
-  const line = ({ sku, quantity, counted }) => h("div", {}, `${number(quantity)} × `, skuLink(sku), !counted && " (not counted)");
   /** @type {Columns<Schemas["Reservation"]>} */
   const columns = [
     { title: "Reservation", cell: ({ id, reference }) => [shortId(id), reference && h("div", {}, reference)] },
     { title: "State", cell: ({ state }) => stateBadge(state, { held: "info", committed: "good", expired: "warn" }) },
-    { title: "Units", cell: ({ lines }) => lines.map(line) },
+    { title: "Units", cell: ({ lines }) => lines.map(heldLine) },
     { title: "Created", cell: ({ created_at }) => time(created_at) },
     { title: "Expires", cell: ({ state, expires_at }) => time(state === "held" ? expires_at : null) },
     { title: "Actions", kind: "actions", cell: (row) => row.state === "held" && rowAction("Release", () => release(row)) },
@@ -154,6 +156,19 @@ function reservationList(view, filters, onReleased) {
     paused: () => Object.values(filters()).some(Boolean),
   });
   return list;
+}
+
+/** Shows a line, and where its units come from unless all are in stock at `default`. @param {Schemas["HeldLine"]} line
+ * @returns {HTMLElement} */
+function heldLine({ sku, quantity, counted, backordered, allocations, components }) {
+  const isPlain = allocations.every(({ location }) => location === "default");
+  const notes = [
+    ...(isPlain ? [] : allocations.map((it) => `${number(it.quantity)} from ${it.location}`)),
+    backordered > 0 && `${number(backordered)} backordered`,
+    !counted && "not counted",
+  ].filter(Boolean);
+  const parts = components && h("ul", { class: "muted" }, components.map((part) => h("li", {}, heldLine(part))));
+  return h("div", {}, `${number(quantity)} × `, skuLink(sku), notes.length > 0 && ` (${notes.join(", ")})`, parts);
 }
 
 /** Shows the end of a UUIDv7, because its start is the time. @param {string} id */
@@ -169,22 +184,28 @@ async function skuPage(view, sku) {
   const products = api.get("/v1/products", { query: { sku }, signal: view.signal }).catch(() => undefined);
   let stock = await load(view.signal);
   const product = (await products)?.items[0];
+  const locations = await api.get("/v1/locations", { signal: view.signal });
 
   /** @param {Schemas["Stock"]} current */
   function renderLevels(current) {
     stock = current;
-    const counts = { "On hand": stock.on_hand, Reserved: stock.reserved, "Low-stock threshold": stock.low_stock };
+    const counts = {
+      ...(!stock.components && { "On hand": stock.on_hand, Reserved: stock.reserved, "Low-stock threshold": stock.low_stock }),
+      ...(stock.backorder_limit + stock.shortfall > 0 && { Shortfall: stock.shortfall, "Backorder limit": stock.backorder_limit }),
+    };
     const stats = Object.entries(counts).map(([label, count]) => stat(label, number(count)));
     const available = stat("Available", h("span", { class: "row" }, availableUnits(stock), levelBadge(stock)));
-    return h("div", { class: "columns narrow" }, available, stats);
+    const details = stock.components ? componentCard(stock.components) : locations.items.length > 1 && locationCard(stock, locations.items);
+    return h("div", { class: "stack" }, h("div", { class: "columns narrow" }, available, stats), details);
   }
   const levels = region(view, { load, render: renderLevels, every: REFRESH_MS });
-  const movements = movementList(view, sku);
+  const movements = movementList(view, sku, locations.items.length > 1);
+  const canChange = can("stock:write") && !stock.components;
   const refresh = () => Promise.all([levels.refresh(), movements.restart()]);
   const actions = [
     product && linkButton("Product", href(["catalog", product.id]), { icon: "catalog" }),
-    can("stock:write") && button("Set threshold", () => setThreshold(stock, refresh)),
-    can("stock:write") && button("Adjust", () => adjust(stock, refresh), { kind: "primary" }),
+    canChange && button("Set threshold", () => setThreshold(stock, refresh)),
+    canChange && button("Adjust", () => adjust(stock, refresh), { kind: "primary" }),
   ];
   const held = reservationList(view, () => ({ sku, state: "held", limit: 10 }), refresh);
   return page(
@@ -195,8 +216,32 @@ async function skuPage(view, sku) {
   );
 }
 
-/** @param {View} view @param {string} sku */
-function movementList(view, sku) {
+/** @param {Schemas["Stock"]} stock @param {Schemas["Location"][]} locations */
+function locationCard(stock, locations) {
+  /** @param {"available" | "reserved" | "on_hand"} field @returns {(location: Schemas["Location"]) => string} */
+  const units = (field) => ({ code }) => number(stock.locations.find(({ location }) => location === code)?.[field] ?? 0);
+  /** @type {Columns<Schemas["Location"]>} */
+  const columns = [
+    { title: "Location", kind: "wide", cell: ({ code, name }) => [name, " ", h("code", {}, code)] },
+    { title: "Available", kind: "number", cell: units("available") },
+    { title: "Reserved", kind: "number", cell: units("reserved") },
+    { title: "On hand", kind: "number", cell: units("on_hand") },
+  ];
+  return card({ title: "Locations" }, table(columns, locations));
+}
+
+/** @param {NonNullable<Schemas["Stock"]["components"]>} components */
+function componentCard(components) {
+  /** @type {Columns<(typeof components)[number]>} */
+  const columns = [
+    { title: "SKU", kind: "wide", cell: ({ sku }) => skuLink(sku) },
+    { title: "Units in each bundle", kind: "number", cell: ({ quantity }) => number(quantity) },
+  ];
+  return card({ title: "Components" }, table(columns, components));
+}
+
+/** @param {View} view @param {string} sku @param {boolean} showsLocation */
+function movementList(view, sku, showsLocation) {
   /** @type {Columns<Result<"get", "/v1/stock/{sku}/movements">["items"][number]>} */
   const columns = [
     { title: "When", cell: ({ at }) => time(at) },
@@ -205,6 +250,7 @@ function movementList(view, sku) {
     { title: "On hand", kind: "number", cell: ({ on_hand_delta }) => change(on_hand_delta) },
     { title: "Reserved", kind: "number", cell: ({ reserved_delta }) => change(reserved_delta) },
   ];
+  if (showsLocation) columns.splice(2, 0, { title: "Location", cell: ({ location }) => h("code", {}, location) });
   return paged(view, {
     load: (cursor, signal) => api.get("/v1/stock/{sku}/movements", { path: { sku }, query: { cursor, limit: 10 }, signal }),
     render: ({ items }) => table(columns, items, empty({ title: "No movements yet" })),

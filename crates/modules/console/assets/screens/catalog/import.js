@@ -11,6 +11,7 @@ const CHUNK_BYTES = 1 << 20;
 const MAX_SHOWN_ERRORS = 100;
 const NEWLINE = 10;
 const COUNTS = /** @type {const} */ (["created", "updated", "unchanged", "failed"]);
+const FORMATS = { shopify: "Shopify", shopify_inventory: "Shopify inventory", woocommerce: "WooCommerce" };
 const IMAGE_STATES = /** @type {const} */ (["present", "waiting", "failed", "removed", "kept"]);
 
 /** @typedef {Schemas["ShopFileWarning"]} Warning */
@@ -24,8 +25,10 @@ export function importDialog(onImported) {
   const options = h(
     "form",
     { class: "stack" },
-    h("p", {}, "Import the product CSV of Shopify or WooCommerce, or a file with one product in JSON on each line."),
+    h("p", {}, "Import the product CSV of Shopify or WooCommerce, Shopify's inventory CSV, or a file with one JSON product on each line."),
     field("Currency", currency, "Only for CSV, which does not name it. For example EUR."),
+    can("stock:write") &&
+      field("Default location", input("default_location"), "Only for an inventory CSV: the location whose units you have imported already."),
     can("stock:write") && checkbox("Overwrite the stock of existing SKUs with the quantities in the CSV", { name: "set_stock" }),
     checkbox("Allow the CSV to change the currency of existing products", { name: "change_currency" }),
     checkbox("Dry run: show the report, and change nothing", { name: "dry_run" }),
@@ -43,7 +46,7 @@ export function importDialog(onImported) {
     if (!options.reportValidity()) return;
     const values = valuesOf(options);
     const flags = ["set_stock", "change_currency", "dry_run"].map((name) => [name, name in values]);
-    await start(file, isCsv, { currency: values.currency, ...Object.fromEntries(flags) });
+    await start(file, isCsv, { currency: values.currency, default_location: values.default_location, ...Object.fromEntries(flags) });
   }
 
   /** @param {File} file @param {boolean} isCsv @param {Query} query */
@@ -130,8 +133,8 @@ function renderReport(report, file) {
 function renderFindings({ format, products, ignored_columns }, { stock, images }) {
   return [
     facts({
-      Format: format === "shopify" ? "Shopify" : "WooCommerce",
-      Products: number(products),
+      Format: FORMATS[format],
+      Products: format === "shopify_inventory" ? undefined : number(products),
       "Stock counts": stock && `${number(stock.applied)} applied, ${number(stock.skipped)} skipped`,
       Images: images && IMAGE_STATES.map((state) => `${number(images[state])} ${state}`).join(", "),
       "Ignored columns": ignored_columns.join(", ") || undefined,

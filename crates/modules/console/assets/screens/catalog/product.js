@@ -10,7 +10,8 @@ import { gallery } from "./images.js";
 /** @typedef {Schemas["Product"]} Product */
 
 /** @param {Schemas["Availability"]} availability */
-export const availabilityBadge = (availability) => stateBadge(availability, { in_stock: "good", low: "warn", sold_out: "bad" });
+export const availabilityBadge = (availability) =>
+  stateBadge(availability, { in_stock: "good", low: "warn", backorder: "warn", sold_out: "bad" });
 
 /** @param {Schemas["Status"]} status */
 const statusBadge = (status) => stateBadge(status, { active: "good", draft: "warn" });

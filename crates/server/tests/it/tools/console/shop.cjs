@@ -193,6 +193,26 @@ async function retryAdjustments(user) {
   assert.equal((await user.api("GET", "/v1/stock/MUG-1")).on_hand, 53);
 }
 
+async function showLocationsAndBundles(user) {
+  await user.press("Set threshold");
+  await user.confirm("Save", { Units: 7 });
+  await user.until("/v1/stock/MUG-1", ({ low_stock }) => low_stock === 7);
+  await user.api("PUT", "/v1/locations/berlin", { name: "Berlin store" });
+  await user.api("POST", "/v1/stock/TENT-1/transfers", { from: "default", to: "berlin", quantity: 5 });
+  await user.api("POST", "/v1/products", product("PAIR", "Two tents", { components: [{ sku: "TENT-1", quantity: 2 }] }));
+  await user.api("PATCH", "/v1/stock/TENT-1", { backorder_limit: 9 });
+  await user.api("POST", "/v1/reservations", { lines: [{ sku: "PAIR", quantity: 7 }] });
+  await user.open("inventory/stock/PAIR");
+  await user.row(/TENT-1\s*2/).first().waitFor();
+  await user.audit();
+  await user.open("inventory?state=backorder");
+  await user.link("TENT-1").click();
+  await user.row(/Berlin store.*0\s*5\s*5/).waitFor();
+  await user.sees("5 from berlin");
+  await user.sees("2 backordered");
+  await user.audit();
+}
+
 exports.inventory = async (user) => {
   for (const [sku, delta] of Object.entries({ "MUG-1": 50, "TENT-1": 2 })) {
     await user.api("POST", "/v1/products", product(sku, `Product ${sku}`));
@@ -225,4 +245,5 @@ exports.inventory = async (user) => {
   await user.audit();
   assert.equal((await user.api("GET", "/v1/stock/TENT-1")).available, 12);
   await retryAdjustments(user);
+  await showLocationsAndBundles(user);
 };
