@@ -3,6 +3,7 @@
 
 mod faults;
 mod shop;
+mod storm;
 
 use stanchion_testkit::{Postgres, Proxy, assert_contains, eventually};
 

@@ -1,5 +1,5 @@
--- Creates one inconsistency of each kind. The CHECK constraint would reject them.
-ALTER TABLE stanchion_stock.stock DROP CONSTRAINT stock_check;
+-- Creates one inconsistency of each kind. The trigger would reject them.
+ALTER TABLE stanchion_stock.stock DISABLE TRIGGER stock_bounds;
 UPDATE stanchion_stock.stock SET on_hand = on_hand + 1 WHERE sku = 'S-1';
 UPDATE stanchion_stock.stock SET reserved = reserved - 1 WHERE sku = 'S-2';
 UPDATE stanchion_stock.stock SET version = version + 1 WHERE sku = 'S-3';

@@ -1,5 +1,6 @@
 -- Creates the same inconsistencies as breaches_postgres.sql.
 PRAGMA ignore_check_constraints = true;
+DROP TRIGGER stanchion_stock_bounds_update;
 UPDATE stanchion_stock_stock SET on_hand = on_hand + 1 WHERE sku = 'S-1';
 UPDATE stanchion_stock_stock SET reserved = reserved - 1 WHERE sku = 'S-2';
 UPDATE stanchion_stock_stock SET version = version + 1 WHERE sku = 'S-3';

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use reqwest::Method;
+use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
 use stanchion_testkit::{Process, assert_contains};
 use tokio::sync::{RwLock, mpsc};
@@ -19,7 +19,7 @@ const CLIENTS: usize = 8;
 /// Two servers with the same database. One of them can be down.
 pub(super) struct Shop {
     pub(super) servers: [RwLock<Server>; 2],
-    key: String,
+    pub(super) key: String,
     attempted: Mutex<BTreeSet<String>>,
 }
 
@@ -51,28 +51,60 @@ impl Shop {
         self.send(amend, &format!("{key}-2"), body(2), first).await
     }
 
-    /// Sends a request with retries until a server acknowledges it, and returns the id of its reservation.
+    /// Sends a request that must succeed, and returns the id of its reservation.
     async fn send(&self, route: (Method, &str), key: &str, body: Value, first: usize) -> String {
+        let (status, body) = self.decided(route, key, &body, first).await;
+        assert!(status < 300, "{key}: {status} {body}");
+        id_of(&body).to_owned()
+    }
+
+    /// Sends a request to both servers in turn, until one of them accepts or refuses it.
+    pub(super) async fn decided(
+        &self,
+        (method, path): (Method, &str),
+        key: &str,
+        body: &Value,
+        first: usize,
+    ) -> (u16, Value) {
+        let is_temporary = |body: &Value| {
+            let types = [
+                "/problems/idempotency-in-progress",
+                "/problems/stock-contended",
+            ];
+            types.iter().any(|it| body["type"] == *it)
+        };
         for attempt in first.. {
-            let response = {
-                let server = self.servers[attempt % 2].read().await;
-                let request = server.with(&self.key, route.0.clone(), route.1);
-                let request = request.header("idempotency-key", key).json(&body);
-                request.timeout(Duration::from_secs(5)).send().await
-            };
-            match response {
-                Ok(response) if response.status().is_success() => {
-                    if let Ok(made) = response.json::<Value>().await {
-                        return id_of(&made).to_owned();
-                    }
-                }
-                Ok(response) if response.status().is_server_error() || response.status() == 409 => {
-                }
-                Ok(response) => panic!("{key}: {}", response.status()),
-                Err(_) => {}
+            let complete = |it: RequestBuilder| it.header("idempotency-key", key).json(body);
+            if let Some((status @ ..500, body)) = self
+                .attempt(attempt, (method.clone(), path), complete)
+                .await
+                && !is_temporary(&body)
+            {
+                return (status, body);
             }
         }
         unreachable!("the number of attempts is unlimited")
+    }
+
+    /// Sends a request once, and returns the status and the last line of its response, if there is one.
+    pub(super) async fn attempt(
+        &self,
+        server: usize,
+        (method, path): (Method, &str),
+        complete: impl FnOnce(RequestBuilder) -> RequestBuilder,
+    ) -> Option<(u16, Value)> {
+        // The lock is released before the request is sent, so that a crash can interrupt it.
+        let request = self.servers[server % 2]
+            .read()
+            .await
+            .with(&self.key, method, path);
+        let response = complete(request)
+            .timeout(Duration::from_secs(5))
+            .send()
+            .await
+            .ok()?;
+        let (status, text) = (response.status().as_u16(), response.text().await.ok()?);
+        Some((status, serde_json::from_str(text.lines().last()?).ok()?))
     }
 
     async fn client(

@@ -80,8 +80,12 @@ async fn stock_changes_its_level(shop: &Shop, all: &Webhook, stock: &Webhook) {
     for (sku, delta) in [("U-1", 1), ("U-1", -1), ("A-1", 5)] {
         shop.adjust(sku, delta).await;
     }
-    shop.put("/v1/stock/A-1/low-stock", json!({"threshold": 2}))
-        .await;
+    shop.ok(
+        reqwest::Method::PATCH,
+        "/v1/stock/A-1",
+        json!({"low_stock": 2}),
+    )
+    .await;
     let reserve = |quantity, ttl| json!({"lines": [{"sku": "A-1", "quantity": quantity}], "ttl_seconds": ttl});
     shop.post("/v1/reservations", reserve(4, 600)).await;
     let short = shop.post("/v1/reservations", reserve(1, 1)).await;

@@ -3,14 +3,15 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde_json::Value;
+use reqwest::Method;
+use serde_json::{Value, json};
 use stanchion_testkit::{
     Direction, PgBouncer, Postgres, Process, Proxy, assert_contains, eventually,
 };
 
 use crate::alerts::{in_repository, read};
 use crate::process::{DEADLINE, assert_exit};
-use crate::server::Server;
+use crate::server::{Server, product};
 use crate::site::Site;
 
 const TIMES: i64 = 40;
@@ -90,6 +91,75 @@ async fn concurrent_changes_in_three_languages_lose_no_update() {
     );
     let said = site.succeed(&["audit"]).await;
     assert_contains(&said, "the ledger is consistent");
+    server.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL, Python and Java"]
+async fn the_examples_stay_correct_with_locations_backorders_and_bundles() {
+    let site = Site::on_postgres().await.migrated().await;
+    let (database, server) = (site.postgres(), Server::with_key(site.serve()).await);
+    server
+        .put("/v1/locations/berlin", json!({"name": "Berlin"}))
+        .await;
+    let deliver_to_berlin = async |sku: &str, delta: i64| {
+        let delivery = json!({"location": "berlin", "delta": delta});
+        server
+            .post(&format!("/v1/stock/{sku}/adjustments"), delivery)
+            .await;
+    };
+    server.product("SPLIT").await;
+    server.adjust("SPLIT", 3).await;
+    deliver_to_berlin("SPLIT", 5).await;
+    server.product("OWED").await;
+    let set_limit = async |limit: i64| {
+        server
+            .ok(
+                Method::PATCH,
+                "/v1/stock/OWED",
+                json!({"backorder_limit": limit}),
+            )
+            .await
+    };
+    set_limit(9).await;
+    server
+        .post(
+            "/v1/reservations",
+            json!({"lines": [{"sku": "OWED", "quantity": 9}]}),
+        )
+        .await;
+    set_limit(7).await;
+    deliver_to_berlin("OWED", 3).await;
+    let mut kit = product("KIT");
+    kit["components"] = json!([{"sku": "SPLIT", "quantity": 1}]);
+    server.post("/v1/products", kit).await;
+
+    let examples: [fn(&str, &str, i64) -> Process; 2] = [python, java];
+    // Each step runs in both languages, and ends with this state in the feed.
+    for (sku, delta, exit_code, state) in [
+        ("SPLIT", -4, 1, "available"),
+        ("SPLIT", -1, 0, "available"),
+        ("KIT", 1, 1, "bundle"),
+        ("OWED", -1, 1, "out"),
+        ("OWED", 1, 0, "out"),
+        ("OWED", 1, 0, "backorder"),
+    ] {
+        for example in examples {
+            let process = example(database.url(), "pessimistic", delta);
+            assert_exit(
+                &process.args(["--sku", sku, "--times", "1"]).start(),
+                exit_code,
+            )
+            .await;
+        }
+        let last = format!(
+            "SELECT state FROM stanchion_store.feed WHERE key = '{sku}' ORDER BY version DESC LIMIT 1"
+        );
+        assert_eq!(database.psql(&last).await.trim(), state, "{sku} {delta}");
+    }
+    let levels = &server.get("/v1/stock/SPLIT").await["locations"];
+    assert_eq!([&levels[0]["on_hand"], &levels[1]["on_hand"]], [1, 5]);
+    assert_contains(&site.succeed(&["audit"]).await, "the ledger is consistent");
     server.stop().await;
 }
 

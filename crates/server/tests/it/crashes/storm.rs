@@ -1,0 +1,150 @@
+//! Carts, bundles, transfers and counts at once, on two servers that are killed in turn.
+//!
+//! The clients compute every location's units from the responses that they get, and the servers must end with the same numbers. Stock is
+//! scarce, so that most carts compete for the last units.
+
+mod client;
+mod ledger;
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+use serde_json::{Value, json};
+use stanchion_kernel::Entropy;
+use stanchion_testkit::{assert_contains, eventually};
+
+use self::client::Client;
+use self::ledger::Ledger;
+use super::shop::Shop;
+use crate::process::DEADLINE;
+use crate::server::{Fetch as _, id_of, product};
+use crate::site::Site;
+
+const LOCATIONS: [&str; 3] = ["default", "berlin", "rome"];
+/// SKUs with stock, each with its backorder limit.
+const PARTS: [(&str, i64); 4] = [("A", 0), ("B", 0), ("C", 0), ("D", 6)];
+const KITS: [&str; 2] = ["KIT", "SET"];
+/// Contents that a kit can have.
+const RECIPES: [&[(&str, i64)]; 3] = [&[("A", 1), ("B", 2)], &[("A", 2), ("D", 1)], &[("C", 1)]];
+const CLIENTS: usize = 8;
+const KILLS: usize = 6;
+/// Number of actions before each kill.
+const ACTIONS: u64 = 100;
+/// Events without which a storm proves too little.
+const EVENTS: [&str; 11] = [
+    "backorder",
+    "bundle",
+    "change",
+    "commit",
+    "count",
+    "edit",
+    "refusal",
+    "release",
+    "split",
+    "transfer",
+    "delivery",
+];
+
+struct Storm {
+    shop: Arc<Shop>,
+    /// Paths of the products in [`KITS`].
+    kits: Vec<String>,
+    ledger: Mutex<Ledger>,
+    is_over: AtomicBool,
+}
+
+fn components(recipe: &[(&str, i64)]) -> Value {
+    recipe
+        .iter()
+        .map(|(sku, quantity)| json!({"sku": sku, "quantity": quantity}))
+        .collect()
+}
+
+impl Storm {
+    async fn open(shop: Arc<Shop>) -> Arc<Self> {
+        let (server, mut kits) = (shop.servers[0].read().await, Vec::new());
+        for (priority, code) in LOCATIONS.into_iter().enumerate() {
+            let location = json!({"name": code, "priority": priority});
+            server.put(&format!("/v1/locations/{code}"), location).await;
+        }
+        for (sku, limit) in PARTS {
+            server.product(sku).await;
+            let (path, limit) = (
+                format!("/v1/stock/{sku}"),
+                json!({"backorder_limit": limit}),
+            );
+            server.ok(reqwest::Method::PATCH, &path, limit).await;
+        }
+        for (sku, recipe) in KITS.into_iter().zip(RECIPES) {
+            let mut kit = product(sku);
+            kit["components"] = components(recipe);
+            kits.push(format!(
+                "/v1/products/{}",
+                id_of(&server.post("/v1/products", kit).await)
+            ));
+        }
+        drop(server);
+        Arc::new(Self {
+            shop,
+            kits,
+            ledger: Mutex::default(),
+            is_over: AtomicBool::new(false),
+        })
+    }
+
+    fn ledger(&self) -> std::sync::MutexGuard<'_, Ledger> {
+        self.ledger.lock().expect("no client has failed")
+    }
+
+    /// Waits for further actions of the clients.
+    async fn go_on(&self) {
+        let goal = self.ledger().count("action") + ACTIONS;
+        eventually("the clients go on", DEADLINE, async || {
+            self.ledger().count("action") >= goal
+        })
+        .await;
+    }
+}
+
+async fn run(site: Site) {
+    let storm = Storm::open(Shop::open(site.serve(), site.serve()).await).await;
+    let clients = Vec::from_iter((0..CLIENTS).map(|number| {
+        tokio::spawn(Client::new(Arc::clone(&storm), number, Entropy::seeded(number as u64)).run())
+    }));
+    for kill in 0..KILLS {
+        storm.go_on().await;
+        storm.shop.crash(kill % 2, site.serve()).await;
+    }
+    storm.go_on().await;
+    for event in EVENTS {
+        eventually(event, DEADLINE, async || storm.ledger().count(event) > 0).await;
+    }
+    storm.is_over.store(true, Ordering::Relaxed);
+    for client in clients {
+        client.await.expect("no client got a wrong response");
+    }
+    for server in &storm.shop.servers {
+        let server = server.read().await;
+        for (sku, limit) in PARTS {
+            let path = format!("/v1/stock/{sku}");
+            let stock = server
+                .with(&storm.shop.key, reqwest::Method::GET, &path)
+                .read_json()
+                .await;
+            storm.ledger().compare(&stock, limit);
+        }
+        server.stop().await;
+    }
+    assert_contains(&site.succeed(&["audit"]).await, "the ledger is consistent");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_ledger_of_the_clients_matches_after_a_storm_on_sqlite() {
+    run(Site::new().migrated().await).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn the_ledger_of_the_clients_matches_after_a_storm_on_postgres() {
+    run(Site::on_postgres().await.migrated().await).await;
+}

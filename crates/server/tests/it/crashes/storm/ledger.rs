@@ -1,0 +1,74 @@
+//! The stock according to the responses that the clients have got.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+use stanchion_stock::{HeldLine, Units};
+
+use super::LOCATIONS;
+
+#[derive(Debug, Default)]
+pub(super) struct Ledger {
+    levels: BTreeMap<(String, String), Level>,
+    events: BTreeMap<&'static str, u64>,
+}
+
+/// A SKU at one location.
+#[derive(Debug, Default)]
+pub(super) struct Level {
+    pub(super) units: Units,
+    /// The differences of counts without a response. A count has no idempotency key, so each may or may not have been applied.
+    pub(super) unknown: Vec<i64>,
+}
+
+impl Ledger {
+    pub(super) fn level(&mut self, sku: &str, location: &str) -> &mut Level {
+        self.levels
+            .entry((sku.to_owned(), location.to_owned()))
+            .or_default()
+    }
+
+    pub(super) fn note(&mut self, event: &'static str) {
+        *self.events.entry(event).or_default() += 1;
+    }
+
+    pub(super) fn count(&self, event: &str) -> u64 {
+        self.events.get(event).copied().unwrap_or_default()
+    }
+
+    /// Adds the units that a reservation holds, or removes them if `sign` is -1.
+    pub(super) fn hold(&mut self, lines: &[HeldLine], sign: i64) {
+        for part in lines.iter().flat_map(HeldLine::parts) {
+            for it in &part.allocations {
+                self.level(&part.sku, &it.location).units.reserved += sign * it.quantity;
+            }
+        }
+    }
+
+    /// Checks the server's stock of a SKU against this ledger and against its bounds.
+    pub(super) fn compare(&mut self, stock: &Value, backorder_limit: i64) {
+        let sku = stock["sku"].as_str().expect("a SKU");
+        let levels = stock["locations"].as_array().expect("locations");
+        for location in LOCATIONS {
+            let found = levels.iter().find(|it| it["location"] == location);
+            let found: Units = found.map_or(Units::default(), |it| {
+                serde_json::from_value(it.clone()).expect("units")
+            });
+            let ours = self.level(sku, location);
+            let mut possible = BTreeSet::from([ours.units.on_hand]);
+            for difference in &ours.unknown {
+                possible.extend(Vec::from_iter(possible.iter().map(|it| it + difference)));
+            }
+            assert!(
+                possible.contains(&found.on_hand) && found.reserved == ours.units.reserved,
+                "{sku} at {location}: the server has {found:?}, and the clients have {ours:?}"
+            );
+            let limit = if location == "default" {
+                backorder_limit
+            } else {
+                0
+            };
+            assert!(found.available() >= -limit, "oversold: {stock}");
+        }
+    }
+}
