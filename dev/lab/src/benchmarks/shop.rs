@@ -144,7 +144,11 @@ impl Shop<'_> {
         for Product { sku, .. } in &self.on_sale {
             writeln!(counts, r#"{{"sku":"{sku}","on_hand":1000000}}"#)?;
         }
-        let post = String::from_utf8(request("POST", "/v1/stock/counts", &self.writer, &counts))?;
+        self.count(&counts).await
+    }
+
+    async fn count(&self, lines: &str) -> anyhow::Result<()> {
+        let post = String::from_utf8(request("POST", "/v1/stock/counts", &self.writer, lines))?;
         let post = post.replacen("application/json", "application/x-ndjson", 1);
         let summary = self.server.send(post.into_bytes()).await?;
         ensure!(summary.contains(r#""failed":0}}"#), "{summary}");

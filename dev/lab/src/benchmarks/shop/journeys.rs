@@ -13,6 +13,8 @@ use crate::summary::{Summary, median, ratio};
 const CONNECTIONS: u32 = 64;
 const SQL_CLIENTS: u32 = 16;
 const ROUNDS: usize = 3;
+/// Locations besides `default`.
+const LOCATIONS: [&str; 3] = ["berlin", "paris", "rome"];
 
 struct Journey {
     title: &'static str,
@@ -103,18 +105,86 @@ pub(super) async fn measure(
             None => report.note(&what, measured, String::new()),
         }
     }
+    across_locations(shop, report).await
+}
+
+/// Spreads every other product over four locations, and compares its carts with those of the remaining products.
+async fn across_locations(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<()> {
+    let (spread, plain): (Vec<_>, Vec<_>) = shop
+        .on_sale
+        .chunks_exact(2)
+        .map(|it| (&it[0], &it[1]))
+        .unzip();
+    let mut counts = String::new();
+    for code in LOCATIONS {
+        // A lower number comes first, so that the units of `default` are the last resort.
+        let (path, body) = (
+            format!("/v1/locations/{code}"),
+            format!(r#"{{"name":"{code}","priority":-1}}"#),
+        );
+        shop.server.call("PUT", &path, &shop.writer, &body).await?;
+    }
+    for (index, Product { sku, .. }) in spread.iter().enumerate() {
+        for (at, code) in LOCATIONS.into_iter().enumerate() {
+            // Most SKUs run out at one location at once, so that carts are served from all four.
+            let on_hand = if index % 4 == at { 1 } else { 1_000_000 };
+            writeln!(
+                counts,
+                r#"{{"sku":"{sku}","location":"{code}","on_hand":{on_hand}}}"#
+            )?;
+        }
+    }
+    shop.count(&counts).await?;
+    let (mut ours, mut usual) = (Vec::new(), Vec::new());
+    for _ in 0..ROUNDS {
+        for (products, rates) in [(&spread, &mut ours), (&plain, &mut usual)] {
+            let load = load_with(shop, products, "cart", CONNECTIONS, shop.seconds).await?;
+            rates.push(load.requests_per_second);
+        }
+    }
+    let ratio = ratio(&ours, &usual);
+    report.row(
+        &format!(
+            "{}: a cart of 3 SKUs, each at four locations",
+            shop.database.title()
+        ),
+        Summary::of(&ours).rate(),
+        format!(
+            "{ratio:.2} × {} at one location",
+            Summary::of(&usual).rate()
+        ),
+        "≥ 0.7 ×",
+        Some(ratio >= 0.7),
+    );
     Ok(())
 }
 
-/// Repeats a journey, and then waits for the search index, so that its work does not slow down the next measurement.
 async fn load(
     shop: &Shop<'_>,
     function: &str,
     connections: u32,
     seconds: u32,
 ) -> anyhow::Result<Load> {
+    load_with(
+        shop,
+        &Vec::from_iter(&shop.on_sale),
+        function,
+        connections,
+        seconds,
+    )
+    .await
+}
+
+/// Repeats a journey, and then waits for the search index, so that its work does not slow down the next measurement.
+async fn load_with(
+    shop: &Shop<'_>,
+    products: &[&Product],
+    function: &str,
+    connections: u32,
+    seconds: u32,
+) -> anyhow::Result<Load> {
     let mut script = "local products = {\n".to_owned();
-    for Product { id, sku, .. } in &shop.on_sale {
+    for Product { id, sku, .. } in products {
         writeln!(script, "{{'{id}', '{sku}'}},")?;
     }
     write!(
