@@ -57,8 +57,7 @@ public final class Adjust {
     /** Consumers of the change feed learn of the change from this row. */
     static final String ANNOUNCE = """
             INSERT INTO stanchion_store.feed (topic, key, version, kind, state)
-            SELECT 'stock', sku, version, 'updated',
-                CASE WHEN on_hand = reserved THEN 'out' WHEN on_hand - reserved <= low_stock THEN 'low' ELSE 'available' END
+            SELECT 'stock', sku, version, 'updated', stanchion_stock.level(stock)
             FROM stanchion_stock.stock WHERE sku = ?""";
 
     static final String FIND = "SELECT reason FROM stanchion_stock.stock_movements WHERE sku = ? AND version = ?";
@@ -357,7 +356,8 @@ public final class Adjust {
             throw new Refused("the SKU " + adjustment.sku() + " does not exist");
         }
         long onHand = row.onHand() + adjustment.delta();
-        if (onHand < row.reserved()) {
+        // After backorders, even a delivery can leave fewer units than are reserved.
+        if (adjustment.delta() < 0 && onHand < row.reserved()) {
             throw new Refused(String.format("%+d would leave %d of %s on hand, and %d are reserved",
                     adjustment.delta(), onHand, adjustment.sku(), row.reserved()));
         }

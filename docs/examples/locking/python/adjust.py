@@ -50,8 +50,7 @@ RECORD = """
 # Consumers of the change feed learn of the change from this row.
 ANNOUNCE = """
     INSERT INTO stanchion_store.feed (topic, key, version, kind, state)
-    SELECT 'stock', sku, version, 'updated',
-        CASE WHEN on_hand = reserved THEN 'out' WHEN on_hand - reserved <= low_stock THEN 'low' ELSE 'available' END
+    SELECT 'stock', sku, version, 'updated', stanchion_stock.level(stock)
     FROM stanchion_stock.stock WHERE sku = %(sku)s"""
 
 FIND = "SELECT reason FROM stanchion_stock.stock_movements WHERE sku = %s AND version = %s"
@@ -242,7 +241,8 @@ def check(row, adjustment):
     if row is None:
         raise Refused(f"the SKU {adjustment.sku} does not exist")
     on_hand = row.on_hand + adjustment.delta
-    if on_hand < row.reserved:
+    # After backorders, even a delivery can leave fewer units than are reserved.
+    if adjustment.delta < 0 and on_hand < row.reserved:
         raise Refused(
             f"{adjustment.delta:+} would leave {on_hand} of {adjustment.sku} on hand, and {row.reserved} are reserved"
         )
