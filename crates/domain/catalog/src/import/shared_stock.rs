@@ -38,6 +38,10 @@ fn has_mark(product: &Product, mark: &str) -> bool {
     json!(product.private_attributes.reveal())[mark] == true
 }
 
+fn is_sharing(product: &Product) -> bool {
+    product.components.len() == 1 && has_mark(product, SHARES_STOCK)
+}
+
 impl Pools {
     /// Creates the missing pools with their stock. A variant whose pool cannot be used gets its outcome.
     pub(super) async fn prepare(
@@ -48,12 +52,22 @@ impl Pools {
         options: ImportOptions,
     ) -> Result<Self, CatalogError> {
         let mut pools = Self::default();
+        // The products with a slug are not enough, because a row without a name or with a new one has another slug.
+        let stated = variants
+            .iter()
+            .filter(|it| it.pool.is_some() || it.has_own_stock());
+        let skus = Vec::from_iter(stated.map(|it| it.sku.as_str()));
+        let found = match skus.is_empty() {
+            true => Vec::new(),
+            false => catalog.backend().products_by_sku(&skus, usize::MAX).await?,
+        };
+        let owners = found.iter().flatten().filter(|it| is_sharing(it));
+        let owners: HashMap<_, _> = owners.map(|it| (&it.sku, it)).collect();
         for (range, stored) in groups {
-            let linked = Vec::from_iter(
-                stored
-                    .iter()
-                    .filter(|it| it.components.len() == 1 && has_mark(it, SHARES_STOCK)),
-            );
+            let known = range
+                .clone()
+                .filter_map(|at| owners.get(&variants[at].sku).copied());
+            let linked = Vec::from_iter(known.chain(stored.iter().filter(|it| is_sharing(it))));
             let is_linked = |at: &usize| linked.iter().any(|it| it.sku == variants[*at].sku);
             let open = range.clone().filter(|at| outcomes[*at].is_none());
             let (sharing, others): (Vec<_>, Vec<_>) =
