@@ -159,6 +159,37 @@ async fn fill(server: &Server) -> Vec<String> {
     [tent, image].into_iter().chain(paths).collect()
 }
 
+/// Adds a location, a bundle, and a shortfall above its lowered limit. Returns the paths that show them.
+async fn fill_inventory(server: &Server) -> [String; 4] {
+    server
+        .put("/v1/locations/berlin", json!({"name": "Berlin"}))
+        .await;
+    server.adjust("LAMP", 3).await;
+    let transfer = json!({"from": "default", "to": "berlin", "quantity": 2});
+    server.post("/v1/stock/LAMP/transfers", transfer).await;
+    let mut kit = crate::server::product("KIT");
+    kit["components"] = json!([{"sku": "LAMP", "quantity": 2}]);
+    server.post("/v1/products", kit).await;
+    let limit = |units: i64| {
+        server.ok(
+            Method::PATCH,
+            "/v1/stock/LAMP",
+            json!({"backorder_limit": units}),
+        )
+    };
+    limit(5).await;
+    let cart = json!({"lines": [{"sku": "KIT", "quantity": 3}], "ttl_seconds": 3600});
+    server.post("/v1/reservations", cart).await;
+    limit(0).await;
+    [
+        "locations",
+        "stock/KIT",
+        "stock/LAMP",
+        "stock/LAMP/movements",
+    ]
+    .map(|path| format!("/v1/{path}"))
+}
+
 /// Returns the responses for all paths.
 async fn state(server: &Server, paths: &[String]) -> Vec<Value> {
     let mut state = Vec::new();
@@ -212,7 +243,8 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     let mut database = SHOP;
     let mut server = start(directory, database).await;
     let key = server.key.clone();
-    let paths = fill(&server).await;
+    let mut paths = fill(&server).await;
+    paths.extend(fill_inventory(&server).await);
     let rare = include_str!("backup/rare_rows.sql");
     site.connect().execute_batch(rare).expect("rare rows");
     let before = state(&server, &paths).await;
