@@ -113,21 +113,12 @@ async fn the_examples_stay_correct_with_locations_backorders_and_bundles() {
     deliver_to_berlin("SPLIT", 5).await;
     server.product("OWED").await;
     let set_limit = async |limit: i64| {
-        server
-            .ok(
-                Method::PATCH,
-                "/v1/stock/OWED",
-                json!({"backorder_limit": limit}),
-            )
-            .await
+        let patch = json!({"backorder_limit": limit});
+        server.ok(Method::PATCH, "/v1/stock/OWED", patch).await
     };
     set_limit(9).await;
-    server
-        .post(
-            "/v1/reservations",
-            json!({"lines": [{"sku": "OWED", "quantity": 9}]}),
-        )
-        .await;
+    let cart = json!({"lines": [{"sku": "OWED", "quantity": 9}]});
+    server.post("/v1/reservations", cart).await;
     set_limit(7).await;
     deliver_to_berlin("OWED", 3).await;
     let mut kit = product("KIT");
