@@ -42,6 +42,24 @@ fn is_sharing(product: &Product) -> bool {
     product.components.len() == 1 && has_mark(product, SHARES_STOCK)
 }
 
+/// Reads the stored products of these variants that share a pool, by SKU. The products with their slug are not enough, because a row
+/// without a name or with a new one has another slug.
+async fn sharing_owners(
+    catalog: &Catalog,
+    variants: &[Variant],
+) -> Result<HashMap<String, Product>, CatalogError> {
+    let stated = variants
+        .iter()
+        .filter(|it| it.pool.is_some() || it.has_own_stock());
+    let skus = Vec::from_iter(stated.map(|it| it.sku.as_str()));
+    if skus.is_empty() {
+        return Ok(HashMap::new());
+    }
+    let found = catalog.backend().products_by_sku(&skus, usize::MAX).await?;
+    let owners = found.into_iter().flatten().filter(is_sharing);
+    Ok(owners.map(|it| (it.sku.clone(), it)).collect())
+}
+
 impl Pools {
     /// Creates the missing pools with their stock. A variant whose pool cannot be used gets its outcome.
     pub(super) async fn prepare(
@@ -52,21 +70,9 @@ impl Pools {
         options: ImportOptions,
     ) -> Result<Self, CatalogError> {
         let mut pools = Self::default();
-        // The products with a slug are not enough, because a row without a name or with a new one has another slug.
-        let stated = variants
-            .iter()
-            .filter(|it| it.pool.is_some() || it.has_own_stock());
-        let skus = Vec::from_iter(stated.map(|it| it.sku.as_str()));
-        let found = match skus.is_empty() {
-            true => Vec::new(),
-            false => catalog.backend().products_by_sku(&skus, usize::MAX).await?,
-        };
-        let owners = found.iter().flatten().filter(|it| is_sharing(it));
-        let owners: HashMap<_, _> = owners.map(|it| (&it.sku, it)).collect();
+        let owners = sharing_owners(catalog, variants).await?;
         for (range, stored) in groups {
-            let known = range
-                .clone()
-                .filter_map(|at| owners.get(&variants[at].sku).copied());
+            let known = range.clone().filter_map(|at| owners.get(&variants[at].sku));
             let linked = Vec::from_iter(known.chain(stored.iter().filter(|it| is_sharing(it))));
             let is_linked = |at: &usize| linked.iter().any(|it| it.sku == variants[*at].sku);
             let open = range.clone().filter(|at| outcomes[*at].is_none());

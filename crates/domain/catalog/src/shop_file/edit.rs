@@ -93,6 +93,15 @@ pub(super) struct StockCells {
     pub is_own: bool,
 }
 
+impl StockCells {
+    /// Sets or removes [`SHARES_STOCK`], if the row says whose stock the variant has.
+    pub(super) fn mark(&self, patch: &mut Value) {
+        if self.is_shared || self.is_own {
+            patch["private_attributes"][SHARES_STOCK] = json!(self.is_shared.then_some(true));
+        }
+    }
+}
+
 /// The result of comparing a row with the stored products.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]

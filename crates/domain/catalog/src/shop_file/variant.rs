@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use serde_json::{Value, json};
 
-use super::edit::{Cell, Match, ORIGINAL_SKU, Prices, SHARES_STOCK, StockCells};
+use super::edit::{Cell, Match, ORIGINAL_SKU, Prices, StockCells};
 use super::identity::{Claim, Identity, KeyColumns, Role, Slot};
 use super::index::{bad_row, hash, sku};
 use super::product::{MAX_IMAGES, Mapper, Product, UNCATEGORIZED, attribute_name};
@@ -26,6 +26,15 @@ fn backorders(row: &Row) -> Option<bool> {
         .ends_with("backorder")
         .then_some(true)
         .or(row.flag("backorders"))
+}
+
+/// Whether a variation has a valid quantity of its own, or neither it nor its parent has one.
+fn has_own_stock(row: &Row, parent: Option<&Row>, on_hand: Option<i64>) -> bool {
+    match row.get("quantity") {
+        None | Some("parent") => false,
+        Some("") => parent.is_some_and(|it| it.get("quantity") == Some("")),
+        Some(_) => on_hand.is_some(),
+    }
 }
 
 impl Mapper {
@@ -52,16 +61,8 @@ impl Mapper {
             patch["private_attributes"]["cost"] = json!(cost.or(None));
         }
         let (on_hand, backorders) = self.stock(product, row, &mut cells.stock);
-        cells.stock.is_own = is_variation
-            && match row.get("quantity") {
-                None | Some("parent") => false,
-                Some("") => parent.is_some_and(|it| it.get("quantity") == Some("")),
-                Some(_) => on_hand.is_some(),
-            };
-        if cells.stock.is_shared || cells.stock.is_own {
-            patch["private_attributes"][SHARES_STOCK] =
-                json!(cells.stock.is_shared.then_some(true));
-        }
+        cells.stock.is_own = is_variation && has_own_stock(row, parent, on_hand);
+        cells.stock.mark(&mut patch);
         let identity = self.identity(product, row, is_variation);
         let sku = match identity.claim {
             Claim::None => identity.derived[0].clone(),
