@@ -23,7 +23,7 @@ use crate::model::{
 };
 use hold::Cart;
 
-/// The topic of stock changes on the change feed: adjustments, and changes of the [`Level`](crate::Level).
+/// The topic of stock changes on the change feed: adjustments, and changes of the [`Level`].
 pub const TOPIC: &str = "stock";
 /// The topic of reservations on the change feed. Only expired ones are announced, because clients end the others.
 pub const RESERVATION_TOPIC: &str = "reservation";
