@@ -2,7 +2,8 @@ mod connection;
 mod faults;
 mod listener;
 
-use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
+use std::io::ErrorKind;
+use std::net::{SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -72,9 +73,15 @@ impl Proxy {
     /// Closes all connections and refuses new ones until [`Proxy::heal`].
     ///
     /// # Panics
-    /// If the proxy's thread has panicked.
+    /// If the proxy's thread has panicked, or the port stays open.
     pub fn cut(&self) {
         self.command(Command::Cut);
+        // A process that another thread is starting has a copy of the listening socket until it executes its program.
+        let is_refused = |_| {
+            let result = TcpStream::connect_timeout(&self.address, Duration::from_millis(10));
+            result.is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused)
+        };
+        assert!((0..5_000).any(is_refused), "the port is still open");
     }
 
     /// Drops all bytes in this direction until [`Proxy::heal`]. Connections stay open, because the end of a stream is
