@@ -55,7 +55,8 @@ pub struct Count {
     /// The required quantity on hand at the location before the count. A SKU without a row has 0. It must be given while that
     /// quantity is negative.
     pub expected: Option<i64>,
-    /// Whether to refuse the count if the location has ever had units of the SKU, so that an old file cannot undo sales.
+    /// Whether to refuse the count if the location has ever had units of the SKU, so that an old file cannot undo sales. Units at a
+    /// location that was deleted count too, because it may be the same one under a new code.
     pub only_first: bool,
     /// Whether the count takes over the backorders of another system. At the default location, it may then be negative or below the
     /// reserved units, as far as the backorder limit allows.

@@ -130,6 +130,18 @@ impl Shop {
         self.post(&commit, json!({})).await;
     }
 
+    /// Sends a request such as `PUT /v1/locations/rome {"name": "Rome"}`.
+    async fn send(&self, line: &str) {
+        let mut parts = line.splitn(3, ' ');
+        let method = parts.next().unwrap().parse().unwrap();
+        let mut request = self.world.request(method, parts.next().unwrap());
+        if let Some(body) = parts.next() {
+            request = request.json(&body.parse::<Value>().unwrap());
+        }
+        let status = request.bearer_auth(&self.key).status().await;
+        assert!(status.is_success(), "{line}: {status}");
+    }
+
     /// Runs one import of `cases.txt`, first as a dry run. Returns the expectations that it misses.
     async fn step(&self, step: &str) -> Vec<String> {
         let (query, rest) = step.split_once('\n').unwrap();
@@ -155,6 +167,10 @@ impl Shop {
                 ("=", expected) => counts.map(Value::to_string).join("/") == expected,
                 ("$", sale) => {
                     self.sell(sale).await;
+                    continue;
+                }
+                ("$$", request) => {
+                    self.send(request).await;
                     continue;
                 }
                 ("!", part) => text.contains(part),

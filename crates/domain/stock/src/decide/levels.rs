@@ -1,7 +1,9 @@
 //! Adjustments, counts, transfers and settings.
 
 use super::{Decider, Entry, is_repeatable};
-use crate::model::{DEFAULT_LOCATION, MAX_ON_HAND, MovementKind, Outcome, Refusal, StockRow};
+use crate::model::{
+    DEFAULT_LOCATION, MAX_LOCATIONS, MAX_ON_HAND, MovementKind, Outcome, Refusal, StockRow,
+};
 use crate::request::{Adjust, Configure, Count, Transfer};
 
 impl Decider {
@@ -20,11 +22,15 @@ impl Decider {
         reason: Option<&str>,
     ) -> Result<Outcome, Refusal> {
         let location = count.location.as_deref().unwrap_or(DEFAULT_LOCATION);
-        self.check_locations([location])?;
         let current = self.own_stock(&count.sku, None)?;
-        if count.only_first && current.was_stocked(location) {
+        // A deleted location may be back under another code.
+        let is_deleted = |code| !self.locations.contains(code);
+        if count.only_first
+            && (current.was_stocked(location) || current.elsewhere.keys().any(is_deleted))
+        {
             return Err(Refusal::AlreadyStocked { current });
         }
+        self.check_locations([location])?;
         // The count may be the total of all locations, or that of the default one.
         if count.location.is_none() && current.locations().any(|(code, _)| code != location) {
             return Err(Refusal::AmbiguousCount { current });
@@ -110,9 +116,11 @@ impl Decider {
     fn restock(&mut self, sku: &str, entry: Entry<'_>) -> StockRow {
         let locations = self.locations.clone();
         let row = self.change(sku, entry);
-        // The entries of deleted locations would otherwise pile up.
-        row.elsewhere
-            .retain(|code, units| !units.is_empty() || locations.contains(code));
+        // The entries of deleted locations keep old files from undoing sales, but they must not pile up without a bound.
+        if row.elsewhere.len() > 2 * MAX_LOCATIONS {
+            row.elsewhere
+                .retain(|code, units| !units.is_empty() || locations.contains(code));
+        }
         let row = row.clone();
         self.announce(sku);
         row

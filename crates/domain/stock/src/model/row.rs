@@ -31,9 +31,10 @@ pub struct StockRow {
     /// The [shortfall](StockRow::shortfall) that existed when the limit was lowered below it, and otherwise 0. With it, the audit can
     /// tell those backorders from oversold units.
     pub accepted_shortfall: i64,
-    /// The units at other locations than the default one, by code. A location that has run out keeps its entry.
+    /// The units at other locations than the default one, by code. A location that has run out keeps its entry, and so
+    /// does a deleted one until the row has 64 entries.
     pub elsewhere: BTreeMap<String, Units>,
-    /// Whether the default location has ever received units. [`StockRow::was_stocked`] answers this for any location.
+    /// Whether the default location has ever received units. For any location, use [`StockRow::was_stocked`].
     pub default_stocked: bool,
     /// The contents of one unit if the SKU is a bundle, sorted by SKU. A bundle has no units of its own.
     pub components: Vec<Line>,
