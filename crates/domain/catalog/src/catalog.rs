@@ -17,6 +17,7 @@ use crate::query::{ListQuery, MAX_PAGE_BYTES, Page, SizeLimit};
 use crate::read_batcher::ReadBatcher;
 use crate::row::Prepared;
 use crate::unreadable::Known;
+use crate::upsert::MAX_BYTES;
 
 /// Purpose of the key for cursors. The key is derived from this text, so that another text makes all cursors invalid.
 const CURSOR_CONTEXT: &str = "stanchion 2026-11 catalog cursor check";
@@ -179,6 +180,23 @@ impl Catalog {
     /// Number of further SKUs that imports can compare.
     pub(crate) fn import_skus(&self) -> Arc<Semaphore> {
         Arc::clone(&self.import_skus)
+    }
+
+    /// Reads any number of products in bounded steps, and keeps what `pick` returns for each, by SKU.
+    pub(crate) async fn pick_by_sku<T>(
+        &self,
+        skus: &[&str],
+        pick: impl Fn(Product) -> Option<T>,
+    ) -> Result<HashMap<String, T>, CatalogError> {
+        let (mut picked, mut rest, mut step) = (HashMap::new(), skus, skus.len());
+        while !rest.is_empty() {
+            let next = &rest[..step.min(rest.len())];
+            let found = self.products_by_sku(next, MAX_BYTES).await?;
+            (rest, step) = (&rest[found.len()..], 2 * found.len());
+            let found = found.into_iter().flatten();
+            picked.extend(found.filter_map(|it| Some((it.sku.clone(), pick(it)?))));
+        }
+        Ok(picked)
     }
 
     pub(crate) fn prepare(&self, new: NewProduct) -> Prepared {

@@ -52,12 +52,9 @@ async fn sharing_owners(
         .iter()
         .filter(|it| it.pool.is_some() || it.has_own_stock());
     let skus = Vec::from_iter(stated.map(|it| it.sku.as_str()));
-    if skus.is_empty() {
-        return Ok(HashMap::new());
-    }
-    let found = catalog.backend().products_by_sku(&skus, usize::MAX).await?;
-    let owners = found.into_iter().flatten().filter(is_sharing);
-    Ok(owners.map(|it| (it.sku.clone(), it)).collect())
+    catalog
+        .pick_by_sku(&skus, |it| Some(it).filter(is_sharing))
+        .await
 }
 
 impl Pools {

@@ -5,7 +5,6 @@ use std::collections::{BTreeSet, HashMap};
 use serde_json::{Value, json};
 
 use crate::shop_file::{ORIGINAL_SKU, OptionValues, SHOP_ID, Variant};
-use crate::upsert::MAX_BYTES;
 use crate::{Catalog, CatalogError, Product};
 
 /// The fields of a stored product that rows are compared with.
@@ -58,15 +57,9 @@ pub(super) async fn owners(catalog: &Catalog, rows: &[Variant]) -> Result<Owners
         .iter()
         .flat_map(|row| row.identity.derived.iter().chain([&row.sku]));
     let skus = Vec::from_iter(BTreeSet::from_iter(skus.map(String::as_str)));
-    let (mut owners, mut rest, mut most) = (Owners::new(), &skus[..], skus.len());
-    while !rest.is_empty() {
-        let next = &rest[..most.min(rest.len())];
-        let found = catalog.backend().products_by_sku(next, MAX_BYTES).await?;
-        (rest, most) = (&rest[found.len()..], 2 * found.len());
-        let found = found.iter().flatten();
-        owners.extend(found.map(|it| (it.sku.clone(), Stored::new(it))));
-    }
-    Ok(owners)
+    catalog
+        .pick_by_sku(&skus, |it| Some(Stored::new(&it)))
+        .await
 }
 
 /// Reads the variants of all slugs that the rows can get.

@@ -246,7 +246,7 @@ fn text(cell: &str, max_length: usize) -> String {
     .to_owned()
 }
 
-/// Parses a whole number; `None` for an empty cell, or a location that does not carry the variant.
+/// Parses an integer; `None` for an empty cell, or a location that does not carry the variant.
 fn quantity(row: &Row, column: usize) -> Result<Option<i64>, BadLine> {
     let cell = row.cell(column);
     if cell.is_empty() || letters(cell) == "notstocked" {
@@ -256,7 +256,7 @@ fn quantity(row: &Row, column: usize) -> Result<Option<i64>, BadLine> {
     let invalid = || {
         bad_row(
             row.place.0,
-            &format!("the quantity {:?} is not a whole number", clip(cell, 40)),
+            &format!("the quantity {:?} is not an integer", clip(cell, 40)),
         )
     };
     units
@@ -285,27 +285,23 @@ impl Catalog {
                     .push(choice);
             }
         }
+        let group_of = |row: &InventoryRow| {
+            let slugs = possible_slugs(&row.handle);
+            slugs.iter().find_map(|slug| groups.get(slug))
+        };
+        let strays = rows.iter().filter(|row| group_of(row).is_none());
+        let skus = Vec::from_iter(BTreeSet::from_iter(strays.map(|row| row.sku.as_str())));
+        let names = self.pick_by_sku(&skus, |it| Some(it.name)).await?;
         let mut matches = Vec::new();
         for row in rows {
-            let slugs = possible_slugs(&row.handle);
-            let group = slugs.iter().find_map(|slug| groups.get(slug));
-            let mut found = group.map_or(Vec::new(), |variants| row.candidates(variants));
-            if group.is_none() && !row.sku.is_empty() {
-                let owners = self
-                    .backend()
-                    .products_by_sku(&[&row.sku], usize::MAX)
-                    .await?;
-                let is_same = |it: &Product| {
-                    it.name == row.title || (row.title.is_empty() && row.handle.is_empty())
-                };
-                found.extend(
-                    owners
-                        .into_iter()
-                        .flatten()
-                        .filter(is_same)
-                        .map(|it| it.sku),
-                );
-            }
+            let is_named = |name: &String| {
+                *name == row.title || (row.title.is_empty() && row.handle.is_empty())
+            };
+            let mut found = match group_of(row) {
+                Some(variants) => row.candidates(variants),
+                None if names.get(&row.sku).is_some_and(is_named) => vec![row.sku.clone()],
+                None => Vec::new(),
+            };
             let reason = match found.len() {
                 0 => "no variant has this handle and these options: import the products first",
                 _ => "several variants have this handle and these options: add the SKU",
