@@ -76,7 +76,7 @@ impl Proxy {
     /// If the proxy's thread has panicked, or the port stays open.
     pub fn cut(&self) {
         self.command(Command::Cut);
-        // A process that another thread is starting has a copy of the listening socket until it executes its program.
+        // A process that another thread is starting has a copy of the listening socket until it calls `exec`.
         let is_refused = |_| {
             let result = TcpStream::connect_timeout(&self.address, Duration::from_millis(10));
             result.is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused)
