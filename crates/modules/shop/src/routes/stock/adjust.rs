@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
-use stanchion_stock::{Adjust, StockRow};
+use stanchion_stock::Adjust;
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::required_version;
 use stanchion_web::describe::{IdempotencyKey, OptionalIfMatch};
@@ -13,11 +13,10 @@ use stanchion_web::idempotency;
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
-use super::representation::StockView;
+use super::representation::{StockView, change_once};
 use crate::Shop;
-use crate::problems::{StockProblems, to_problem};
+use crate::problems::StockProblems;
 use crate::routes::extract::Sku;
-use crate::routes::replay::once_in_stock;
 
 /// A change of the quantity on hand.
 #[derive(Deserialize, ToSchema)]
@@ -77,11 +76,7 @@ pub(crate) async fn adjust_stock(
             key,
             sku,
         };
-        let row = shop.sales.adjust(adjust).await?;
-        Ok(StockView::from(row).respond(&shop))
+        Ok(shop.sales.adjust(adjust).await?)
     };
-    let replay = async |outcome| {
-        Ok(StockView::from(StockRow::try_from(outcome).map_err(to_problem)?).respond(&shop))
-    };
-    once_in_stock(&shop, key, change, replay).await
+    change_once(&shop, key, change).await
 }

@@ -5,11 +5,15 @@ use serde::Serialize;
 use stanchion_catalog::Product;
 use stanchion_kernel::Timestamp;
 use stanchion_stock::{Line, StockRow, Units};
+use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_web::conditional::versioned;
+use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
 use crate::Shop;
 use crate::availability::Supply;
+use crate::problems::to_problem;
+use crate::routes::replay::once_in_stock;
 
 /// The stock level of a SKU.
 #[derive(Default, Serialize, ToSchema)]
@@ -81,6 +85,18 @@ impl StockView {
     pub(super) fn respond(self, shop: &Shop) -> Response {
         versioned(&shop.host, &self.sku, Some(self.version), &self)
     }
+}
+
+/// Runs a change that responds with the new stock level, unless its idempotency key has an outcome.
+pub(super) async fn change_once(
+    shop: &Shop,
+    key: Option<IdempotencyKey>,
+    change: impl AsyncFnOnce(Option<IdempotencyKey>) -> Result<StockRow, Problem>,
+) -> Result<Response, Problem> {
+    let respond = |row| StockView::from(row).respond(shop);
+    let change = async |key| change(key).await.map(respond);
+    let replay = async |outcome| StockRow::try_from(outcome).map(respond).map_err(to_problem);
+    once_in_stock(shop, key, change, replay).await
 }
 
 impl From<StockRow> for StockView {
