@@ -253,9 +253,9 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
         let changes_components = new
             .as_ref()
             .is_some_and(|it| it.product.components != components);
-        match self.mode {
-            Mode::Write(_) if changes_components => Err(CatalogError::ChangesComponents),
-            _ => Ok(new),
+        match changes_components {
+            true => Err(CatalogError::ChangesComponents),
+            false => Ok(new),
         }
     }
 

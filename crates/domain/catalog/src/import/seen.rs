@@ -59,6 +59,12 @@ impl SeenSkus {
         skus.first_lines.insert(hash, 0);
     }
 
+    /// Whether a line without errors has this SKU.
+    pub(super) fn contains(&self, sku: &str) -> bool {
+        let skus = self.lock();
+        matches!(skus.first_lines.get(&skus.hash(sku)), Some(1..))
+    }
+
     /// Makes this line the first one with its SKU, if all earlier ones had errors.
     pub(super) fn replace(&self, sku: &str, line: u64) -> Result<(), Reason> {
         let mut skus = self.lock();

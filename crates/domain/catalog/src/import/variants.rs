@@ -45,8 +45,8 @@ pub trait ImportTarget: Send + Sync {
         on_hand: Option<i64>,
     ) -> Result<(), CatalogError>;
 
-    /// Creates or changes the product with a SKU, together with the components in its stock. A dry run only checks that a
-    /// new bundle has no units.
+    /// Creates or changes the product with a SKU, together with the components in its stock. A dry run only checks that its
+    /// stock lets it become a bundle.
     async fn write_bundle(&self, sku: &str, edit: Edit) -> Result<Upserted, CatalogError>;
 
     /// Sets the backorder limits and the quantities of new products, in the transaction that creates them.
@@ -120,6 +120,9 @@ pub(super) async fn write(
         .await?;
         let matched = (&variants[..], &groups[..]);
         pools = Pools::prepare(&catalog, target, matched, &mut outcomes, options).await?;
+        for pool in &pools.stocks {
+            warnings.add_line(variants[pool.first].line, "shared_stock", &pool.stock.sku);
+        }
         rematch::apply(&catalog, &file, matched, &mut outcomes, options, warnings).await?;
         write_products(
             &catalog,

@@ -9,10 +9,11 @@ use super::line::SkuLine;
 use super::seen::SeenSkus;
 use super::variants::{FileImport, ImportTarget};
 use super::{BadLine, ImportEvent, ImportFailure, ImportOptions, ImportSummary, variants};
-use crate::backend::Upserted;
+use crate::backend::{Edit, Upserted};
+use crate::model::{normalize_sku, reject};
 use crate::shop_file::Warnings;
 use crate::upsert::{Edited, Mode};
-use crate::{Catalog, CatalogError, Product};
+use crate::{Catalog, CatalogError, Component, Product};
 
 /// Largest size of the waiting lines of bundles. Beyond it they are written, and fail if their components come later in the file.
 const MAX_BUNDLE_BYTES: usize = 64 << 20;
@@ -142,11 +143,23 @@ impl<'a> Writer<'a> {
             result = result.and(self.finish_one().await);
         }
         result?;
-        for line in std::mem::take(&mut self.bundles) {
-            let outcome = match (&self.content, line.edit(self.options.replace)) {
-                (Content::Lines(_, Some(target)), Ok(edit)) => {
+        let (lines, replace) = (std::mem::take(&mut self.bundles), self.options.replace);
+        let is_bundle = |line: &SkuLine| {
+            line.edit(replace)
+                .is_ok_and(|it| !components(&it).is_empty())
+        };
+        let in_file = lines
+            .iter()
+            .map(|it| (it.sku.as_str(), is_bundle(it)))
+            .collect();
+        for line in &lines {
+            let outcome = match (&self.content, line.edit(replace)) {
+                (Content::Lines(seen, Some(target)), Ok(edit)) => {
                     target.check()?;
-                    target.write_bundle(&line.sku, edit).await
+                    match check_components(self.catalog, &edit, &in_file, seen.as_ref()).await {
+                        Ok(()) => target.write_bundle(&line.sku, edit).await,
+                        Err(error) => Err(error),
+                    }
                 }
                 _ => Err(CatalogError::ChangesComponents),
             };
@@ -198,6 +211,49 @@ impl<'a> Writer<'a> {
 
     async fn report(&self, event: ImportEvent) {
         let _receiver_is_gone = self.events.send(event).await;
+    }
+}
+
+/// Returns the SKUs of the components that an edit sets.
+fn components(edit: &Edit) -> Vec<String> {
+    let components: Vec<Component> = match edit {
+        Edit::Replace(new) => new.components.clone(),
+        Edit::Patch(patch) => {
+            serde_json::from_value(patch["components"].clone()).unwrap_or_default()
+        }
+    };
+    components
+        .into_iter()
+        .map(|it| normalize_sku(it.sku))
+        .collect()
+}
+
+/// Checks the components of a line against the catalog as the whole file leaves it, so that the result depends neither on the order of
+/// the lines nor on whether they are written. `in_file` says for each SKU whose components change whether it becomes a bundle.
+async fn check_components(
+    catalog: &Catalog,
+    edit: &Edit,
+    in_file: &HashMap<&str, bool>,
+    seen: Option<&SeenSkus>,
+) -> Result<(), CatalogError> {
+    let (skus, mut errors) = (components(edit), Vec::new());
+    let skus = Vec::from_iter(skus.iter().map(String::as_str));
+    let stored = catalog
+        .pick_by_sku(&skus, |it| Some(!it.components.is_empty()))
+        .await?;
+    for (at, sku) in skus.into_iter().enumerate() {
+        let message = match in_file.get(sku).or(stored.get(sku)) {
+            Some(true) => format!("must not be a bundle, but `{sku}` is one"),
+            None if seen.is_some_and(|seen| !seen.contains(sku)) => {
+                format!("must be the SKU of a product, and none has `{sku}`")
+            }
+            _ => continue,
+        };
+        reject(&mut errors, &format!("/components/{at}/sku"), &message);
+    }
+    match errors.is_empty() {
+        true => Ok(()),
+        false => Err(CatalogError::Invalid(errors)),
     }
 }
 

@@ -244,7 +244,6 @@ impl Mapper {
             .unwrap_or_else(|| slug.to_owned());
         let [sku, _] = self.derive(&format!("{name}-stock"), head);
         self.index.skus.insert(hash(&sku), (head.place.0, false));
-        self.warnings.add(head, "shared_stock", &sku);
         Some(StatedStock {
             sku,
             on_hand,

@@ -357,24 +357,26 @@ impl ImportTarget for Target {
 
     async fn write_bundle(&self, sku: &str, edit: Edit) -> Result<Upserted, CatalogError> {
         let products = &self.products;
+        let stored = products
+            .catalog()
+            .products_by_sku(&[sku], 1)
+            .await?
+            .pop()
+            .flatten();
         if self.dry_run {
-            let row = products.stock().rows(vec![sku.to_owned()]).await?.pop();
-            return match row.filter(|row| row.locations().next().is_some()) {
-                Some(current) => Err(to_catalog(StockError::Refused(Refusal::HasUnits {
-                    current,
-                }))),
-                None => Ok(Upserted::Updated),
+            let refusal = match products.stock().rows(vec![sku.to_owned()]).await?.pop() {
+                Some(current) if current.bundle_count > 0 => Refusal::IsComponent {
+                    sku: current.sku,
+                    bundles: current.bundle_count,
+                },
+                Some(current) if current.locations().next().is_some() => {
+                    Refusal::HasUnits { current }
+                }
+                _ => return Ok(stored.map_or(Upserted::Created, |_| Upserted::Updated)),
             };
+            return Err(to_catalog(StockError::Refused(refusal)));
         }
-        let written = match (
-            products
-                .catalog()
-                .products_by_sku(&[sku], usize::MAX)
-                .await?
-                .pop()
-                .flatten(),
-            edit,
-        ) {
+        let written = match (stored, edit) {
             (Some(stored), edit) => {
                 let changed = products
                     .change_product(stored.id, &Precondition::same_stock(&stored), Some(edit))
