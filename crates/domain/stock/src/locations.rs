@@ -3,6 +3,8 @@
 //! Deleting a location races with a delivery to it: each could find the other's change missing. So a write that adds units locks the row
 //! of their location against deletion, and the deletion looks for units after it has that row.
 
+use std::collections::HashMap;
+
 use stanchion_store::query::{Query, Row};
 use stanchion_store::{Store, StoreError, Tx};
 
@@ -18,6 +20,9 @@ const LOCK: &str = "SELECT 1
     FROM pg_advisory_xact_lock(hashtextextended('stanchion locations', 0)) --? postgres";
 const PUT: &str = "INSERT INTO stanchion_stock.locations (code, name, priority) VALUES ($1, $2, $3)
     ON CONFLICT (code) DO UPDATE SET name = excluded.name, priority = excluded.priority";
+const IMPORTED_NAMES: &str =
+    "SELECT code, imported_name FROM stanchion_stock.locations WHERE imported_name IS NOT NULL";
+const SET_IMPORTED_NAME: &str = "UPDATE stanchion_stock.locations SET imported_name = $2 WHERE code = $1 AND imported_name IS NULL";
 const DELETE: &str = "DELETE FROM stanchion_stock.locations WHERE code = $1 RETURNING code";
 pub(crate) const IN_USE: &str = include_str!("locations/in_use.sql");
 /// Number of stock rows that one statement searches for units.
@@ -69,6 +74,30 @@ impl Locations {
         put.run_in(&mut tx, |_| Ok(())).await?;
         tx.commit().await?;
         Ok(is_new)
+    }
+
+    /// Returns the names that [`Locations::set_imported_name`] has recorded, by code.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn imported_names(&self) -> Result<HashMap<String, String>, StockError> {
+        let pair = |row: &Row<'_>| Ok((row.get("code")?, row.lossy_text("imported_name")?));
+        let names = Query::new("stock_imported_names", IMPORTED_NAMES).read(&self.0, pair);
+        Ok(names.await?.into_iter().collect())
+    }
+
+    /// Records the name that a stored location has in another system, unless it has such a name already. Renaming the location keeps it,
+    /// so that an import of the same file does not create the location a second time.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn set_imported_name(&self, code: &str, name: &str) -> Result<(), StockError> {
+        let set = Query::new("stock_set_imported_name", SET_IMPORTED_NAME)
+            .bind(code.to_owned())
+            .bind(name.to_owned());
+        let mut tx = self.0.begin().await?;
+        set.run_in(&mut tx, |_| Ok(())).await?;
+        Ok(tx.commit().await?)
     }
 
     /// Deletes a location without units. Returns whether it existed. Its movements remain.

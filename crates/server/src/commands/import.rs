@@ -180,10 +180,13 @@ fn print_report(
             skipped.saturating_sub(summary.failed),
             "; existing SKUs need --set-stock",
         );
-        lines.push(format!("format    {:?} CSV", file.format));
         match file.format {
-            Format::ShopifyInventory => lines.push(format!("rows      {counts}")),
-            _ => lines.extend([
+            Format::ShopifyInventory => lines.extend([
+                "format    Shopify inventory CSV".to_owned(),
+                format!("rows      {counts}"),
+            ]),
+            format => lines.extend([
+                format!("format    {format:?} CSV"),
                 format!("products  {}", file.products),
                 format!("variants  {counts}"),
             ]),

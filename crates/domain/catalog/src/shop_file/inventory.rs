@@ -34,8 +34,8 @@ const STATES: [&str; 6] = [
 pub struct InventoryRow {
     /// Row as a spreadsheet numbers it: the header is row 1.
     pub line: u64,
-    /// The units that can be sold, by the name of each location that carries the variant. They are negative after backorders.
-    pub levels: Vec<(String, i64)>,
+    /// The units that can be sold, by the name of each location. They are negative after backorders, and `None` for `not stocked`.
+    pub levels: Vec<(String, Option<i64>)>,
     /// Further units on hand that are committed to orders or unavailable.
     pub unsellable: i64,
     handle: String,
@@ -46,6 +46,11 @@ pub struct InventoryRow {
 }
 
 impl InventoryRow {
+    /// Whether two rows name their variant in the same way.
+    pub fn is_same_variant(&self, other: &Self) -> bool {
+        (&self.handle, &self.sku, &self.options) == (&other.handle, &other.sku, &other.options)
+    }
+
     /// Returns the SKUs of the variants that the row may describe.
     fn candidates(&self, variants: &[Choice]) -> Vec<String> {
         let values = |options: &[(String, String)]| {
@@ -162,7 +167,7 @@ impl<R: Read + Seek> Inventory<R> {
         })
     }
 
-    /// The names of the locations that carry a variant.
+    /// The names of the file's locations.
     pub fn locations(&self) -> &BTreeSet<String> {
         &self.locations
     }
@@ -195,10 +200,10 @@ impl Layout {
         match self {
             Self::Columns(columns) => {
                 for at in columns {
-                    levels.extend(
-                        quantity(row, *at)?
-                            .map(|units| (text(&row.columns.headers[*at], MAX_NAME), units)),
-                    );
+                    let units = quantity(row, *at)?;
+                    if units.is_some() || is_not_stocked(row.cell(*at)) {
+                        levels.push((text(&row.columns.headers[*at], MAX_NAME), units));
+                    }
                 }
             }
             Self::Rows(location, states) => {
@@ -212,7 +217,10 @@ impl Layout {
                     .or(on_hand)
                     .map(|all| all - unsellable)
                     .or(available);
-                levels.extend(units.map(|units| (text(row.cell(*location), MAX_NAME), units)));
+                let mut cells = states.iter().flatten().map(|column| row.cell(*column));
+                if units.is_some() || cells.any(is_not_stocked) {
+                    levels.push((text(row.cell(*location), MAX_NAME), units));
+                }
             }
         }
         if levels.iter().any(|(name, _)| name.is_empty()) {
@@ -246,10 +254,14 @@ fn text(cell: &str, max_length: usize) -> String {
     .to_owned()
 }
 
+fn is_not_stocked(cell: &str) -> bool {
+    letters(cell) == "notstocked"
+}
+
 /// Parses an integer; `None` for an empty cell, or a location that does not carry the variant.
 fn quantity(row: &Row, column: usize) -> Result<Option<i64>, BadLine> {
     let cell = row.cell(column);
-    if cell.is_empty() || letters(cell) == "notstocked" {
+    if cell.is_empty() || is_not_stocked(cell) {
         return Ok(None);
     }
     let units = number(cell, "").filter(|it| it % ONE == 0 && !cell.contains(char::is_alphabetic));

@@ -21,7 +21,9 @@ CREATE DOMAIN stanchion_stock.lines AS jsonb CHECK (
 CREATE TABLE stanchion_stock.locations (
     code text COLLATE "C" PRIMARY KEY CHECK (code ~ '^[a-z0-9][a-z0-9_-]{0,31}$'),
     name text NOT NULL CHECK (length(name) BETWEEN 1 AND 200),
-    priority integer NOT NULL
+    priority integer NOT NULL,
+    -- Its name in the first imported file, by which later imports recognize it after a rename.
+    imported_name text
 );
 
 -- Counters are in no index and pages keep room, so that an update stays on its page (HOT).

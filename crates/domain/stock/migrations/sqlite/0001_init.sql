@@ -2,7 +2,9 @@
 CREATE TABLE stanchion_stock_locations (
     code TEXT PRIMARY KEY CHECK (length(code) <= 32 AND code GLOB '[a-z0-9]*' AND code NOT GLOB '*[^a-z0-9_-]*'),
     name TEXT NOT NULL CHECK (length(name) BETWEEN 1 AND 200),
-    priority INTEGER NOT NULL CHECK (priority BETWEEN -2147483648 AND 2147483647)
+    priority INTEGER NOT NULL CHECK (priority BETWEEN -2147483648 AND 2147483647),
+    -- Its name in the first imported file, by which later imports recognize it after a rename.
+    imported_name TEXT
 ) STRICT, WITHOUT ROWID;
 
 CREATE TABLE stanchion_stock_stock (

@@ -9,6 +9,7 @@ INSERT INTO stanchion_store_idempotency (caller, route, key, fingerprint, status
 VALUES ('till', 'sell', '1', randomblob(32), 201, '{}', x'00ff', 4102444800000000);
 INSERT INTO stanchion_events_subscriptions (name, state, holder, fence, lease_ends_at_us) VALUES ('shop', '{}', 'serve', 7, 1000001);
 UPDATE stanchion_jobs_history SET producer = 'token:reports', result = '{"title":"Übersicht \u0000"}';
+UPDATE stanchion_stock_locations SET imported_name = 'Berlin Store' WHERE code = 'berlin';
 INSERT INTO stanchion_stock_opening_balances (sku, location, on_hand, reserved, version, moved_at_us)
 SELECT sku, 'default', on_hand_delta, 0, version, at_us FROM stanchion_stock_stock_movements WHERE sku = 'LAMP' AND version = 1;
 DELETE FROM stanchion_stock_stock_movements WHERE sku = 'LAMP' AND version = 1;

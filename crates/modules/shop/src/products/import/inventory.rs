@@ -1,42 +1,53 @@
 //! Import of Shopify's inventory export.
 //!
-//! The file is a snapshot, and merchants import it more than once, before and after their product file. Two rules keep that harmless. A
-//! location gets a quantity only if it never had units of the SKU, so an old file cannot undo sales. And units at `default`, which may have
-//! come from the product file, must be identified as one of the file's locations, or they would be counted twice.
+//! The file is a snapshot, and merchants import it more than once, before and after their product file. Three rules keep that harmless:
+//!
+//! * A location gets a quantity only if it never had units of the SKU, so an old file cannot undo sales.
+//! * Units at `default`, which may have come from the product file, must be identified as one of the file's locations, or they would be
+//!   counted twice.
+//! * Two snapshots are mixed only if they agree. If the store got 9 mugs, and a later file has 5 in the store and 4 in the depot, then
+//!   skipping the store and filling the depot would make 13.
+
+mod places;
 
 use std::collections::{HashMap, HashSet};
 use std::io;
+use std::iter::Peekable;
 
-use stanchion_catalog::shop_file::{Format, Inventory, InventoryRow, Report, Warning};
+use stanchion_catalog::shop_file::{
+    Format, Inventory, InventoryRow, Report, ShopFileError, Warning,
+};
 use stanchion_catalog::{
     BadLine, ImportError, ImportEvent, ImportFailure, ImportReport, ImportSummary,
     ImportTarget as _, Reason,
 };
 use stanchion_stock::{
-    Count, Counted, DEFAULT_LOCATION, Location, MAX_LOCATION_CODE, MAX_LOCATIONS, Refusal, StockRow,
+    Count, Counted, DEFAULT_LOCATION, MAX_LOCATIONS, MovementKind, Refusal, StockRow,
 };
 use stanchion_web::conditional::body_hash;
 use tokio::sync::mpsc;
 
+use self::places::Places;
 use super::{Target, applied, invalid, to_catalog};
-use crate::Sales;
 use crate::products::shop_files::AdmittedFile;
 
 /// Number of rows that are read at once.
 const ROWS: usize = 500;
+/// Longest ledger of a SKU that is compared with the file.
+const MAX_MOVEMENTS: u32 = 1_000;
 
 /// A running import.
 pub(super) struct InventoryImport<'a> {
     target: &'a Target,
-    sales: Sales,
     set_stock: bool,
-    locations: Vec<Location>,
-    /// Whether it is known which of the shop's locations `default` is.
-    knows_default: bool,
-    /// Hashes of the SKUs and locations so far.
-    seen: HashSet<u64>,
+    places: Places,
+    /// The file's quantities so far, by the [`key`] of SKU and location. It is `i64::MAX` for the first units of a location.
+    stated: HashMap<u64, i64>,
     summary: ImportSummary,
 }
+
+/// A count with the number of its row.
+type Planned = (Count, u64);
 
 impl<'a> InventoryImport<'a> {
     pub(super) async fn run(
@@ -45,16 +56,18 @@ impl<'a> InventoryImport<'a> {
         (set_stock, default_location): (bool, Option<String>),
         events: &mpsc::Sender<ImportEvent>,
     ) -> Result<ImportReport, ImportError> {
+        let places = Places::read(target, file.locations(), default_location).await;
         let mut import = Self {
             target,
-            sales: Sales::new(target.products.clone()),
             set_stock,
-            locations: Vec::new(),
-            knows_default: false,
-            seen: HashSet::new(),
+            places: places.map_err(|cause| ImportError {
+                committed: ImportSummary::default(),
+                cause,
+            })?,
+            stated: HashMap::new(),
             summary: ImportSummary::default(),
         };
-        let result = import.write_all(file, default_location, events).await;
+        let result = import.write_all(file, events).await;
         let summary = import.summary;
         result.map_err(|cause| ImportError {
             committed: summary,
@@ -77,20 +90,13 @@ impl<'a> InventoryImport<'a> {
 
     async fn write_all(
         &mut self,
-        mut file: Box<Inventory<AdmittedFile>>,
-        default_location: Option<String>,
+        file: Box<Inventory<AdmittedFile>>,
         events: &mpsc::Sender<ImportEvent>,
     ) -> Result<(), ImportFailure> {
-        self.locations = self.sales.locations().list().await.map_err(to_catalog)?;
-        self.name_default(&file, default_location).await?;
+        let mut file = file.peekable();
         loop {
             self.target.check()?;
-            let read = move || {
-                (
-                    file.by_ref().take(ROWS).collect::<Result<Vec<_>, _>>(),
-                    file,
-                )
-            };
+            let read = move || (read_batch(&mut file), file);
             let (rows, rest) = tokio::task::spawn_blocking(read)
                 .await
                 .map_err(io::Error::other)?;
@@ -110,45 +116,6 @@ impl<'a> InventoryImport<'a> {
         }
     }
 
-    /// Gives `default` the name of the file's location that it stands for. Later imports then recognize it without the option.
-    async fn name_default(
-        &mut self,
-        file: &Inventory<AdmittedFile>,
-        name: Option<String>,
-    ) -> Result<(), ImportFailure> {
-        let listed = |name: &str| file.locations().iter().find(|it| is_same(it, name));
-        let Some(default) = self
-            .locations
-            .iter_mut()
-            .find(|it| it.code == DEFAULT_LOCATION)
-        else {
-            return Ok(());
-        };
-        self.knows_default = name.is_some() || listed(&default.name).is_some();
-        let Some(name) = name.filter(|name| !is_same(name, &default.name)) else {
-            return Ok(());
-        };
-        default.name = match (listed(&name), listed(&default.name)) {
-            (Some(name), None) => name.clone(),
-            (_, Some(present)) => {
-                let reason = format!(
-                    "the default location is {present:?} already: leave out the option for the default location"
-                );
-                return Err(ImportFailure::Options(reason));
-            }
-            (None, None) => {
-                let names = file.locations();
-                return Err(ImportFailure::Options(format!(
-                    "the default location must be one of the file's: {names:?}"
-                )));
-            }
-        };
-        if !self.target.dry_run {
-            self.sales.put_location(default).await.map_err(to_catalog)?;
-        }
-        Ok(())
-    }
-
     /// Writes some rows, and returns the rejected ones.
     async fn write(
         &mut self,
@@ -158,7 +125,8 @@ impl<'a> InventoryImport<'a> {
         let mut rejected =
             Vec::from_iter(rows.iter().filter_map(|row| row.as_ref().err().cloned()));
         let rows = Vec::from_iter(rows.into_iter().flatten());
-        let (counts, numbers) = self.plan_all(&rows, &mut rejected).await?;
+        let planned = self.plan_all(&rows, &mut rejected).await?;
+        let (counts, numbers): (Vec<_>, Vec<_>) = planned.into_iter().unzip();
         let results = self.target.count(&counts).await?;
         let (mut updated, totals) = (HashSet::new(), self.summary.stock.get_or_insert_default());
         for ((counted, count), line) in results.into_iter().zip(&counts).zip(numbers) {
@@ -196,50 +164,69 @@ impl<'a> InventoryImport<'a> {
         Ok(rejected)
     }
 
-    /// Returns the counts of the rows that match a variant, and the row number of each count. Adds the other rows to `rejected`.
+    /// Returns the counts of the rows that match a variant. Adds the other rows to `rejected`.
     async fn plan_all(
         &mut self,
         rows: &[InventoryRow],
         rejected: &mut Vec<BadLine>,
-    ) -> Result<(Vec<Count>, Vec<u64>), ImportFailure> {
+    ) -> Result<Vec<Planned>, ImportFailure> {
         let products = &self.target.products;
-        let skus = products.catalog().match_inventory(rows).await?;
-        let matched = skus.iter().flatten().cloned().collect();
-        let stored = products.stock().rows(matched).await.map_err(to_catalog)?;
-        let stored: HashMap<_, _> = stored.iter().map(|row| (&row.sku, row)).collect();
-        let (mut counts, mut numbers) = (Vec::new(), Vec::new());
-        for (row, sku) in rows.iter().zip(skus) {
-            let planned = match sku {
+        let (mut variants, mut indexes) = (Vec::<(String, Vec<_>)>::new(), HashMap::new());
+        for (row, sku) in rows
+            .iter()
+            .zip(products.catalog().match_inventory(rows).await?)
+        {
+            match sku {
                 Ok(sku) => {
-                    let empty = StockRow {
-                        sku,
-                        ..StockRow::default()
-                    };
-                    let stock = stored.get(&empty.sku).copied().unwrap_or(&empty);
-                    self.plan(row, stock).await?
+                    let at = *indexes.entry(sku.clone()).or_insert(variants.len());
+                    variants.resize(variants.len().max(at + 1), (sku, Vec::new()));
+                    variants[at].1.push(row);
                 }
-                Err(bad) => Err(bad.reason),
-            };
-            let line = row.line;
-            match planned {
-                Ok(planned) => {
-                    numbers.extend(planned.iter().map(|_| line));
-                    counts.extend(planned);
-                }
-                Err(reason) => rejected.push(BadLine { line, reason }),
+                Err(bad) => rejected.push(bad),
             }
         }
-        Ok((counts, numbers))
+        let stored = products.stock().rows(indexes.into_keys().collect()).await;
+        let stored = stored.map_err(to_catalog)?.into_iter();
+        let mut stored: HashMap<_, _> = stored.map(|row| (row.sku.clone(), row)).collect();
+        let mut planned = Vec::new();
+        for (sku, rows) in variants {
+            let stock = stored.remove(&sku).unwrap_or(StockRow {
+                sku,
+                ..StockRow::default()
+            });
+            let mut counts = Vec::new();
+            for row in rows {
+                match self.plan_row(row, &stock).await? {
+                    Ok(some) => counts.extend(some.into_iter().map(|it| (it, row.line))),
+                    Err(reason) => rejected.push(BadLine {
+                        line: row.line,
+                        reason,
+                    }),
+                }
+            }
+            self.move_debts(&mut counts, &stock);
+            self.check_new_locations(&mut counts, &stock).await?;
+            planned.extend(counts);
+        }
+        Ok(planned)
     }
 
     /// Returns the counts of a row, and creates their locations.
-    async fn plan(
+    async fn plan_row(
         &mut self,
         row: &InventoryRow,
         stock: &StockRow,
     ) -> Result<Result<Vec<Count>, Reason>, ImportFailure> {
         let reject = |pointer, message: &str| Ok(Err(invalid(pointer, message.to_owned()).into()));
-        if !self.knows_default && !row.levels.is_empty() && stock.was_stocked(DEFAULT_LOCATION) {
+        let may_add = |(name, units): &(String, Option<i64>)| {
+            let code = self.places.find(name, stock);
+            *units > Some(0) && (self.set_stock || code.is_none_or(|it| !stock.was_stocked(it)))
+        };
+        let had_units = match self.set_stock {
+            true => stock.at(DEFAULT_LOCATION).on_hand > 0,
+            false => stock.was_stocked(DEFAULT_LOCATION),
+        };
+        if had_units && !self.places.knows_default && row.levels.iter().any(may_add) {
             return reject(
                 "/on_hand",
                 "could double the units that the SKU has had at `default`: name that location with `--default-location` or `default_location`",
@@ -247,37 +234,40 @@ impl<'a> InventoryImport<'a> {
         }
         let mut counts = Vec::new();
         for (name, units) in &row.levels {
-            let Some(code) = self.location(name, stock, row.line).await? else {
+            let code = self.places.find(name, stock);
+            // `not stocked` matters only where the SKU has been.
+            if units.is_none() && code.is_none_or(|it| !stock.was_stocked(it)) {
+                continue;
+            }
+            let is_new = code.is_none();
+            let Some(code) = self.places.open(name, stock).await? else {
                 return reject(
                     "/location",
                     "cannot be created, because the shop has 32 locations",
                 );
             };
-            if !self
-                .seen
-                .insert(body_hash(format!("{code} {}", stock.sku).as_bytes()))
-            {
+            if is_new {
+                let message = "A location was created. Check its priority.";
+                self.warn("new_location", message, row.line, &code);
+            }
+            let on_hand = units.unwrap_or(0);
+            let stated = if stock.was_stocked(&code) {
+                on_hand
+            } else {
+                i64::MAX
+            };
+            if self.stated.insert(key(stock, &code), stated).is_some() {
                 return reject(
                     "/location",
                     "has a quantity of this variant in an earlier row",
                 );
             }
-            let may_owe = *units < 0 && code == DEFAULT_LOCATION && stock.backorder_limit > 0;
-            if *units < 0 && !may_owe {
-                self.warn(
-                    "negative_quantity",
-                    "The quantity is negative and was read as 0.",
-                    row.line,
-                    &stock.sku,
-                );
-            }
             counts.push(Count {
                 sku: stock.sku.clone(),
                 location: Some(code),
-                on_hand: if may_owe { *units } else { (*units).max(0) },
-                expected: None,
+                on_hand,
                 only_first: !self.set_stock,
-                may_owe,
+                ..Count::default()
             });
         }
         if row.unsellable != 0 {
@@ -287,56 +277,96 @@ impl<'a> InventoryImport<'a> {
         Ok(Ok(counts))
     }
 
-    /// Finds or creates the location with a name, and returns its code; `None` if there is no room for it.
-    async fn location(
-        &mut self,
-        name: &str,
-        stock: &StockRow,
-        line: u64,
-    ) -> Result<Option<String>, ImportFailure> {
-        // An earlier import may have created a location with the name that `default` has now. A SKU that was there stays there.
-        let named = self
-            .locations
-            .iter()
-            .filter(|it| is_same(&it.name, name) || it.code == name);
-        let rank = |it: &&Location| {
-            (
-                it.code != DEFAULT_LOCATION && stock.was_stocked(&it.code),
-                it.code == DEFAULT_LOCATION,
-            )
+    /// Moves the negative quantities of a SKU to `default`, the only location that can owe units. Without backorders they become 0.
+    fn move_debts(&self, counts: &mut Vec<Planned>, stock: &StockRow) {
+        let Some((first, line)) = counts.iter().find(|(it, _)| it.on_hand < 0).cloned() else {
+            return;
         };
-        if let Some(known) = named.max_by_key(rank) {
-            return Ok(Some(known.code.clone()));
+        let debt: i64 = counts
+            .iter()
+            .map(|(it, _)| it.on_hand.min(0))
+            .fold(0, i64::saturating_add);
+        for (count, _) in counts.iter_mut() {
+            count.on_hand = count.on_hand.max(0);
         }
-        // The merchant may have renamed a location that an earlier import has created.
-        let code = code_of(name);
-        if self.locations.iter().all(|it| it.code != code) {
-            if self.locations.len() >= MAX_LOCATIONS {
-                return Ok(None);
-            }
-            let last = self
-                .locations
-                .iter()
-                .map(|it| it.priority)
-                .max()
-                .unwrap_or_default();
-            let new = Location {
-                code: code.clone(),
-                name: name.to_owned(),
-                priority: last.saturating_add(1),
-            };
-            if !self.target.dry_run {
-                self.sales.put_location(&new).await.map_err(to_catalog)?;
-            }
-            self.warn(
-                "new_location",
-                "A location was created. Check its priority.",
+        if stock.backorder_limit == 0 {
+            let message = "The quantity is negative and was read as 0.";
+            return self.warn("negative_quantity", message, line, &stock.sku);
+        }
+        let location = Some(DEFAULT_LOCATION.to_owned());
+        let at = counts.iter().position(|(it, _)| it.location == location);
+        if at.is_none() {
+            counts.push((
+                Count {
+                    location,
+                    on_hand: 0,
+                    ..first
+                },
                 line,
-                &code,
-            );
-            self.locations.push(new);
+            ));
         }
-        Ok(Some(code))
+        let at = at.unwrap_or(counts.len() - 1);
+        let count = &mut counts[at].0;
+        count.on_hand += debt;
+        count.may_owe = count.on_hand < 0;
+    }
+
+    /// Looks at the first units of a location if the SKU has a history at other ones, and skips them if they may have come from there.
+    async fn check_new_locations(
+        &mut self,
+        counts: &mut Vec<Planned>,
+        stock: &StockRow,
+    ) -> Result<(), ImportFailure> {
+        let is_first = |(count, _): &Planned| {
+            count.on_hand != 0 && !count.location.iter().any(|it| stock.was_stocked(it))
+        };
+        let Some(&(_, line)) = counts.iter().find(|it| stock.version > 0 && is_first(it)) else {
+            return Ok(());
+        };
+        let listed = self.places.listed(stock);
+        if !self.set_stock && !self.agrees(&listed, stock).await? {
+            let before = counts.len();
+            counts.retain(|it| !is_first(it));
+            self.summary.stock.get_or_insert_default().skipped += (before - counts.len()) as u64;
+            let message = "The file has fewer units at a location than the SKU has had there, so those at its new locations were \
+                skipped: they may be the same ones. Add --set-stock to apply all quantities.";
+            self.warn("moved_units", message, line, &stock.sku);
+        } else if stock
+            .locations()
+            .any(|(code, units)| units.on_hand > 0 && !listed.contains(&code))
+        {
+            let message = "The SKU also has units at a location that the file does not list. If that one was only renamed, they are \
+                counted twice: give it its new name before the import.";
+            self.warn("unlisted_location", message, line, &stock.sku);
+        }
+        Ok(())
+    }
+
+    /// Whether the file has at least as many units as the SKU has had, sold ones included, at each of these locations.
+    async fn agrees(&self, listed: &[&str], stock: &StockRow) -> Result<bool, ImportFailure> {
+        let stated = |code: &str| self.stated.get(&key(stock, code)).copied();
+        let stocked = listed.iter().filter(|code| stock.was_stocked(code));
+        let earlier = Vec::from_iter(stocked.filter(|code| stated(code) != Some(i64::MAX)));
+        if earlier.is_empty() {
+            return Ok(true);
+        }
+        let ledger = self
+            .target
+            .products
+            .stock()
+            .movements(&stock.sku, None, MAX_MOVEMENTS);
+        let ledger = ledger.await.map_err(to_catalog)?.items;
+        let has_had = |code: &str| {
+            let sales = ledger
+                .iter()
+                .filter(|it| it.kind == MovementKind::Committed && it.location == code);
+            stock.at(code).on_hand - sales.map(|it| it.on_hand_delta).sum::<i64>()
+        };
+        let is_complete = ledger.len() as i64 == stock.version;
+        Ok(is_complete
+            && earlier
+                .iter()
+                .all(|code| stated(code) >= Some(has_had(code))))
     }
 
     fn warn(&self, kind: &str, message: &str, line: u64, example: &str) {
@@ -351,22 +381,19 @@ impl<'a> InventoryImport<'a> {
     }
 }
 
-fn is_same(name: &str, other: &str) -> bool {
-    name.to_lowercase() == other.trim().to_lowercase()
+fn key(stock: &StockRow, location: &str) -> u64 {
+    body_hash(format!("{location} {}", stock.sku).as_bytes())
 }
 
-/// Derives a code from a name. It ends with a hash if characters were lost, so that two names do not get the same code.
-fn code_of(name: &str) -> String {
-    let plain = name.to_lowercase().replace(' ', "-");
-    if Location::is_code(&plain) && plain != DEFAULT_LOCATION {
-        return plain;
+/// Reads about [`ROWS`] rows, and ends between two variants.
+fn read_batch(
+    file: &mut Peekable<Box<Inventory<AdmittedFile>>>,
+) -> Result<Vec<Result<InventoryRow, BadLine>>, ShopFileError> {
+    let mut rows: Vec<Result<InventoryRow, _>> = file.take(ROWS).collect::<Result<_, _>>()?;
+    while let Some(Ok(last)) = rows.last().filter(|_| rows.len() < ROWS + MAX_LOCATIONS)
+        && let Some(next) = file.next_if(|it| matches!(it, Ok(Ok(it)) if it.is_same_variant(last)))
+    {
+        rows.push(next?);
     }
-    let words = plain
-        .split(|c: char| !c.is_ascii_alphanumeric())
-        .filter(|it| !it.is_empty());
-    let stem: String = words
-        .flat_map(|word| word.chars().chain(['-']))
-        .take(MAX_LOCATION_CODE - 8)
-        .collect();
-    format!("{stem}{:08x}", body_hash(plain.as_bytes()) >> 32)
+    Ok(rows)
 }
