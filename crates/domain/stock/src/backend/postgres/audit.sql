@@ -1,5 +1,6 @@
 -- Returns the broken invariants of the ledger as (breach, subject, detail), from one snapshot.
-WITH counted AS NOT MATERIALIZED (
+WITH counted AS MATERIALIZED (
+    -- Without a copy, the planner repeats the join with the balances for each held reservation.
     -- A line stands for itself if it has no components, and for its allocation at the default location if it has no others.
     SELECT r.id, r.state, r.created_at, part ->> 'sku' AS sku, coalesce(allocation ->> 'location', 'default') AS location,
         (allocation ->> 'quantity')::bigint AS quantity, (allocation ->> 'committed')::bigint AS committed

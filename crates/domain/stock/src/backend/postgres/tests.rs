@@ -1,13 +1,13 @@
 use stanchion_store::query::for_postgres;
 use stanchion_testkit::Postgres as Server;
 
-use super::PRUNE;
 use super::read::{
     BUNDLES_OF, DUE, HELD, HELD_UNTIL, LOCKED, MOVEMENTS, NEWEST, REFERENCED, REQUESTS,
     RESERVATIONS, ROW, ROWS as STOCK_ROWS, ROWS_AFTER, with_uncounted,
 };
 use super::take::TAKE;
 use super::write::WRITE;
+use super::{AUDIT, PRUNE};
 use crate::backend::plans::{ROWS, SHARED, migrated};
 
 const FILL: &str = "
@@ -119,4 +119,23 @@ async fn plans_of_a_sale_for_tiny_tables_are_right_for_large_ones() {
         database.psql("VACUUM ANALYZE").await;
         database.assert_indexed(&sale, &ALL).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn the_audit_repeats_no_join_for_each_reservation() {
+    let database = Server::shared().await.empty_database().await;
+    migrated(database.url()).await;
+    database.psql(&FILL.replace(":rows", "20000")).await;
+    let hold_all = "UPDATE stanchion_stock.reservations SET state = 'held', settled_at = NULL";
+    database.psql(hold_all).await;
+    database.psql("VACUUM ANALYZE").await;
+    let audit = AUDIT.replace("$1", "ALL");
+    let explain = format!("SET jit = off; EXPLAIN (ANALYZE, TIMING OFF)\n{audit}");
+    let plan = database.psql(&explain).await;
+    let is_repeated = |line: &str| {
+        line.contains(" Join  (") && line.contains("loops=") && !line.ends_with("loops=1)")
+    };
+    assert!(plan.contains("loops=1)"), "{plan}");
+    assert!(!plan.lines().any(is_repeated), "{plan}");
 }
