@@ -1,28 +1,55 @@
 //! Exact counts of the groups with each value of an attribute.
 
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
 use foldhash::HashMap;
 
-use crate::model::{Facet, MAX_FACET_VALUES, MAX_FACETS, Query, SearchError};
-use crate::schema::FIELDS;
+use crate::model::{Facet, FacetValue, MAX_FACET_VALUES, MAX_FACETS, Query, SearchError};
+use crate::schema::{FIELDS, Tag, fold_value};
 use crate::searcher::{Filter, Selection};
 use crate::snapshot::{Docs, Snapshot};
+use crate::terms::NaturalKey;
 
 /// Name of the facet of categories. In the index, they are the values of an attribute with an empty name.
 const CATEGORY: &str = "category";
 /// Name that stands for the most common attributes, and their number.
 const COMMON: (&str, usize) = ("*", 8);
 
-/// Number of groups by attribute and value.
-type Counts<'a> = BTreeMap<&'a str, HashMap<&'a str, usize>>;
+/// The groups by folded name and folded value.
+type Counts<'a> = BTreeMap<&'a str, HashMap<&'a str, Tally<'a>>>;
+
+#[derive(Default)]
+struct Tally<'a> {
+    groups: usize,
+    /// The first `name:value` that was found, and any other spellings, each with its number of groups.
+    first: (&'a str, usize),
+    others: Vec<(&'a str, usize)>,
+}
+
+impl<'a> Tally<'a> {
+    fn add(&mut self, spelling: &'a str, groups: usize) {
+        let mut known = std::iter::once(&mut self.first).chain(&mut self.others);
+        match known.find(|(text, count)| *count == 0 || *text == spelling) {
+            Some(known) => *known = (spelling, known.1 + groups),
+            None => self.others.push((spelling, groups)),
+        }
+    }
+
+    /// Returns the most common spelling of the name and the value.
+    fn spelling(&self) -> (&'a str, &'a str) {
+        let all = self.others.iter().chain([&self.first]);
+        let best = all.min_by_key(|(text, groups)| (Reverse(*groups), *text));
+        best.and_then(|(text, _)| text.split_once(':'))
+            .unwrap_or_default()
+    }
+}
 
 /// Counts the facets of a query. `total` is the number of its hits.
 pub(crate) fn facets(
     index: &Snapshot,
     query: &Query,
-    selection: &Selection<'_>,
+    selection: &Selection,
     total: usize,
 ) -> Result<Vec<Facet>, SearchError> {
     if query.facets.is_empty() {
@@ -31,19 +58,23 @@ pub(crate) fn facets(
     let mut counts = count(index, &selection.docs);
     let mut facets = Vec::new();
     for name in names(query, &counts, total) {
-        let attribute = if name == CATEGORY { "" } else { name };
-        let values = match selection.without(Filter::Attribute(attribute)) {
-            Some(docs) => count(index, &docs).remove(attribute),
-            None => counts.remove(attribute),
+        let attribute = if name == CATEGORY {
+            String::new()
+        } else {
+            fold_value(name)
+        };
+        let values = match selection.without(&Filter::Attribute(attribute.clone())) {
+            Some(docs) => count(index, &docs).remove(&*attribute),
+            None => counts.remove(&*attribute),
         };
         if values.is_none() && !attribute.is_empty() && query.facets.iter().any(|it| it == name) {
-            let docs = index.with_prefix(FIELDS.values, &format!("{name}:"))?;
+            let docs = index.with_prefix(FIELDS.tags, &Tag::value(name, ""))?;
             if name.contains(':') || docs.is_disjoint(&selection.visible) {
                 let reason = format!("unknown facet `{name}`: no product has this attribute");
                 return Err(SearchError::InvalidQuery(reason));
             }
         }
-        facets.push(facet(query, name, values.unwrap_or_default()));
+        facets.push(facet(query, name, &values.unwrap_or_default()));
     }
     Ok(facets)
 }
@@ -58,12 +89,12 @@ fn names<'a>(query: &'a Query, counts: &Counts<'a>, total: usize) -> Vec<&'a str
                 .iter()
                 .filter(|(name, _)| !["", CATEGORY].contains(name));
             let mut common: Vec<_> = attributes
-                .map(|(name, values)| {
-                    (
-                        Reverse(total.min(values.values().sum())),
-                        values.len(),
-                        *name,
-                    )
+                .filter_map(|(_, values)| {
+                    let groups = values.values().map(|it| it.groups).sum();
+                    let names = values
+                        .values()
+                        .map(|it| (Reverse(it.groups), it.spelling().0));
+                    Some((Reverse(total.min(groups)), values.len(), names.min()?.1))
                 })
                 .collect();
             common.sort_unstable();
@@ -73,7 +104,10 @@ fn names<'a>(query: &'a Query, counts: &Counts<'a>, total: usize) -> Vec<&'a str
                 .collect();
         }
         for name in added {
-            if !names.contains(&name) {
+            if !names
+                .iter()
+                .any(|known| fold_value(known) == fold_value(name))
+            {
                 names.push(name);
             }
         }
@@ -82,33 +116,66 @@ fn names<'a>(query: &'a Query, counts: &Counts<'a>, total: usize) -> Vec<&'a str
     names
 }
 
-fn facet<'a>(query: &'a Query, name: &str, mut counts: HashMap<&'a str, usize>) -> Facet {
-    let selected: Vec<&str> = match name {
-        CATEGORY => query.category.as_deref().into_iter().collect(),
-        _ => query
-            .attributes
-            .get(name)
-            .into_iter()
-            .flatten()
-            .map(String::as_str)
+fn facet(query: &Query, name: &str, counts: &HashMap<&str, Tally<'_>>) -> Facet {
+    let filters = query
+        .attributes
+        .iter()
+        .filter(|(it, _)| fold_value(it) == fold_value(name));
+    let selected: BTreeMap<String, &str> = match name {
+        CATEGORY => query
+            .category
+            .iter()
+            .map(|it| (it.clone(), &**it))
+            .collect(),
+        _ => filters
+            .flat_map(|(_, values)| values)
+            .map(|it| (fold_value(it), &**it))
             .collect(),
     };
-    let is_truncated = counts.len() > MAX_FACET_VALUES;
+    let counted = counts.iter().map(|(key, tally)| {
+        (
+            Reverse(tally.groups),
+            tally.spelling().1,
+            selected.contains_key(*key),
+        )
+    });
     // A selected value stays without a match, so that a shopper can deselect it.
-    for value in &selected {
-        counts.entry(value).or_default();
-    }
-    let mut values: Vec<_> = counts.into_iter().collect();
-    values.sort_unstable_by_key(|(value, count)| (Reverse(*count), *value));
-    let kept = values.iter().enumerate();
-    let kept = kept.filter(|(at, (value, _))| *at < MAX_FACET_VALUES || selected.contains(value));
+    let unmatched = selected
+        .iter()
+        .filter(|(key, _)| !counts.contains_key(key.as_str()));
+    let mut values =
+        Vec::from_iter(counted.chain(unmatched.map(|(_, value)| (Reverse(0), *value, true))));
+    values.sort_unstable();
+    let kept = values
+        .into_iter()
+        .enumerate()
+        .filter(|(at, (.., is_selected))| *at < MAX_FACET_VALUES || *is_selected);
+    let values = kept.map(|(_, (Reverse(count), value, is_selected))| FacetValue {
+        value: value.to_owned(),
+        count,
+        is_selected,
+    });
     Facet {
         name: name.to_owned(),
-        values: kept
-            .map(|(_, (value, count))| ((*value).to_owned(), *count))
-            .collect(),
-        is_truncated,
+        values: match name {
+            CATEGORY => values.collect(),
+            _ => in_natural_order(values.collect()),
+        },
+        is_truncated: counts.len() > MAX_FACET_VALUES,
     }
+}
+
+/// Sorts the values if most of them are sizes or numbers. The others, such as `One size`, follow in their present order.
+fn in_natural_order(values: Vec<FacetValue>) -> Vec<FacetValue> {
+    let mut keyed = Vec::from_iter(values.into_iter().map(|it| (NaturalKey::of(&it.value), it)));
+    if 2 * keyed.iter().filter(|(key, _)| key.is_some()).count() > keyed.len() {
+        keyed.sort_by(|(a, _), (b, _)| {
+            (a.is_none(), a)
+                .partial_cmp(&(b.is_none(), b))
+                .unwrap_or(Ordering::Equal)
+        });
+    }
+    keyed.into_iter().map(|(_, value)| value).collect()
 }
 
 /// Counts all values in one pass. The variants of a group are adjacent, so it is enough to remember the last group of each value.
@@ -130,9 +197,13 @@ fn count<'a>(index: &'a Snapshot, docs: &Docs) -> Counts<'a> {
             }
         });
         let values = segment.columns.values.iter().zip(tallies);
-        for (text, (groups, _)) in values.filter(|(_, (groups, _))| *groups > 0) {
-            let (name, value) = text.split_once(':').unwrap_or_default();
-            *counts.entry(name).or_default().entry(value).or_default() += groups as usize;
+        for (value, (groups, _)) in values.filter(|(_, (groups, _))| *groups > 0) {
+            let (name, key) = value.key.split_once(':').unwrap_or_default();
+            let tally = counts.entry(name).or_default().entry(key).or_default();
+            tally.groups += usize::from(value.is_whole) * groups as usize;
+            if let Some(spelling) = &value.spelling {
+                tally.add(spelling, groups as usize);
+            }
         }
     }
     counts

@@ -1,6 +1,6 @@
 //! The products that match a text, and their relevance.
 //!
-//! The relevance depends only on the product and the text. BM25 would also depend on deleted documents, so it would differ between
+//! The relevance of a hit depends only on the product and the text. BM25 would also depend on deleted documents, so it would differ between
 //! servers, and a cursor could not continue on another one.
 
 use std::cmp::Reverse;
@@ -11,20 +11,20 @@ use crate::schema::{FIELDS, Tag};
 use crate::snapshot::{Doc, Docs, Snapshot};
 use crate::terms::{Text, Wanted};
 
-/// Number of products that a search should find. With fewer, it requires one word less.
-const ENOUGH: usize = 10;
 /// Number of tiers of a word: written exactly in the name, in another form, or as a prefix; then in the body in any form, or as a prefix.
 const TIERS: usize = 5;
 
 /// The visible documents that match a text, before any filter.
 pub(crate) struct Matches {
     pub(crate) docs: Docs,
-    /// Those of them that contain all words; `None` if all do.
-    pub(crate) complete: Option<Docs>,
     pub(crate) plan: Plan,
     words: Vec<Word>,
     /// Documents whose name, SKU or barcode is the text.
     whole: Docs,
+    /// For each pair of neighbors in the text, the documents that have them as neighbors in their name.
+    neighbors: Vec<Docs>,
+    /// Whether products that lack a word are of interest.
+    is_tolerant: bool,
 }
 
 /// The visible documents that contain a word. Each tier includes the better ones.
@@ -38,11 +38,15 @@ impl Word {
     fn find(
         index: &Snapshot,
         wanted: Wanted,
-        is_finished: bool,
+        (mode, is_last): (Mode, bool),
         visible: &Docs,
     ) -> Result<Self, SearchError> {
-        let (name, body) = (FIELDS.name, FIELDS.body);
-        let prefixed = |field| match &wanted.prefix {
+        let (name, body, is_shopper) = (FIELDS.name, FIELDS.body, mode == Mode::Storefront);
+        let prefix = wanted
+            .prefix
+            .as_ref()
+            .filter(|_| !(is_shopper && wanted.is_number));
+        let prefixed = |field| match prefix {
             Some(prefix) => index.with_prefix(field, prefix),
             None => Ok(index.none()),
         };
@@ -53,7 +57,11 @@ impl Word {
             index.with_any(body, &[&wanted.exact[..], &wanted.forms].concat())?,
             prefixed(body)?,
         ];
-        if is_finished {
+        for ending in &wanted.endings {
+            tiers[1].union_with(&index.with_prefix(name, ending)?);
+            tiers[3].union_with(&index.with_prefix(body, ending)?);
+        }
+        if is_shopper && !is_last {
             let in_name = std::mem::replace(&mut tiers[2], index.none());
             tiers[4].union_with(&in_name);
         }
@@ -90,70 +98,167 @@ impl Matches {
         query: &Query,
         visible: &Docs,
     ) -> Result<Self, SearchError> {
-        let earlier = query.after.as_ref().map(|cursor| &cursor.plan);
-        let corrected = earlier.map(|plan| plan.corrected.clone());
-        let (mut matches, is_code) =
-            Self::read(index, query, corrected.unwrap_or_default(), visible)?;
-        // A SKU or a barcode names one product, so similar ones would only be in the way.
-        let is_tolerant = query.mode == Mode::Storefront && !is_code && earlier.is_none();
-        if is_tolerant {
+        let earlier = query.after.as_ref().map(|cursor| cursor.plan.clone());
+        let is_first = earlier.is_none();
+        let mut matches = Self::read(index, query, earlier.unwrap_or_default(), visible)?;
+        if is_first && matches.is_tolerant {
             let corrected = matches.corrections(index, visible)?;
             if !corrected.is_empty() {
-                (matches, _) = Self::read(index, query, corrected, visible)?;
+                matches = Self::read(
+                    index,
+                    query,
+                    Plan {
+                        corrected,
+                        dropped: 0,
+                    },
+                    visible,
+                )?;
+            }
+            if matches.docs.is_clear() {
+                matches.plan.dropped = matches.words_to_drop(index, visible);
+                matches.docs = matches.with_kept_words(index, visible);
             }
         }
-        let at_least = matches.at_least(index, visible);
-        let all = matches.words.len();
-        let is_enough = |count: &usize| index.groups(&at_least[*count]) >= ENOUGH;
-        let required = match earlier {
-            Some(plan) => plan.required.min(all),
-            None if is_tolerant => (1..=all).rev().find(is_enough).unwrap_or(all.min(1)),
-            None => all,
-        };
-        if required > 0 || query.text.trim().is_empty() {
-            matches.docs.union_with(&at_least[required]);
+        if query.text.trim().is_empty() {
+            matches.docs.clone_from(visible);
         }
-        let best = at_least.iter().rfind(|docs| !docs.is_clear());
-        matches.plan.dropped = match (earlier, best) {
-            (Some(plan), _) => plan.dropped.clone(),
-            (None, Some(best)) if is_tolerant && at_least[all].is_clear() => {
-                matches.lacking(index, &(best & &matches.docs))
-            }
-            (None, _) => Vec::new(),
-        };
-        matches.plan.required = required;
-        matches.complete = (required < all).then(|| &at_least[all] | &matches.whole);
         Ok(matches)
     }
 
-    /// Looks up the words of the text. Also returns whether the text is a SKU or a barcode.
+    /// Looks up the words of the text.
     fn read(
         index: &Snapshot,
         query: &Query,
-        corrected: BTreeMap<String, String>,
+        plan: Plan,
         visible: &Docs,
-    ) -> Result<(Self, bool), SearchError> {
-        let Text { whole, words } = index.analyzer.parse(&query.text, &corrected);
+    ) -> Result<Self, SearchError> {
+        let Text {
+            whole,
+            words,
+            neighbors,
+        } = index.analyzer.parse(&query.text, &plan.corrected);
         let tagged = |tag: Tag| index.with_any(FIELDS.tags, &[tag.text(&whole)]);
         let code = &tagged(Tag::Code)? & visible;
-        let whole = &(&tagged(Tag::Name)? & visible) | &code;
-        let finished = match query.mode {
-            Mode::Storefront => words.len().saturating_sub(1),
-            Mode::Exact => 0,
-        };
-        let words = words.into_iter().enumerate();
-        let words = words.map(|(at, wanted)| Word::find(index, wanted, at < finished, visible));
-        let matches = Self {
-            docs: whole.clone(),
-            complete: None,
-            plan: Plan {
-                corrected,
-                ..Plan::default()
-            },
+        let (count, words) = (words.len(), words.into_iter().zip(1..));
+        let words = words.map(|(wanted, number)| {
+            Word::find(index, wanted, (query.mode, number == count), visible)
+        });
+        let neighbors = neighbors
+            .iter()
+            .map(|terms| index.with_any(FIELDS.name, terms));
+        let mut matches = Self {
+            docs: Docs::new(),
+            plan,
             words: words.collect::<Result<_, _>>()?,
-            whole,
+            whole: &(&tagged(Tag::Name)? & visible) | &code,
+            neighbors: neighbors.collect::<Result<_, _>>()?,
+            // A SKU or a barcode names one product, so similar ones would only be in the way.
+            is_tolerant: query.mode == Mode::Storefront && code.is_clear(),
         };
-        Ok((matches, !code.is_clear()))
+        matches.docs = matches.with_kept_words(index, visible);
+        Ok(matches)
+    }
+
+    /// Iterates over the words that are dropped, or over those that are not.
+    fn words(&self, are_dropped: bool) -> impl Iterator<Item = &Word> {
+        let words = self.words.iter().enumerate();
+        words
+            .filter(move |(at, _)| (self.plan.dropped >> at & 1 == 1) == are_dropped)
+            .map(|(_, word)| word)
+    }
+
+    pub(crate) fn dropped_words(&self) -> Vec<String> {
+        self.words(true)
+            .map(|word| word.wanted.text.clone())
+            .collect()
+    }
+
+    fn with_kept_words(&self, index: &Snapshot, visible: &Docs) -> Docs {
+        let mut docs = match self.words(false).next() {
+            Some(_) => visible.clone(),
+            None => index.none(),
+        };
+        self.words(false)
+            .for_each(|word| docs.intersect_with(word.docs()));
+        &docs | &self.whole
+    }
+
+    /// Chooses the words that the best products lack, if no product has all words. It drops as few as it can, and keeps the rare ones:
+    /// `trex board` finds what the shop has from Trex, and not its cutting boards.
+    fn words_to_drop(&self, index: &Snapshot, visible: &Docs) -> u16 {
+        let at_least = self.at_least(index, visible);
+        let Some(best) = at_least.iter().skip(1).rfind(|docs| !docs.is_clear()) else {
+            return 0;
+        };
+        // Each round removes all documents with the same words, and few combinations occur.
+        let (mut rest, mut choices, rarities) = (best.clone(), Vec::new(), self.rarities(index));
+        while let Some(doc) = rest.minimum() {
+            let (mut same, mut dropped) = (rest.clone(), 0);
+            for (at, word) in self.words.iter().enumerate() {
+                match word.docs().contains(doc) {
+                    true => same.intersect_with(word.docs()),
+                    false => dropped |= 1 << at,
+                }
+            }
+            rest.difference_with(&same);
+            choices.push((self.coverage(doc, &rarities), dropped, same));
+            // Only ties are kept, so that there are few sets.
+            let best = choices.iter().map(|it| it.0).max();
+            choices.retain(|it| Some(it.0) == best);
+        }
+        let best_quality = |docs: &Docs| index.docs(docs).map(|doc| self.quality(doc)).max();
+        let best = match &choices[..] {
+            [only] => Some(only),
+            ties => ties
+                .iter()
+                .max_by_key(|(_, dropped, docs)| (best_quality(docs), *dropped)),
+        };
+        best.map_or(0, |(_, dropped, _)| *dropped)
+    }
+
+    /// Returns a weight for each word that is higher if fewer visible groups contain it: its inverse document frequency.
+    fn rarities(&self, index: &Snapshot) -> Vec<u32> {
+        let rarity = |groups: usize| (16.0 * (1e9 / groups.max(1) as f64).log2()) as u32;
+        self.words
+            .iter()
+            .map(|word| rarity(index.groups(word.docs())))
+            .collect()
+    }
+
+    /// Rates the words that a document has by their number, by the number of meaningful ones, and by their rarity.
+    fn coverage(&self, doc: usize, rarities: &[u32]) -> u32 {
+        let found = self
+            .words
+            .iter()
+            .zip(rarities)
+            .filter(|(word, _)| word.docs().contains(doc));
+        found
+            .map(|(word, rarity)| 1 << 21 | u32::from(!word.wanted.is_stop_word) << 16 | rarity)
+            .sum()
+    }
+
+    /// Returns the sets of products that lack words, each larger and worse than the one before, and a function that ranks them.
+    pub(crate) fn partial(
+        &self,
+        index: &Snapshot,
+        visible: &Docs,
+    ) -> Option<(Vec<Docs>, impl Fn(Doc<'_>) -> i64)> {
+        let kept =
+            Some(self.words(false).count()).filter(|_| self.is_tolerant && self.words.len() > 1)?;
+        let sets = self
+            .at_least(index, visible)
+            .into_iter()
+            .take(kept + 1)
+            .skip(1)
+            .rev();
+        let rarities = self.rarities(index);
+        let rank = move |doc: Doc<'_>| {
+            i64::from(self.coverage(doc.number, &rarities)) << 36 | self.quality(doc)
+        };
+        Some((
+            sets.map(|docs| &docs ^ &(&docs & &self.docs)).collect(),
+            rank,
+        ))
     }
 
     /// Returns the documents that contain at least 0, 1, 2 and so on of the words. Words such as `for` are no match by themselves.
@@ -204,23 +309,12 @@ impl Matches {
         Ok(corrected)
     }
 
-    /// Lists the words that the most relevant of `docs` lacks.
-    fn lacking(&self, index: &Snapshot, docs: &Docs) -> Vec<String> {
-        let best = index
-            .docs(docs)
-            .max_by_key(|doc| (self.relevance(*doc), doc.row.id));
-        let is_lacking = |word: &&Word| best.is_some_and(|best| !word.docs().contains(best.number));
-        let words = self.words.iter().filter(is_lacking);
-        words.map(|word| word.wanted.text.clone()).collect()
-    }
-
     /// Returns a part of `docs` that has at least `groups` groups and is more relevant than all the rest, so that only it must be ranked.
     /// For example, if enough products have all words in their name, those that have one only in the description cannot be on the page.
     pub(crate) fn leaders(&self, index: &Snapshot, docs: &Docs, groups: usize) -> Option<Docs> {
         let with_all_words = |tier: usize| {
             let mut leaders = docs.clone();
-            self.words
-                .iter()
+            self.words(false)
                 .for_each(|word| leaders.intersect_with(&word.tiers[tier]));
             &leaders | &(&self.whole & docs)
         };
@@ -234,25 +328,20 @@ impl Matches {
         if self.words.is_empty() {
             return 0;
         }
-        let (mut found, mut meaningful, mut worst, mut sum) = (0, 0, 0, 0);
-        for word in &self.words {
-            if let Some(tier) = word.tier(doc.number) {
-                found += 1;
-                meaningful += usize::from(!word.wanted.is_stop_word);
-                worst = worst.max(tier);
-                sum += tier;
-            }
-        }
-        let is_whole = usize::from(self.whole.contains(doc.number));
+        i64::from(self.whole.contains(doc.number)) << 36 | self.quality(doc)
+    }
+
+    /// Rates how a document contains its words, in 32 bits.
+    fn quality(&self, doc: Doc<'_>) -> i64 {
+        let tiers = self.words.iter().filter_map(|word| word.tier(doc.number));
+        let (worst, sum) = tiers.fold((0, 0), |(worst, sum), tier| (tier.max(worst), sum + tier));
+        let neighbors = self
+            .neighbors
+            .iter()
+            .filter(|docs| docs.contains(doc.number))
+            .count();
         let shortness = 255_usize.saturating_sub(doc.row.name_length as usize);
-        let criteria = [
-            is_whole,
-            found,
-            meaningful,
-            255 - worst,
-            255 - sum,
-            shortness,
-        ];
+        let criteria = [255 - worst, 255 - sum, neighbors, shortness];
         criteria
             .into_iter()
             .fold(0, |score, byte| score << 8 | byte as i64)

@@ -1,9 +1,13 @@
 //! Documents, queries and results.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use foldhash::HashMap;
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
+
+use crate::schema::{Tag, hash};
 
 /// Largest number of attributes that a query filters by.
 pub const MAX_FILTERS: usize = 8;
@@ -59,7 +63,7 @@ pub struct Attribute {
 /// Kind of a search.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub enum Mode {
-    /// One hit for each group. Typos are corrected, and words are dropped if few products contain all of them.
+    /// One hit for each group. Typos are corrected, and words are dropped if no product contains all of them.
     #[default]
     Storefront,
     /// One hit for each variant that contains all words.
@@ -76,6 +80,8 @@ pub enum Sort {
     Newest,
     /// Highest popularity first.
     Popular,
+    /// The groups of [`Query::featured`], and then like `Newest`.
+    Featured,
     /// By [`Variant::name_key`].
     Name,
     /// By [`Variant::name_key`], descending.
@@ -99,7 +105,7 @@ pub struct Query {
     pub sku: Option<String>,
     /// Category, including its descendants.
     pub category: Option<String>,
-    /// Accepted values of up to [`MAX_FILTERS`] attributes.
+    /// Accepted values of up to [`MAX_FILTERS`] attributes. The case of names and values is ignored.
     pub attributes: BTreeMap<String, BTreeSet<String>>,
     /// Currency of the price. A price range needs it if the products have several.
     pub currency: Option<String>,
@@ -111,6 +117,9 @@ pub struct Query {
     pub in_stock: Option<bool>,
     /// Order of the hits.
     pub sort: Sort,
+    /// The groups that [`Sort::Featured`] puts first.
+    #[serde(skip)]
+    pub featured: Featured,
     /// Up to [`MAX_FACETS`] names of attributes. `category` counts categories, and `*` adds the most common attributes of the matches.
     #[serde(skip)]
     pub facets: Vec<String>,
@@ -123,6 +132,23 @@ pub struct Query {
     /// Largest number of hits.
     #[serde(skip)]
     pub limit: usize,
+}
+
+/// An order of groups. It is not stored in the index, so a new one takes effect at once. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub struct Featured(Arc<HashMap<u64, i64>>);
+
+impl Featured {
+    /// Creates the order of these slugs.
+    pub fn new(slugs: &[String]) -> Self {
+        let hashes = slugs.iter().rev().map(|slug| hash(&Tag::Slug.text(slug)));
+        Self(Arc::new(hashes.zip(1..).collect()))
+    }
+
+    /// Returns a number that is highest for the first group, and 0 for those that are not listed.
+    pub(crate) fn rank(&self, group: u64) -> i64 {
+        self.0.get(&group).copied().unwrap_or(0)
+    }
 }
 
 impl Query {
@@ -146,9 +172,8 @@ pub struct Cursor {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Plan {
     pub(crate) corrected: BTreeMap<String, String>,
-    pub(crate) dropped: Vec<String>,
-    /// Number of words that a product must contain.
-    pub(crate) required: usize,
+    /// A bit for each word that a product need not contain.
+    pub(crate) dropped: u16,
 }
 
 /// Place of a hit in a sort order. The fields that the order does not use are empty.
@@ -167,15 +192,18 @@ pub struct Results {
     pub hits: Vec<Hit>,
     /// Number of hits on all pages.
     pub total: usize,
-    /// Number of these hits that contain all words.
-    pub complete: usize,
+    /// Groups that meet the filters but lack a word, best first. They fill the remaining places of a storefront's first page, and count
+    /// neither in the total nor in the facets.
+    pub similar: Vec<Hit>,
+    /// Whether a visible product is in [`Query::category`], whatever the text and the other filters.
+    pub has_category: bool,
     /// Requested facets, in order.
     pub facets: Vec<Facet>,
     /// Prices of all matches without the price filter; `None` without a match, or if they have several currencies.
     pub prices: Option<PriceRange>,
     /// Words of the text with their corrections.
     pub corrected: BTreeMap<String, String>,
-    /// Words of the text that the best match lacks.
+    /// Words that were left out, because no product has all words.
     pub dropped: Vec<String>,
     /// [`Query::after`] of the next page; `None` on the last page.
     pub next: Option<Cursor>,
@@ -210,10 +238,21 @@ pub struct PriceRange {
 pub struct Facet {
     /// Name of the attribute, or `category`.
     pub name: String,
-    /// Values with the total that results from selecting only them, most common first.
-    pub values: Vec<(String, usize)>,
+    /// Sizes and numbers in their natural order, and other values with the most common one first.
+    pub values: Vec<FacetValue>,
     /// Whether there are more than [`MAX_FACET_VALUES`] values.
     pub is_truncated: bool,
+}
+
+/// A value of a facet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FacetValue {
+    /// Its most common spelling among the matches.
+    pub value: String,
+    /// The total that results from selecting only this value.
+    pub count: usize,
+    /// Whether the query filters by it, in any spelling.
+    pub is_selected: bool,
 }
 
 /// Error of a search or of a change of the index.

@@ -7,12 +7,13 @@ use tantivy::schema::{
     FAST, Field, IndexRecordOption, STORED, Schema, TextFieldIndexing, TextOptions,
 };
 use tantivy::{TantivyDocument, Term};
+use unicode_normalization::UnicodeNormalization as _;
 
 use crate::model::Variant;
 use crate::terms::{Analyzer, whole};
 
 /// Version of the schema and of the terms. Increase it with each change of either, so that servers build a new index.
-pub(crate) const FORMAT: u32 = 1;
+pub(crate) const FORMAT: u32 = 2;
 
 pub(crate) static FIELDS: LazyLock<Fields> = LazyLock::new(Fields::new);
 
@@ -41,7 +42,7 @@ pub(crate) struct Fields {
     /// Each [`Tag`].
     pub(crate) tags: Field,
     /// `name:value` for each attribute value, and `:name` for each category.
-    pub(crate) values: Field,
+    values: Field,
     pub(crate) item: Field,
     name_key: Field,
     numbers: [Field; NUMBERS.len()],
@@ -62,7 +63,7 @@ impl Fields {
             name: builder.add_text_field("name", indexed("whitespace")),
             body: builder.add_text_field("body", indexed("whitespace")),
             tags: builder.add_text_field("tags", indexed("raw")),
-            values: builder.add_text_field(VALUES, indexed("raw") | FAST),
+            values: builder.add_text_field(VALUES, FAST),
             item: builder.add_bytes_field("item", STORED),
             name_key: builder.add_text_field(NAME_KEY, FAST),
             numbers: NUMBERS.map(|name| builder.add_u64_field(name, FAST)),
@@ -82,6 +83,8 @@ pub(crate) enum Tag {
     Name = b'n' as isize,
     /// The words of the SKU or of the barcode.
     Code = b'c' as isize,
+    /// The [`value_key`] of an attribute or a category.
+    Value = b'v' as isize,
 }
 
 impl Tag {
@@ -89,8 +92,28 @@ impl Tag {
         format!("{}{value}", char::from(self as u8))
     }
 
+    pub(crate) fn value(name: &str, value: &str) -> String {
+        Self::Value.text(&value_key(name, value))
+    }
+
     pub(crate) fn term(self, value: &str) -> Term {
         Term::from_field_text(FIELDS.tags, &self.text(value))
+    }
+}
+
+/// Returns the same text for the spellings of a name or a value that shoppers do not tell apart.
+pub(crate) fn fold_value(text: &str) -> String {
+    match text.trim() {
+        text if text.is_ascii() => text.to_ascii_lowercase(),
+        text => text.to_lowercase().nfc().collect(),
+    }
+}
+
+/// Returns the folded `name:value` of an attribute, or `:name` of a category. Categories that differ in case are different ones.
+pub(crate) fn value_key(name: &str, value: &str) -> String {
+    match name {
+        "" => format!(":{value}"),
+        _ => format!("{}:{}", fold_value(name), fold_value(value)),
     }
 }
 
@@ -144,10 +167,13 @@ fn document(analyzer: &Analyzer, slug: Option<&str>, variant: &Variant) -> Tanti
     tag(Tag::Name, &whole(&variant.name));
     codes().for_each(|code| tag(Tag::Code, &whole(code)));
     slug.into_iter().for_each(|slug| tag(Tag::Slug, slug));
-    document.add_text(fields.name, analyzer.name_terms(&variant.name, codes()));
+    let [name, weak] = analyzer.name_terms(&variant.name, codes());
+    document.add_text(fields.name, name);
+    document.add_text(fields.body, weak);
     for category in &variant.categories {
         document.add_text(fields.body, analyzer.body_terms(category));
         document.add_text(fields.values, format!(":{category}"));
+        document.add_text(fields.tags, Tag::value("", category));
     }
     for attribute in &variant.attributes {
         if attribute.is_text {
@@ -155,6 +181,7 @@ fn document(analyzer: &Analyzer, slug: Option<&str>, variant: &Variant) -> Tanti
         }
         let value = format!("{}:{}", attribute.name, attribute.value);
         document.add_text(fields.values, value);
+        document.add_text(fields.tags, Tag::value(&attribute.name, &attribute.value));
     }
     document.add_text(fields.name_key, &variant.name_key);
     document.add_bytes(fields.item, &variant.item);

@@ -1,6 +1,7 @@
 //! A search: text, filters, the best variant of each group, and a page of them.
 
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
 
 use stanchion_kernel::Uuid;
 
@@ -9,35 +10,35 @@ use crate::matching::Matches;
 use crate::model::{
     Cursor, Hit, Key, MAX_FACETS, MAX_FILTERS, Mode, PriceRange, Query, Results, SearchError, Sort,
 };
-use crate::schema::{ALWAYS_AVAILABLE, FIELDS, Tag, pack_currency, unpack_currency};
+use crate::schema::{ALWAYS_AVAILABLE, FIELDS, Tag, fold_value, pack_currency, unpack_currency};
 use crate::snapshot::{Doc, Docs, Snapshot};
 
 /// Number of candidates beyond the page from which the worse ones are discarded.
 const SPARE: usize = 1_024;
 
 /// A filter that a part of the results ignores.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Filter<'a> {
-    /// An attribute, or the category if the name is empty.
-    Attribute(&'a str),
+#[derive(PartialEq, Eq)]
+pub(crate) enum Filter {
+    /// An attribute by its folded name, or the category if the name is empty.
+    Attribute(String),
     Price,
 }
 
 /// The documents that a query selects.
-pub(crate) struct Selection<'a> {
+pub(crate) struct Selection {
     pub(crate) visible: Docs,
     /// Documents that meet all conditions.
     pub(crate) docs: Docs,
     /// Documents that meet all conditions other than `filters`.
     unfiltered: Docs,
-    filters: Vec<(Filter<'a>, Docs)>,
+    filters: Vec<(Filter, Docs)>,
 }
 
-impl Selection<'_> {
+impl Selection {
     /// Returns the documents that meet all other conditions; `None` if the query does not have this filter.
-    pub(crate) fn without(&self, ignored: Filter<'_>) -> Option<Docs> {
-        self.filters.iter().find(|(filter, _)| *filter == ignored)?;
-        let others = self.filters.iter().filter(|(filter, _)| *filter != ignored);
+    pub(crate) fn without(&self, ignored: &Filter) -> Option<Docs> {
+        self.filters.iter().find(|(filter, _)| filter == ignored)?;
+        let others = self.filters.iter().filter(|(filter, _)| filter != ignored);
         Some(others.fold(self.unfiltered.clone(), |all, (_, docs)| &all & docs))
     }
 }
@@ -54,7 +55,14 @@ impl Snapshot {
         let matches = Matches::find(self, query, &visible)?;
         let selection = self.select(query, visible, matches.docs.clone())?;
         let total = self.count(query, &selection.docs);
-        let mut page = self.page(query, &selection.docs, &matches);
+        let starts_with_the_best = query.sort == Sort::Relevance && query.after.is_none();
+        let leaders = starts_with_the_best
+            .then(|| matches.leaders(self, &selection.docs, query.offset + query.limit + 1));
+        let candidates = leaders
+            .as_ref()
+            .and_then(Option::as_ref)
+            .unwrap_or(&selection.docs);
+        let mut page = self.page(query, candidates, |doc| matches.relevance(doc));
         let has_more = page.len() > query.limit;
         page.truncate(query.limit);
         let next = page.last().filter(|_| has_more).map(|(key, _)| Cursor {
@@ -62,19 +70,57 @@ impl Snapshot {
             last: key.with_name(key.name.to_owned()),
         });
         let hits = page.iter().map(|(_, doc)| self.hit(*doc, &selection.docs));
-        let any_price = selection.without(Filter::Price);
+        let any_price = selection.without(&Filter::Price);
         Ok(Results {
             hits: hits.collect::<Result<_, _>>()?,
             total,
-            complete: matches
-                .complete
-                .map_or(total, |docs| self.groups(&(&docs & &selection.docs))),
+            similar: self.similar(query, &matches, &selection, &page)?,
+            has_category: selection.filters.iter().any(|(filter, docs)| {
+                *filter == Filter::Attribute(String::new()) && !docs.is_disjoint(&selection.visible)
+            }),
             facets: facets(self, query, &selection, total)?,
             prices: self.prices(any_price.as_ref().unwrap_or(&selection.docs)),
+            dropped: matches.dropped_words(),
             corrected: matches.plan.corrected,
-            dropped: matches.plan.dropped,
             next,
         })
+    }
+
+    /// Fills the remaining places of a first page with other groups that have some of the words.
+    fn similar(
+        &self,
+        query: &Query,
+        matches: &Matches,
+        selection: &Selection,
+        page: &[(Key<&str>, Doc<'_>)],
+    ) -> Result<Vec<Hit>, SearchError> {
+        let (limit, is_first) = (
+            query.limit - page.len(),
+            query.after.is_none() && query.offset == 0,
+        );
+        let partial = (is_first && limit > 0).then(|| matches.partial(self, &selection.visible));
+        let Some((sets, rank)) = partial.flatten() else {
+            return Ok(Vec::new());
+        };
+        let mut docs = self.none();
+        for mut set in sets.into_iter().filter(|set| !set.is_clear()) {
+            for variant in page.iter().flat_map(|(_, hit)| hit.variants()) {
+                set.remove(variant.number);
+            }
+            docs = self.select(query, Docs::new(), set)?.docs;
+            if self.groups(&docs) >= limit {
+                break;
+            }
+        }
+        let by_relevance = Query {
+            limit,
+            ..Query::default()
+        };
+        let best = self
+            .page(&by_relevance, &docs, rank)
+            .into_iter()
+            .take(limit);
+        best.map(|(_, doc)| self.hit(doc, &docs)).collect()
     }
 
     fn check(&self, query: &Query, visible: &Docs) -> Result<(), SearchError> {
@@ -95,12 +141,12 @@ impl Snapshot {
         Err(SearchError::InvalidQuery(reason))
     }
 
-    fn select<'a>(
+    fn select(
         &self,
-        query: &'a Query,
+        query: &Query,
         visible: Docs,
         mut unfiltered: Docs,
-    ) -> Result<Selection<'a>, SearchError> {
+    ) -> Result<Selection, SearchError> {
         if let Some(sku) = &query.sku {
             unfiltered.intersect_with(&self.with_any(FIELDS.tags, &[Tag::Sku.text(sku)])?);
         }
@@ -112,17 +158,18 @@ impl Snapshot {
         }
         let mut filters = Vec::new();
         if let Some(category) = &query.category {
-            filters.push((Filter::Attribute(""), self.in_category(category)?));
-        }
-        for (name, values) in &query.attributes {
-            let terms: Vec<_> = values
-                .iter()
-                .map(|value| format!("{name}:{value}"))
-                .collect();
             filters.push((
-                Filter::Attribute(name),
-                self.with_any(FIELDS.values, &terms)?,
+                Filter::Attribute(String::new()),
+                self.in_category(category)?,
             ));
+        }
+        let mut terms = BTreeMap::<String, Vec<String>>::new();
+        for (name, values) in &query.attributes {
+            let values = values.iter().map(|value| Tag::value(name, value));
+            terms.entry(fold_value(name)).or_default().extend(values);
+        }
+        for (name, terms) in terms {
+            filters.push((Filter::Attribute(name), self.with_any(FIELDS.tags, &terms)?));
         }
         if query.price_min.or(query.price_max).is_some() {
             let range = query.price_min.unwrap_or(i64::MIN)..=query.price_max.unwrap_or(i64::MAX);
@@ -189,7 +236,7 @@ impl Snapshot {
         &'a self,
         query: &Query,
         docs: &Docs,
-        matches: &Matches,
+        relevance: impl Fn(Doc<'_>) -> i64,
     ) -> Vec<(Key<&'a str>, Doc<'a>)> {
         let is_ascending = matches!(query.sort, Sort::Name | Sort::Price);
         let order = |one: &Key<&str>, other: &Key<&str>| match is_ascending {
@@ -201,14 +248,10 @@ impl Snapshot {
             .as_ref()
             .map(|it| it.last.with_name(it.last.name.as_str()));
         let wanted = query.offset + query.limit + 1;
-        let starts_with_the_best = query.sort == Sort::Relevance && after.is_none();
-        let leaders = starts_with_the_best
-            .then(|| matches.leaders(self, docs, wanted))
-            .flatten();
         let (mut page, mut worst) = (Vec::new(), None);
         let mut docs = self
-            .docs(leaders.as_ref().unwrap_or(docs))
-            .map(|doc| (self.key(query.sort, doc, matches), doc))
+            .docs(docs)
+            .map(|doc| (self.key(query, doc, &relevance), doc))
             .peekable();
         while let Some(mut best) = docs.next() {
             let group = Some(best.1.group()).filter(|_| query.mode == Mode::Storefront);
@@ -246,10 +289,16 @@ impl Snapshot {
         page.split_off(query.offset.min(page.len()))
     }
 
-    fn key<'a>(&self, sort: Sort, doc: Doc<'a>, matches: &Matches) -> Key<&'a str> {
+    fn key<'a>(
+        &self,
+        query: &Query,
+        doc: Doc<'a>,
+        relevance: impl Fn(Doc<'_>) -> i64,
+    ) -> Key<&'a str> {
         let row = doc.row;
-        let (currency, number, name) = match sort {
-            Sort::Relevance => (0, matches.relevance(doc), ""),
+        let (currency, number, name) = match query.sort {
+            Sort::Relevance => (0, relevance(doc), ""),
+            Sort::Featured => (0, query.featured.rank(row.slug), ""),
             Sort::Newest => (0, 0, ""),
             Sort::Popular => (0, self.popularity.get(&row.id).copied().unwrap_or(0), ""),
             Sort::Price | Sort::PriceDescending => (row.currency, row.price, ""),
@@ -268,13 +317,7 @@ impl Snapshot {
     }
 
     fn hit(&self, best: Doc<'_>, docs: &Docs) -> Result<Hit, SearchError> {
-        let segment = best.segment;
-        let variants = || {
-            let rest = (best.group()..segment.base + segment.columns.rows.len())
-                .map(|number| segment.doc(number));
-            rest.take_while(|doc| doc.group() == best.group())
-                .filter(|doc| docs.contains(doc.number))
-        };
+        let variants = || best.variants().filter(|doc| docs.contains(doc.number));
         let comparable = variants().filter(|doc| doc.row.currency == best.row.currency);
         let widen =
             |(min, max): (i64, i64), doc: Doc<'_>| (min.min(doc.row.price), max.max(doc.row.price));

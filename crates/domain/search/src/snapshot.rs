@@ -14,7 +14,7 @@ use tantivy::{DocAddress, Searcher, SegmentReader, TantivyDocument};
 
 use crate::model::SearchError;
 use crate::postings::{BITS, Postings};
-use crate::schema::{FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, id_text};
+use crate::schema::{FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, id_text, value_key};
 use crate::terms::Analyzer;
 
 /// Largest number of ancestors of a category. It ends the walk through a damaged tree.
@@ -49,8 +49,8 @@ pub(crate) struct Segment {
 pub(crate) struct Columns {
     pub(crate) rows: Vec<Row>,
     pub(crate) name_keys: Vec<String>,
-    /// Each `name:value` of an attribute, and each `:name` of a category or of an ancestor.
-    pub(crate) values: Vec<String>,
+    /// The values of attributes, the categories and their ancestors.
+    pub(crate) values: Vec<Value>,
     /// Indexes into `values`, for one row after another.
     row_values: Vec<u32>,
     /// For each row, the first row of its group and its range of `row_values`. They are apart from `rows`, because counting the facets
@@ -62,9 +62,32 @@ pub(crate) struct Columns {
     pub(crate) block_prices: Vec<Option<(u32, i64, i64)>>,
 }
 
+/// A value of an attribute. A category has an empty name.
+pub(crate) struct Value {
+    /// The folded `name:value`.
+    pub(crate) key: String,
+    /// `name:value` as it is written; `None` for the union of several spellings.
+    pub(crate) spelling: Option<String>,
+    /// Whether no other spelling shares its key, or it is their union. Each group then counts once for the key.
+    pub(crate) is_whole: bool,
+}
+
+impl Value {
+    fn new(spelling: String) -> Self {
+        let (name, value) = spelling.split_once(':').unwrap_or_default();
+        Self {
+            key: value_key(name, value),
+            spelling: Some(spelling),
+            is_whole: true,
+        }
+    }
+}
+
 pub(crate) struct Row {
     pub(crate) id: u128,
     pub(crate) sku: u64,
+    /// Hash of its slug.
+    pub(crate) slug: u64,
     pub(crate) price: i64,
     pub(crate) position: i64,
     /// First row of its group. The rows of a group are adjacent.
@@ -82,7 +105,14 @@ pub(crate) struct Doc<'a> {
     pub(crate) segment: &'a Segment,
 }
 
-impl Doc<'_> {
+impl<'a> Doc<'a> {
+    /// Iterates over its group.
+    pub(crate) fn variants(self) -> impl Iterator<Item = Doc<'a>> {
+        let rest = self.group()..self.segment.base + self.segment.columns.rows.len();
+        let rest = rest.map(|number| self.segment.doc(number));
+        rest.take_while(move |doc| doc.group() == self.group())
+    }
+
     /// Returns the number of the first document of its group.
     pub(crate) fn group(&self) -> usize {
         self.segment.base + self.row.group as usize
@@ -192,8 +222,8 @@ impl Snapshot {
     pub(crate) fn in_category(&self, category: &str) -> Result<Docs, SearchError> {
         let is_below = |name: &&String| ancestors(&self.parents, name).any(|it| it == category);
         let below = self.parents.keys().filter(is_below).map(String::as_str);
-        let names = below.chain([category]).map(|name| format!(":{name}"));
-        self.with_any(FIELDS.values, &names.collect::<Vec<_>>())
+        let names = below.chain([category]).map(|name| Tag::value("", name));
+        self.with_any(FIELDS.tags, &names.collect::<Vec<_>>())
     }
 
     /// Finds the documents with one of the terms, including deleted ones.
@@ -346,13 +376,17 @@ impl Columns {
         let mut columns = Self {
             rows: Vec::with_capacity(reader.max_doc() as usize),
             name_keys: dictionary(name_keys.as_ref())?,
-            values: dictionary(values.as_ref())?,
+            values: dictionary(values.as_ref())?
+                .into_iter()
+                .map(Value::new)
+                .collect(),
             row_values: Vec::new(),
             facets: Vec::with_capacity(reader.max_doc() as usize),
             group_ends: FixedBitSet::with_capacity(reader.max_doc() as usize),
             block_prices: Vec::new(),
         };
-        let implied = columns.add_ancestors(parents);
+        let mut implied = columns.add_unions();
+        implied.extend(columns.add_ancestors(parents));
         let (mut first, mut last_group) = (0, None);
         for doc in 0..reader.max_doc() {
             let [
@@ -379,6 +413,7 @@ impl Columns {
             columns.rows.push(Row {
                 id: u128::from(id_high) << 64 | u128::from(id_low),
                 sku,
+                slug: group,
                 price: price.cast_signed(),
                 position: position.cast_signed(),
                 group: first,
@@ -418,17 +453,41 @@ impl Columns {
         )
     }
 
+    /// Adds a value for each key with several spellings, such as `L` and `l`. Returns its index by the index of each spelling.
+    fn add_unions(&mut self) -> HashMap<u64, Vec<u32>> {
+        let mut spellings = HashMap::<String, Vec<usize>>::default();
+        for (at, value) in self.values.iter().enumerate() {
+            spellings.entry(value.key.clone()).or_default().push(at);
+        }
+        let mut implied = HashMap::default();
+        for (key, indexes) in spellings
+            .into_iter()
+            .filter(|(_, indexes)| indexes.len() > 1)
+        {
+            for at in indexes {
+                self.values[at].is_whole = false;
+                implied.insert(at as u64, vec![self.values.len() as u32]);
+            }
+            self.values.push(Value {
+                key,
+                spelling: None,
+                is_whole: true,
+            });
+        }
+        implied
+    }
+
     /// Adds the ancestors of all categories to `values`. Returns their indexes by the index of each category.
     fn add_ancestors(&mut self, parents: &BTreeMap<String, String>) -> HashMap<u64, Vec<u32>> {
         let values = self.values.iter().zip(0..);
         let categories =
-            values.filter_map(|(value, at)| Some((value.strip_prefix(':')?.to_owned(), at)));
+            values.filter_map(|(value, at)| Some((value.key.strip_prefix(':')?.to_owned(), at)));
         let mut indexes: HashMap<String, u32> = categories.collect();
         let mut implied = HashMap::<u64, Vec<u32>>::default();
         for (category, at) in indexes.clone() {
             for ancestor in ancestors(parents, &category) {
                 let index = indexes.entry(ancestor.clone()).or_insert_with(|| {
-                    self.values.push(format!(":{ancestor}"));
+                    self.values.push(Value::new(format!(":{ancestor}")));
                     self.values.len() as u32 - 1
                 });
                 implied.entry(at.into()).or_default().push(*index);

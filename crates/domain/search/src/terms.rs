@@ -4,6 +4,8 @@
 
 mod html;
 mod language;
+mod numbers;
+mod order;
 mod text;
 mod units;
 mod words;
@@ -11,11 +13,17 @@ mod words;
 use std::sync::Arc;
 
 pub use language::Language;
+pub(crate) use order::NaturalKey;
 pub(crate) use text::{Text, Wanted};
-use words::{Gap, Word, join, split};
+use words::{Gap, Word, add_written_words, fold, join, split};
 
 /// Mark of a form that is not written in the text, so that it matches neither exactly nor by its start. No word contains it.
 const DERIVED: &str = "·";
+
+/// Mark of the end of a compound. The letters follow in reverse, so that a prefix finds all compounds with an ending.
+const ENDING: &str = "‹";
+/// Shortest first part and shortest last part of a compound, in characters. `Hering` is not a `Ring`.
+const MIN_PART: usize = 3;
 
 /// The rules that turn text into terms. Cheap to clone.
 #[derive(Clone, Debug, Default)]
@@ -51,28 +59,38 @@ impl Analyzer {
         self.language
     }
 
-    /// Returns the terms of a name, and of a SKU and a barcode, separated by spaces.
+    /// Returns the terms of a name, and of a SKU and a barcode, separated by spaces. The second text has weak matches, which count as
+    /// terms of the body.
     pub(crate) fn name_terms<'a>(
         &self,
         name: &str,
         codes: impl Iterator<Item = &'a String>,
-    ) -> String {
+    ) -> [String; 2] {
         let mut collector = self.collector(true);
-        collector.add_text(&split(name));
+        collector.add_text(&self.split(name));
         codes.for_each(|code| collector.add_code(&split(code)));
-        collector.terms
+        [collector.terms, collector.weak]
     }
 
     /// Returns the terms of plain text or HTML, separated by spaces.
     pub(crate) fn body_terms(&self, text: &str) -> String {
         let mut collector = self.collector(false);
-        collector.add_text(&split(&html::without_markup(text)));
-        collector.terms
+        collector.add_text(&self.split(&html::without_markup(text)));
+        collector.terms + &collector.weak
+    }
+
+    fn split(&self, text: &str) -> Vec<Word> {
+        let mut words = split(text);
+        if self.language.needs_written_words() {
+            add_written_words(&mut words, text);
+        }
+        words
     }
 
     fn collector(&self, is_name: bool) -> Collector {
         Collector {
             terms: String::new(),
+            weak: String::new(),
             language: self.language,
             is_name,
         }
@@ -82,6 +100,7 @@ impl Analyzer {
 /// Terms of the name or of the body.
 struct Collector {
     terms: String,
+    weak: String,
     language: Language,
     is_name: bool,
 }
@@ -119,6 +138,9 @@ impl Collector {
             spellings
                 .chain(parts.iter().copied())
                 .for_each(|text| self.add_word(text));
+            let others = written_stem(self.language, word).into_iter();
+            let others = others.chain(two_numbers(word).into_iter().flatten().map(str::to_owned));
+            others.for_each(|form| self.add_derived(&form));
             if let Some(pair) = words.get(at..at + 2) {
                 self.add_pair(pair);
             }
@@ -133,6 +155,35 @@ impl Collector {
         let compounds = words.chunk_by(|word, next| next.gap < Gap::Space && word.can_join(next));
         for compound in compounds.filter(|words| words.len() > 2) {
             self.add_word(&join(compound));
+        }
+        for values in numbers::dimensions(words) {
+            numbers::terms(&values).for_each(|term| self.add_derived(&term));
+            self.add_derived("by");
+            // A rug of 5 x 8 is also one of 8 x 5.
+            if let [width, length] = values[..] {
+                self.weak.extend([DERIVED, length, "x", width, " "]);
+            }
+        }
+        if self.language.joins_nouns() {
+            self.add_endings(words);
+        }
+    }
+
+    /// Adds the end of each word that may be a compound noun.
+    fn add_endings(&mut self, words: &[Word]) {
+        // German writes its nouns with a capital letter, which keeps `Tisch` from finding `praktisch`.
+        let is_capital = |word: &Word| {
+            word.written
+                .as_ref()
+                .is_some_and(|it| it.starts_with(char::is_uppercase))
+        };
+        let marks_nouns = self.language == Language::GERMAN && words.iter().any(is_capital);
+        for word in words.iter().filter(|word| !marks_nouns || is_capital(word)) {
+            let forms = self.language.forms(&word.text).into_iter();
+            for form in forms.chain(written_stem(self.language, word)) {
+                let end = String::from_iter(form.chars().skip(MIN_PART));
+                ending(&end).iter().for_each(|term| self.add(term));
+            }
         }
     }
 
@@ -154,6 +205,28 @@ impl Collector {
             self.add_derived(&joined);
         }
     }
+}
+
+/// Returns the term for the end of a compound, unless it is too short.
+fn ending(end: &str) -> Option<String> {
+    let is_word = end.chars().count() >= MIN_PART && !end.contains(char::is_numeric);
+    is_word.then(|| ENDING.chars().chain(end.chars().rev()).collect())
+}
+
+/// Stems a word before it is folded, because the rules of Snowball know `kitapları` but not `kitaplari`.
+fn written_stem(language: Language, word: &Word) -> Option<String> {
+    let written = word.written.as_ref().filter(|it| !it.is_ascii())?;
+    Some(fold(&language.snowball(&written.to_lowercase())?))
+}
+
+/// Returns both parts of a mixed number that [may be two](Word::may_be_two).
+fn two_numbers(word: &Word) -> Option<[&str; 2]> {
+    Some(
+        word.text
+            .rsplit_once('-')
+            .filter(|_| word.may_be_two)?
+            .into(),
+    )
 }
 
 fn are_characters(words: &[Word]) -> bool {

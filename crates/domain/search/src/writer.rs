@@ -164,5 +164,5 @@ impl Writer {
 }
 
 fn format(analyzer: &Analyzer) -> String {
-    format!("{FORMAT} {} ", analyzer.language() as u8)
+    format!("{FORMAT} {} ", analyzer.language().code())
 }

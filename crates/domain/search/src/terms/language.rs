@@ -1,26 +1,32 @@
-//! Light stemmers. They remove the endings of number, gender and case, and keep those that change the meaning.
+//! Stems of words.
+//!
+//! English, German, Spanish and French have light stemmers of our own, which remove the endings of number, gender and case, and keep
+//! those that change the meaning: a `runner` is not for `running`. All other languages use [Snowball](https://snowballstem.org).
 
-use serde::{Deserialize, Serialize};
+use frostem::Stemmer;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Language of a catalog, which selects the stemmer. An index stores the number.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Language {
-    /// English.
-    #[default]
-    #[serde(rename = "en")]
-    English = 0,
-    /// German.
-    #[serde(rename = "de")]
-    German = 1,
-    /// Spanish.
-    #[serde(rename = "es")]
-    Spanish = 2,
-    /// French.
-    #[serde(rename = "fr")]
-    French = 3,
-    /// No stemming.
-    #[serde(rename = "none")]
-    None = 4,
+/// Language of a catalog, which selects the stemmer. It is serialized as one of the [`Language::CODES`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Language(&'static str);
+
+impl Default for Language {
+    fn default() -> Self {
+        Self::ENGLISH
+    }
+}
+
+impl Serialize for Language {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.0)
+    }
+}
+
+impl<'de> Deserialize<'de> for Language {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let code = String::deserialize(deserializer)?;
+        Self::new(&code).ok_or_else(|| serde::de::Error::unknown_variant(&code, Self::CODES))
+    }
 }
 
 /// Endings of folded words with their replacements.
@@ -45,19 +51,73 @@ const FRENCH: Endings = &[
 ];
 
 impl Language {
+    /// English.
+    pub const ENGLISH: Self = Self("en");
+    /// No stemming.
+    pub const NONE: Self = Self("none");
+    pub(super) const GERMAN: Self = Self("de");
+    /// The ISO 639-1 codes of all languages, and `none`.
+    pub const CODES: &[&str] = &[
+        "ar", "az", "ca", "cs", "da", "de", "el", "en", "eo", "es", "et", "eu", "fa", "fi", "fr",
+        "ga", "hi", "hu", "hy", "id", "it", "lt", "ne", "nl", "no", "pl", "pt", "ro", "ru", "sr",
+        "st", "sv", "ta", "tr", "uk", "yi", "none",
+    ];
+
+    /// Finds the language with one of the [`Language::CODES`].
+    pub fn new(code: &str) -> Option<Self> {
+        Self::CODES
+            .iter()
+            .find(|it| **it == code)
+            .map(|it| Self(it))
+    }
+
+    /// Returns its code.
+    pub fn code(self) -> &'static str {
+        self.0
+    }
+
+    /// Whether the language writes several nouns as one word, as in `Regenjacke`.
+    pub(super) fn joins_nouns(self) -> bool {
+        matches!(
+            self.0,
+            "da" | "de" | "eo" | "et" | "fi" | "hu" | "nl" | "no" | "sv" | "yi"
+        )
+    }
+
+    fn endings(self) -> Option<Endings> {
+        match self.0 {
+            "en" => Some(ENGLISH),
+            "de" => Some(GERMAN),
+            "es" => Some(SPANISH),
+            "fr" => Some(FRENCH),
+            "none" => Some(&[]),
+            _ => None,
+        }
+    }
+
+    /// Whether the rules of the language need the accents or the capital letters of a word.
+    pub(super) fn needs_written_words(self) -> bool {
+        self.joins_nouns() || self.endings().is_none()
+    }
+
+    /// Returns the stem that Snowball finds for a word in lower case, if the language uses Snowball and the stem is long enough.
+    pub(super) fn snowball(self, word: &str) -> Option<String> {
+        if self.endings().is_some() {
+            return None;
+        }
+        let stem = Stemmer::try_from_name(self.0).ok()?.stem(word);
+        (stem != word && stem.chars().count() > 2).then(|| stem.into_owned())
+    }
+
     /// Returns the possible stems of a folded word, without the word itself.
     ///
     /// A word can have several, because only a dictionary knows that `cookies` comes from `cookie` and not from `cooky`.
     pub(super) fn stems(self, word: &str) -> Vec<String> {
-        let endings = match self {
-            Self::English => ENGLISH,
-            Self::German => GERMAN,
-            Self::Spanish => SPANISH,
-            Self::French => FRENCH,
-            Self::None => &[],
+        let Some(endings) = self.endings() else {
+            return Vec::from_iter(self.snowball(word));
         };
         let mut stems: Vec<String> = without_endings(word, endings).collect();
-        if self == Self::German {
+        if self == Self::GERMAN {
             // `Mueller` is another spelling of `Müller`.
             let plain = word
                 .replace("ae", "a")
@@ -78,20 +138,20 @@ impl Language {
 
     /// Returns the folded words that say nothing about a product by themselves.
     pub(super) fn stop_words(self) -> &'static [&'static str] {
-        match self {
-            Self::English => &[
+        match self.0 {
+            "en" => &[
                 "a", "an", "and", "by", "for", "in", "of", "on", "or", "the", "to", "with",
             ],
-            Self::German => &[
+            "de" => &[
                 "aus", "das", "der", "die", "fur", "in", "mit", "und", "von", "zum",
             ],
-            Self::Spanish => &[
+            "es" => &[
                 "con", "de", "del", "el", "en", "la", "las", "los", "para", "y",
             ],
-            Self::French => &[
+            "fr" => &[
                 "a", "avec", "de", "des", "du", "en", "et", "la", "le", "les", "pour",
             ],
-            Self::None => &[],
+            _ => &[],
         }
     }
 }
@@ -117,29 +177,36 @@ mod tests {
     }
 
     #[test]
+    fn each_language_has_a_stemmer() {
+        for code in Language::CODES.iter().filter(|it| **it != "none") {
+            assert!(Stemmer::try_from_name(code).is_ok(), "{code}");
+        }
+    }
+
+    #[test]
     fn forms_of_a_word_share_a_stem_and_other_words_do_not() {
         for (language, related, unrelated) in [
             (
-                Language::English,
+                Language("en"),
                 "cookies/cookie batteries/battery lenses/lens knives/knife tvs/tv",
                 "brass/bras toes/to caves/cafe cares/car",
             ),
             (
-                Language::German,
+                Language("de"),
                 "bucher/buch roten/rotes gabeln/gabel stuehle/stuhl",
                 "tee/te",
             ),
             (
-                Language::Spanish,
+                Language("es"),
                 "luces/luz rojas/rojo relojes/reloj",
                 "mesa/mes",
             ),
             (
-                Language::French,
+                Language("fr"),
                 "bocaux/bocal couteaux/couteau blanches/blanc",
                 "bas/ba",
             ),
-            (Language::None, "shirt/shirt", "shirts/shirt"),
+            (Language::NONE, "shirt/shirt", "shirts/shirt"),
         ] {
             for pair in related.split(' ') {
                 assert!(are_related(language, pair), "{pair}");

@@ -3,8 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::words::{Gap, Word, join, split};
-use super::{Analyzer, DERIVED, Language, units, whole_of};
+use super::words::{Gap, Word, join};
+use super::{
+    Analyzer, DERIVED, Language, ending, numbers, two_numbers, units, whole_of, written_stem,
+};
 
 /// Number of characters of a search text that are read.
 const MAX_TEXT: usize = 1_000;
@@ -16,6 +18,8 @@ pub(crate) struct Text {
     /// The text as a [whole](super::whole).
     pub(crate) whole: String,
     pub(crate) words: Vec<Wanted>,
+    /// For each pair of neighbors, the terms of a name in which they are neighbors too.
+    pub(crate) neighbors: Vec<Vec<String>>,
 }
 
 /// The alternatives for a word of a search text.
@@ -30,6 +34,10 @@ pub(crate) struct Wanted {
     /// Synonyms, and the parts of a word like `iphone15pro`. A phrase matches if one term of each of its lists occurs.
     pub(crate) phrases: Vec<Vec<Vec<String>>>,
     pub(crate) prefix: Option<String>,
+    /// Prefixes of the terms of compounds that end with the word.
+    pub(crate) endings: Vec<String>,
+    /// Whether it is a number or dimensions. A shopper who types `12` does not want `120`.
+    pub(crate) is_number: bool,
     /// The word and its stems, unless it is a part of a number or a code.
     pub(crate) correctable: Vec<String>,
     pub(crate) is_stop_word: bool,
@@ -39,10 +47,10 @@ impl Analyzer {
     /// Analyzes any text, with some of its folded words replaced. Keeps the most selective words of a long one.
     pub(crate) fn parse(&self, text: &str, corrected: &BTreeMap<String, String>) -> Text {
         let text: String = text.chars().take(MAX_TEXT).collect();
-        let mut all = split(&text);
+        let mut all = self.split(&text);
         for word in &mut all {
             if let Some(correction) = corrected.get(&word.text) {
-                word.text.clone_from(correction);
+                (word.text, word.written) = (correction.clone(), None);
             }
         }
         let mut places: Vec<usize> = (0..all.len()).filter(|at| !is_clitic(&all, *at)).collect();
@@ -71,7 +79,18 @@ impl Analyzer {
         Text {
             whole: whole_of(&text, &all),
             words: words.into_iter().map(|(_, wanted)| wanted).collect(),
+            neighbors: self.neighbors(&all),
         }
+    }
+
+    /// The index has no positions, but it has the joined form of all neighbors in a name.
+    fn neighbors(&self, words: &[Word]) -> Vec<Vec<String>> {
+        let pairs = words.windows(2).filter(|pair| pair[0].can_join(&pair[1]));
+        let pairs = pairs.map(|pair| self.language.forms(&join(pair)));
+        let dimensions = numbers::dimensions(words);
+        let dimensions = dimensions.iter().flat_map(|values| numbers::terms(values));
+        let all = dimensions.map(|term| vec![term]).chain(pairs);
+        all.map(with_derived).take(MAX_WORDS).collect()
     }
 
     /// Returns the synonyms of each phrase of the text that includes the word `at`.
@@ -164,6 +183,16 @@ impl Wanted {
         let mut forms: Vec<String> = spellings
             .flat_map(|spelling| language.forms(&spelling))
             .collect();
+        let stem = written_stem(language, word);
+        let is_stop_word = language.stop_words().contains(&text.as_str());
+        let own = language.forms(text).into_iter().chain(stem.clone());
+        let endings = own.filter(|_| language.joins_nouns() && !is_stop_word);
+        let dimensions = numbers::dimensions(std::slice::from_ref(word)).pop();
+        let dimensions = dimensions.filter(|_| numbers::is_number(text));
+        forms.extend(
+            stem.into_iter()
+                .chain(dimensions.as_ref().map(|it| it.join("x"))),
+        );
         match parts[..] {
             [number, unit] => forms.extend(units::unit(unit).map(|unit| units::term(number, unit))),
             // One letter is too often a size or an article.
@@ -173,7 +202,8 @@ impl Wanted {
             _ => {}
         }
         // The index contains two parts as a joined form, so that `a4` does not match each text with `a` and `4`.
-        let parts = Some(parts).filter(|parts| parts.len() > 2);
+        let parts = Some(parts).filter(|parts| parts.len() > 2 && dimensions.is_none());
+        let parts = parts.or(two_numbers(word).map(Vec::from));
         let terms = |part: &str| with_derived(vec![part.to_owned()]);
         let mut forms = with_derived(forms);
         forms.retain(|form| form != text);
@@ -187,7 +217,10 @@ impl Wanted {
                 .collect(),
             prefix: text.chars().nth(1).map(|_| text.clone()),
             correctable: language.forms(text),
-            is_stop_word: language.stop_words().contains(&text.as_str()),
+            endings: endings.filter_map(|it| ending(&it)).collect(),
+            // Longer ones can be the start of a barcode.
+            is_number: dimensions.is_some() || numbers::value(text).is_some_and(|it| it < 10_000.0),
+            is_stop_word,
         }
     }
 }

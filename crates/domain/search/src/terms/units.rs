@@ -77,7 +77,7 @@ pub(super) fn names_of_symbol(symbol: char) -> &'static [&'static str] {
     match symbol {
         '&' => &["and", "und", "et", "y"],
         '+' => &["plus", "and"],
-        '×' | '*' => &["x", "by"],
+        '*' => &["x", "by"],
         _ => &[],
     }
 }

@@ -1,14 +1,18 @@
 //! Folding of letters, and boundaries of words.
 
+use std::collections::HashMap;
+
 use unicode_normalization::UnicodeNormalization as _;
 use unicode_normalization::char::is_combining_mark;
+
+use super::numbers;
 
 /// Largest length of a word, in characters. Longer words are cut.
 const MAX_WORD: usize = 40;
 /// Largest number of runs of letters and of digits in a word that is split. Words with more are codes.
 const MAX_PARTS: usize = 4;
 
-/// A folded sequence of letters and digits, or one character of a [`Script`].
+/// A folded sequence of letters and digits, in which a number such as `1-1/2` stays whole, or one character of a [`Script`].
 #[derive(Debug)]
 pub(super) struct Word {
     pub(super) text: String,
@@ -19,6 +23,10 @@ pub(super) struct Word {
     pub(super) symbol: Option<char>,
     /// The word as people write it whose keyboard lacks its letters, such as `mueller` for `Müller`, if that differs from `text`.
     pub(super) transliterated: Option<String>,
+    /// The word with its accents and capital letters, after [`add_written_words`].
+    pub(super) written: Option<String>,
+    /// Whether it is a mixed number that may as well be two numbers, as in `schedule 40 1/2`.
+    pub(super) may_be_two: bool,
 }
 
 /// Separator between two words, from narrow to wide.
@@ -61,29 +69,30 @@ impl Word {
             + u8::from(next.text.starts_with(char::is_numeric))
     }
 
-    /// Whether both words can be written as one. Two numbers can only if they are groups of thousands: `1,500` is `1500`, but `1.5` is
-    /// not `15`.
+    /// Whether both words can be written as one. Two numbers cannot.
     pub(super) fn can_join(&self, next: &Self) -> bool {
-        let is_thousands = || {
-            let digits = next.text.bytes().take_while(u8::is_ascii_digit);
-            matches!(self.symbol, Some(',' | '.' | '\''))
-                && next.gap < Gap::Space
-                && digits.count() == 3
-        };
-        self.script.or(next.script).is_none() && (self.digits_towards(next) < 2 || is_thousands())
+        self.script.or(next.script).is_none() && self.digits_towards(next) < 2
     }
 
-    /// Splits the word between letters and digits. Returns no parts if it has only one, or too many.
+    /// Splits the word between letters and numbers.
+    pub(super) fn runs(&self) -> impl Iterator<Item = &str> {
+        let is_numeric = |byte: &u8| byte.is_ascii_digit() || b"./-".contains(byte);
+        let runs = self
+            .text
+            .as_bytes()
+            .chunk_by(move |a, b| is_numeric(a) == is_numeric(b));
+        runs.flat_map(str::from_utf8)
+    }
+
+    /// Returns the [runs](Word::runs) of the word, or none if it has only one, or is a code with many.
     pub(super) fn parts(&self) -> Vec<&str> {
         if !self.text.bytes().any(|byte| byte.is_ascii_digit()) {
             return Vec::new();
         }
-        let runs = self
-            .text
-            .as_bytes()
-            .chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
-        let mut parts: Vec<&str> = runs.flat_map(str::from_utf8).collect();
-        if !(2..=MAX_PARTS).contains(&parts.len()) {
+        let mut parts = Vec::from_iter(self.runs());
+        let is_code =
+            parts.len() > MAX_PARTS && numbers::dimensions(std::slice::from_ref(self)).is_empty();
+        if parts.len() < 2 || is_code {
             parts.clear();
         }
         parts
@@ -106,6 +115,17 @@ pub(super) fn split(text: &str) -> Vec<Word> {
         }
     }
     words
+}
+
+/// Sets [`Word::written`] for the words of a text that consist of letters.
+pub(super) fn add_written_words(words: &mut [Word], text: &str) {
+    let text = html_escape::decode_html_entities(text);
+    let written =
+        text.split(|c: char| !c.is_alphanumeric() && !is_combining_mark(c) && c != '\u{AD}');
+    let written: HashMap<String, &str> = written.rev().map(|it| (fold(it), it)).collect();
+    for word in words {
+        word.written = written.get(&word.text).map(|it| it.nfc().collect());
+    }
 }
 
 /// Writes umlauts and similar letters as two letters; `None` if the text has none.
@@ -154,12 +174,14 @@ fn split_folded(text: &str) -> Vec<Word> {
                     script,
                     symbol: None,
                     transliterated: None,
+                    written: None,
+                    may_be_two: false,
                 });
                 (gap, length) = (Gap::None, 1);
             }
         }
     }
-    words
+    numbers::merge(words)
 }
 
 /// Replaces a hiragana with its katakana, because many Japanese words are written in both.
@@ -171,14 +193,21 @@ fn as_katakana(c: char) -> char {
 }
 
 /// Removes case, width and the marks that writers of a script often omit.
-fn fold(text: &str) -> String {
+pub(super) fn fold(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
     }
     let characters = text.chars().flat_map(|c| {
-        // Without a space, `1½` would become `11⁄2`.
-        let space = matches!(c, '¼'..='¾' | '⅐'..='⅞').then_some(' ');
-        space.into_iter().chain([plain_character(c)])
+        // Without a separator, `1½` would become `11⁄2`. After a letter, the hyphen only ends the word.
+        let before = match c {
+            '¼'..='¾' | '⅐'..='⅞' => Some('-'),
+            '×' => Some(' '),
+            _ => None,
+        };
+        before
+            .into_iter()
+            .chain([plain_character(c)])
+            .chain((c == '×').then_some(' '))
     });
     let mut folded = String::with_capacity(text.len());
     for c in characters.nfkd().flat_map(char::to_lowercase) {
@@ -196,13 +225,19 @@ fn plain_character(c: char) -> char {
     match c {
         '’' | '‘' | 'ʼ' | '´' | '′' => '\'',
         '”' | '″' => '"',
+        '×' => 'x',
+        // The Arabic decimal separator.
+        '\u{66B}' => '.',
         // These signs would become letters of the word in front of them.
         '™' | '℠' => ' ',
-        // Arabic, Persian, Devanagari and Thai digits.
+        // Arabic, Persian and Thai digits.
         '\u{660}'..='\u{669}' | '\u{6F0}'..='\u{6F9}' | '\u{E50}'..='\u{E59}' => {
             char::from(b'0' + (c as u8 & 0xF))
         }
-        '\u{966}'..='\u{96F}' => char::from(b'0' + (c as u8 - 0x66)),
+        // The scripts of India, from Devanagari to Malayalam, have their digits at the same place of their blocks.
+        '\u{966}'..='\u{D6F}' if (0x66..=0x6F).contains(&(c as u8 & 0x7F)) => {
+            char::from(b'0' + (c as u8 & 0x7F) - 0x66)
+        }
         _ => c,
     }
 }
@@ -220,7 +255,14 @@ fn plain_letters(c: char) -> Option<&'static str> {
         'ł' => "l",
         'ø' => "o",
         'ŧ' => "t",
+        '⁄' => "/",
+        // Greek and Hebrew letters that have another form at the end of a word, which would keep it from being a prefix.
         'ς' => "σ",
+        'ך' => "כ",
+        'ם' => "מ",
+        'ן' => "נ",
+        'ף' => "פ",
+        'ץ' => "צ",
         'ʼ' => "'",
         // Arabic alef maksura and teh marbuta, Persian yeh and kaf.
         '\u{649}' | '\u{6CC}' => "\u{64A}",
@@ -240,6 +282,8 @@ fn plain_letters(c: char) -> Option<&'static str> {
 /// Whether a mark is an accent of the letter in front of it. Otherwise both form another letter, as in `バ` and `й`.
 fn is_optional(mark: char, letter: Option<char>) -> bool {
     match letter.unwrap_or_default() {
+        // The nukta of Hindi, as in `फ़ोन`.
+        _ if mark == '\u{93C}' => true,
         'и' | 'у' => mark != '\u{306}',
         'і' => mark != '\u{308}',
         // Latin, Greek, Cyrillic, Armenian, Hebrew and Arabic.
@@ -272,7 +316,7 @@ mod tests {
         fn words_are_short_and_contain_no_syntax_of_the_index(text in ".{0,200}") {
             for word in all(&text) {
                 prop_assert!((1..=MAX_WORD).contains(&word.chars().count()));
-                prop_assert!(word.chars().all(|c| c.is_alphanumeric() || is_combining_mark(c)));
+                prop_assert!(word.chars().all(|c| c.is_alphanumeric() || is_combining_mark(c) || "./-".contains(c)));
             }
         }
 

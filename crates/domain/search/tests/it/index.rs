@@ -54,6 +54,13 @@ pub(crate) fn items(results: &Results) -> Vec<String> {
         .collect()
 }
 
+pub(crate) fn similar(results: &Results) -> Vec<String> {
+    let items = results.similar.iter();
+    items
+        .map(|hit| String::from_utf8(hit.item.clone()).unwrap())
+        .collect()
+}
+
 /// Reads the items of all pages.
 pub(crate) fn all_items(index: &Snapshot, mut query: Query) -> Vec<String> {
     let mut all = Vec::new();

@@ -5,15 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 use stanchion_search::{
-    Analyzer, Attribute, Location, MAX_FACET_VALUES, Mode, Query, SearchError, Snapshot, Sort,
-    Variant, Writer,
+    Analyzer, Attribute, Featured, Location, MAX_FACET_VALUES, Mode, Query, SearchError, Snapshot,
+    Sort, Variant, Writer,
 };
 use stanchion_testkit::assert_matches;
 
 use crate::index::{all_items, index_with, items, query, variant};
 
 const COLORS: &[&str] = &["red", "blue", "green"];
-const SIZES: &[&str] = &["S", "M"];
+const SIZES: &[&str] = &["s", "m"];
 const CATEGORIES: &[&str] = &["men", "men/tops", "men/tops/tees", "sale"];
 /// A price from which variants are sold out.
 const SOLD_OUT: i64 = 7;
@@ -37,7 +37,17 @@ fn any_variant() -> impl Strategy<Value = Variant> {
         subsequence(CATEGORIES, 1..3),
     );
     (values, 0..10_i64, status).prop_map(|((colors, size, categories), price, status)| {
-        let colors = colors.into_iter().map(|color| attribute("color", color));
+        // Some variants spell their colors differently.
+        let spelled = |color: &str| {
+            if price % 3 == 0 {
+                color.to_uppercase()
+            } else {
+                color.to_owned()
+            }
+        };
+        let colors = colors
+            .into_iter()
+            .map(|color| attribute("color", &spelled(color)));
         Variant {
             attributes: colors.chain([attribute("size", size)]).collect(),
             categories: categories.into_iter().map(str::to_owned).collect(),
@@ -82,7 +92,7 @@ fn expected(catalog: &Catalog, query: &Query) -> Vec<String> {
         let has = |(name, values): (&String, &BTreeSet<String>)| {
             it.attributes
                 .iter()
-                .any(|own| own.name == *name && values.contains(&own.value))
+                .any(|own| own.name == *name && values.contains(&own.value.to_lowercase()))
         };
         it.status == "active"
             && query.attributes.iter().all(has)
@@ -158,7 +168,10 @@ fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
                 .filter(|(_, total)| *total > 0 || was_selected)
         };
         let facets = results.facets.iter().filter(|facet| facet.name == name);
-        let counted: BTreeMap<_, _> = facets.flat_map(|facet| facet.values.clone()).collect();
+        let counted: BTreeMap<_, _> = facets
+            .flat_map(|facet| &facet.values)
+            .map(|it| (it.value.to_lowercase(), it.count))
+            .collect();
         assert_eq!(counted, values.iter().filter_map(total).collect(), "{name}");
     }
 }
@@ -220,7 +233,74 @@ fn many_values_are_cut_and_many_hits_are_paged() {
         (facet.values.len(), facet.is_truncated),
         (MAX_FACET_VALUES + 1, true)
     );
-    assert_eq!(facet.values[MAX_FACET_VALUES], ("2999".to_owned(), 1));
+    let last = &facet.values[MAX_FACET_VALUES];
+    assert_eq!(
+        (&*last.value, last.count, last.is_selected),
+        ("2999", 1, true)
+    );
+}
+
+#[test]
+fn a_facet_shows_the_most_common_spelling_and_orders_sizes() {
+    let sizes = [
+        "l", "L", "L", "One size", "One size", "One size", "One size", "XL", "s", "M", "m", "m",
+    ];
+    let shirt = |(id, size): (usize, &&str)| Variant {
+        attributes: vec![attribute(if id == 0 { "size" } else { "Size" }, size)],
+        ..variant(id, size, "Shirt", "")
+    };
+    let mut shirts = Vec::from_iter(sizes.iter().enumerate().map(shirt));
+    shirts.extend((20..25).map(|id| Variant {
+        status: "draft".to_owned(),
+        ..shirt((id, &"xl"))
+    }));
+    let query = Query {
+        facets: vec!["*".to_owned()],
+        attributes: [("SIZE".to_owned(), ["l".to_owned()].into())].into(),
+        ..query(Mode::Storefront, "")
+    };
+    let results = index_with(Analyzer::default(), &shirts)
+        .search(&query)
+        .unwrap();
+    let [facet] = &results.facets[..] else {
+        panic!("{results:?}")
+    };
+    let values = facet.values.iter().map(|it| {
+        format!(
+            "{} {}{}",
+            it.value,
+            it.count,
+            if it.is_selected { "!" } else { "" }
+        )
+    });
+    assert_eq!(
+        Vec::from_iter(values),
+        ["s 1", "m 3", "L 3!", "XL 1", "One size 4"]
+    );
+    assert_eq!((&*facet.name, results.total), ("Size", 3));
+}
+
+#[test]
+fn featured_groups_come_first_on_all_pages_and_obey_filters() {
+    let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
+    for (id, slug) in ["a", "b", "c", "d", "e"].into_iter().enumerate() {
+        let product = Variant {
+            price: id as i64,
+            ..variant(id, slug, "Mug", "")
+        };
+        writer.add(Some(slug), &[product]).unwrap();
+    }
+    writer.commit("").unwrap();
+    for (price_min, expected) in [(None, "caedb"), (Some(1), "cedb")] {
+        let query = Query {
+            sort: Sort::Featured,
+            featured: Featured::new(&["c", "gone", "a"].map(str::to_owned)),
+            price_min,
+            limit: 1,
+            ..query(Mode::Storefront, "")
+        };
+        assert_eq!(all_items(&writer.snapshot(), query).concat(), expected);
+    }
 }
 
 #[test]

@@ -3,11 +3,11 @@
 use std::convert::Infallible;
 
 use serde_json::Value;
-use stanchion_search::{Analyzer, Mode, Variant};
+use stanchion_search::{Analyzer, Mode, Query, Sort, Variant};
 use stanchion_testkit::data::retail_products;
 use stanchion_testkit::relevance;
 
-use crate::index::{found, index_with, items, query, variant};
+use crate::index::{found, index_with, items, query, similar, variant};
 
 /// Successful queries of each shop at rank 1 and up to rank 10, if all words are required, and for a storefront. Raise the numbers when
 /// the search improves.
@@ -46,7 +46,8 @@ async fn relevance_does_not_fall() {
                 &variants(&shop.products),
             );
             let search = async |text: &str| {
-                Ok::<_, Infallible>(items(&index.search(&query(mode, text)).unwrap()))
+                let results = index.search(&query(mode, text)).unwrap();
+                Ok::<_, Infallible>([items(&results), similar(&results)].concat())
             };
             let Ok(success) = shop.measure(search).await;
             assert!(
@@ -87,4 +88,40 @@ fn searches_of_real_products_agree_with_a_plain_scan() {
             "{word}"
         );
     }
+}
+
+/// The last two words of a real name describe few products, and each of them alone describes many.
+#[test]
+fn searches_of_real_products_count_and_sort_only_complete_matches() {
+    let (_source, bytes) = retail_products();
+    let lines = serde_json::Deserializer::from_slice(&bytes).into_iter();
+    let products = variants(&lines.collect::<Result<Vec<Value>, _>>().unwrap());
+    let (index, mut filled) = (index_with(Analyzer::default(), &products), 0);
+    for product in products.iter().step_by(products.len() / 100) {
+        let words = Vec::from_iter(
+            product
+                .name
+                .split(' ')
+                .filter(|it| it.chars().all(char::is_alphabetic)),
+        );
+        let text = words[words.len().saturating_sub(2)..].join(" ");
+        let by_name = |mode| Query {
+            sort: Sort::Name,
+            limit: 24,
+            ..query(mode, &text)
+        };
+        let [storefront, exact] =
+            [Mode::Storefront, Mode::Exact].map(|mode| index.search(&by_name(mode)).unwrap());
+        assert_eq!(
+            (storefront.total, items(&storefront)),
+            (exact.total, items(&exact)),
+            "{text}"
+        );
+        assert!(
+            storefront.dropped.is_empty() && storefront.hits.len() + storefront.similar.len() <= 24,
+            "{text}"
+        );
+        filled += usize::from(!storefront.similar.is_empty());
+    }
+    assert!(filled > 0);
 }

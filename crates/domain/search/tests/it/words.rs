@@ -1,8 +1,8 @@
 //! Matching and ranking of words.
 
-use stanchion_search::{Analyzer, Language, Mode, Query, Variant};
+use stanchion_search::{Analyzer, Language, Mode, Query, Sort, Variant};
 
-use crate::index::{all_items, found, index, index_with, items, query, variant};
+use crate::index::{all_items, found, index, index_with, items, query, similar, variant};
 
 #[test]
 fn all_words_must_occur_as_prefixes() {
@@ -87,7 +87,24 @@ const SPELLINGS: &[(&str, &[&str], &[&str])] = &[
     ("2 × 4", &["2x4", "2 by 4"], &["2x6"]),
     ("10,000 BTU", &["10000", "10.000"], &[]),
     ("1500 W", &["1,500 watt"], &[]),
-    ("1½ cups", &["1 1/2"], &["11"]),
+    ("1½ cups", &["1 1/2", "1-1/2"], &["11", "1/2"]),
+    ("1-1/2 in. valve", &["1 1/2 inch", "1-1/2in"], &["1/2", "2"]),
+    ("½\" valve", &["1/2 inch", "1/2in"], &["1-1/2"]),
+    ("schedule 40 3/4", &["3/4 schedule 40", "40 3/4"], &["4 3"]),
+    ("3/4 schedule 40", &["schedule 40 3/4"], &[]),
+    ("1,234.5 kg", &["1234,5", "1.234,5kg"], &["234", "5"]),
+    ("sizes 8,10,12 and 14/16", &["10", "16"], &[]),
+    (
+        "2 in. x 4 in. x 8 ft.",
+        &["2x4", "2x4x8", "2x4x8ft", "2×4", "2 by 4", "2*4"],
+        &["4x2", "2x8", "2x4x10"],
+    ),
+    ("2x4x8", &["2 x 4", "2x4", "2 x 4 x 8"], &[]),
+    ("60\" W x 30\" H", &["60x30"], &["60x60"]),
+    ("160х200", &["160x200"], &[]),
+    ("שולחנות", &["שולחן"], &[]),
+    ("फ़ोन ১২", &["फोन 12"], &[]),
+    ("٢٫٥", &["2.5"], &[]),
     ("Müller", &["mueller", "muller"], &[]),
     ("Aarhus", &["Århus"], &[]),
     ("リンゴ", &["りんご"], &[]),
@@ -212,29 +229,162 @@ fn only_unknown_words_are_corrected_and_only_to_words_of_visible_products() {
 }
 
 #[test]
-fn words_are_dropped_until_ten_products_match() {
-    let shop = |shorts: usize| {
-        let mut products = vec![
-            ("MEN-1", "Men's running shorts", ""),
-            ("SHOE", "Running shoes for men", ""),
-            ("SOAP", "Soap for dogs", ""),
-        ];
-        products.extend([("HAT", "Hat", "running")].repeat(10));
-        products.extend([("OTHER", "Shorts", "for men who like running")].repeat(shorts));
-        index(&products)
+fn partial_matches_only_fill_the_first_page() {
+    let index = index(&[
+        ("AWAY-1", "Arsenal away jersey", ""),
+        ("AWAY-2", "Away jersey", "of Arsenal"),
+        ("HOME", "Arsenal home jersey", ""),
+        ("LEEDS", "Leeds away jersey", ""),
+        ("YORK", "York away jersey", ""),
+        ("SCARF", "Arsenal scarf", ""),
+        ("SOAP", "Soap to take away", ""),
+    ]);
+    let search = |change: fn(&mut Query)| {
+        let mut query = query(Mode::Storefront, "arsenal jersey away");
+        change(&mut query);
+        let results = index.search(&query).unwrap();
+        assert!(results.dropped.is_empty());
+        (
+            results.total,
+            items(&results).join(" "),
+            similar(&results).join(" "),
+        )
     };
-    let search = |shorts, text| shop(shorts).search(&query(Mode::Storefront, text)).unwrap();
-    let results = search(0, "running shorts for men");
-    assert_eq!(items(&results)[..3], ["MEN-1", "SHOE", "HAT"]);
+    let expected =
+        |total, items: &str, similar: &str| (total, items.to_owned(), similar.to_owned());
+    assert_eq!(
+        search(|_| ()),
+        expected(2, "AWAY-1 AWAY-2", "HOME YORK LEEDS SCARF SOAP")
+    );
+    assert_eq!(
+        search(|it| it.sort = Sort::Newest),
+        expected(2, "AWAY-2 AWAY-1", "HOME YORK LEEDS SCARF SOAP")
+    );
+    assert_eq!(
+        search(|it| it.limit = 3),
+        expected(2, "AWAY-1 AWAY-2", "HOME")
+    );
+    assert_eq!(search(|it| it.offset = 1), expected(2, "AWAY-2", ""));
+    // The words are chosen before the filters, so a filter drops none.
+    assert_eq!(
+        search(|it| it.sku = Some("YORK".to_owned())),
+        expected(0, "", "YORK")
+    );
+    assert_eq!(
+        search(|it| it.text = "away-1".to_owned()),
+        expected(1, "AWAY-1", "")
+    );
+}
+
+#[test]
+fn without_a_complete_match_the_rare_words_are_kept_on_all_pages() {
+    let shop = |trex: usize| {
+        let mut products = vec![("SOAP", "Soap for dogs", "")];
+        products.extend([("BOARD", "Cutting board", "")].repeat(3));
+        products.extend([("TREX", "Trex railing", "")].repeat(trex));
+        let mut products = Vec::from_iter(
+            products
+                .iter()
+                .enumerate()
+                .map(|(id, it)| variant(100 - id, it.0, it.1, it.2)),
+        );
+        products.extend((0..5).map(|id| Variant {
+            status: "draft".to_owned(),
+            ..variant(id, "DRAFT", "Trex board", "")
+        }));
+        index_with(Analyzer::default(), &products)
+    };
+    let first = query(Mode::Storefront, "trex board for");
+    let results = shop(2).search(&first).unwrap();
+    assert_eq!(
+        (items(&results).concat(), similar(&results).concat()),
+        ("TREX".repeat(2), "BOARD".repeat(3))
+    );
     assert_eq!(
         (results.total, results.dropped),
-        (12, vec!["for".to_owned()])
+        (2, vec!["board".to_owned(), "for".to_owned()])
     );
-    let results = search(9, "running shorts for men");
-    assert_eq!((results.total, results.complete), (11, 9));
-    let results = search(10, "running shorts for men");
-    assert_eq!((results.total, results.dropped.len()), (10, 0));
-    assert_eq!(items(&search(0, "men-1")), ["MEN-1"]);
+    assert_eq!(shop(4).search(&first).unwrap().dropped, ["trex", "for"]);
+    let after = shop(2)
+        .search(&Query {
+            limit: 1,
+            ..first.clone()
+        })
+        .unwrap()
+        .next;
+    assert_eq!(all_items(&shop(4), Query { after, ..first }), ["TREX"; 3]);
+}
+
+#[test]
+fn neighbors_and_whole_numbers_rank_first() {
+    let index = index(&[
+        ("NEAR", "Garden hose reel with a long handle", ""),
+        ("APART", "Reel for a hose", ""),
+        ("HALF", "Brass ball valve, 1/2 in.", ""),
+        ("MORE", "1-1/2 in. valve", ""),
+        ("STUD", "Pine stud, 2 in. x 4 in. x 8 ft.", ""),
+        ("POST", "4 in. x 4 in. x 2 ft.", ""),
+        ("TILE", "Tile 4x2", ""),
+        ("LONG", "Hose 120 m", ""),
+    ]);
+    for (text, expected) in [
+        ("hose reels", "NEAR APART"),
+        ("valve 1/2", "HALF"),
+        ("2x4", "STUD TILE"),
+        ("2 x 4", "STUD POST TILE"),
+        ("2x4x8", "STUD"),
+        ("12", ""),
+    ] {
+        assert_eq!(
+            items(&index.search(&query(Mode::Storefront, text)).unwrap()).join(" "),
+            expected,
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn compounds_and_word_forms_follow_the_language() {
+    for (language, name, hits, misses) in [
+        ("de", "Praktische Regenjacke", "jacke jacken", "egen"),
+        (
+            "de",
+            "Kaffeemaschinen und Pfeffermühle",
+            "maschine mühlen muehle",
+            "schiene",
+        ),
+        ("de", "Hering, sehr praktisch", "hering", "ring tisch"),
+        ("de", "esstisch aus eiche", "tisch", ""),
+        ("en", "Cotton string", "strings", "ring"),
+        ("nl", "Regenjassen", "jas", ""),
+        ("sv", "Regnjacka för barn", "jackor regnjackor", ""),
+        ("da", "Kaffemaskiner", "maskine", ""),
+        ("no", "Ullgenser", "genser", ""),
+        ("fi", "Sadetakki", "takki", ""),
+        ("hu", "Esőkabátok", "kabát", ""),
+        ("it", "Scarpe rosse", "scarpa rossa", "arpe"),
+        ("pt", "Sapatos pretos", "sapato preta", ""),
+        ("pl", "Czerwona kurtka", "czerwone kurtki", ""),
+        ("cs", "Dámská bunda", "dámské bundy", ""),
+        ("tr", "Çocuk kitabı", "kitapları çocuklar", ""),
+        ("ru", "Красная куртка", "красные куртки курткой", ""),
+        ("uk", "Чорна куртка", "чорні куртки", ""),
+        ("el", "Δερμάτινη τσάντα", "τσάντες ΤΣΑΝΤΕΣ", ""),
+        ("ar", "الحقيبة الجلدية", "حقيبة", ""),
+        ("hi", "सूती साड़ी", "साड़ियाँ", ""),
+    ] {
+        let analyzer = Analyzer::new(Language::new(language).unwrap(), &[]).unwrap();
+        let index = index_with(
+            analyzer,
+            &[variant(1, "X", name, ""), variant(2, "Y", "-", name)],
+        );
+        for search in hits.split_whitespace() {
+            assert_eq!(found(&index, search), ["X", "Y"], "{language}: {search}");
+        }
+        for search in misses.split_whitespace() {
+            assert!(found(&index, search).is_empty(), "{language}: {search}");
+        }
+    }
 }
 
 #[test]
@@ -269,7 +419,7 @@ fn synonyms_match_in_both_directions() {
         "sofa = couch".to_owned(),
         "hoodie = Hooded sweatshirt".to_owned(),
     ];
-    let analyzer = Analyzer::new(Language::English, &synonyms).unwrap();
+    let analyzer = Analyzer::new(Language::ENGLISH, &synonyms).unwrap();
     let names = [
         "Sofa",
         "Couch",
@@ -289,7 +439,7 @@ fn synonyms_match_in_both_directions() {
     assert_eq!(found(&index, "sweatshirt"), ["S4", "S3"]);
     for wrong in ["sofa, couch", "sofa = "] {
         assert_eq!(
-            Analyzer::new(Language::English, &[wrong.to_owned()]).unwrap_err(),
+            Analyzer::new(Language::ENGLISH, &[wrong.to_owned()]).unwrap_err(),
             wrong
         );
     }
