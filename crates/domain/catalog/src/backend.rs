@@ -2,6 +2,7 @@
 
 #[cfg(test)]
 mod plans;
+mod portable;
 pub(crate) mod postgres;
 pub(crate) mod sqlite;
 
@@ -10,15 +11,15 @@ use std::fmt;
 use async_trait::async_trait;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, Kind};
 use stanchion_store::{StoreError, Tx};
 
 pub use self::sqlite::unreadable_in_file;
 pub use crate::cursor::{Position, RowKey, SortKey};
 use crate::model::{
-    AddedImage, Category, CategoryEdit, Component, Image, ImageEdit, ImageList, ImageState,
-    NewImage, NewProduct, Product, Rendition, Revision, SavedCategory, Status,
+    AddedImage, Category, CategoryEdit, CategoryLink, Component, Image, ImageEdit, ImageList,
+    ImageState, NewImage, NewProduct, Product, Rendition, Revision, SavedCategory, Status,
 };
 pub use crate::query::CheckedQuery;
 use crate::query::Sort;
@@ -36,7 +37,7 @@ pub const UNTRACKED_POSTGRES: &str =
 pub const TOPIC: &str = "product";
 /// Topic of images in the change feed. The version of an image is that of its product after the change.
 pub const IMAGE_TOPIC: &str = "image";
-/// Topic of changed and deleted categories in the change feed. The key is the name; categories have no version.
+/// Topic of categories in the change feed. The key is the name. Categories have no version, so it is the time in microseconds.
 pub const CATEGORY_TOPIC: &str = "category";
 
 /// Condition on a product that is to be changed.
@@ -265,17 +266,29 @@ pub trait GroupStore {
         limit: u32,
     ) -> Result<Vec<GroupSummary>, CatalogError>;
 
+    /// Returns each slug with itself if a product has it, or else with the slug to which its last product has moved, if there is one.
+    /// Without `any_status`, only active products count.
+    async fn slug_targets(
+        &self,
+        slugs: &[String],
+        any_status: bool,
+    ) -> Result<Vec<(String, String)>, CatalogError>;
+
     /// Lists up to `limit` products without a slug by id, after the id `after`. Large products make the list shorter.
     async fn ungrouped(&self, after: Uuid, limit: u32) -> Result<Vec<Product>, CatalogError>;
 }
 
-/// The category tree in a database. Writes of products add their missing categories, without an entry in the change feed.
+/// The category tree in a database. Writes of products add their missing categories.
 ///
 /// All methods return [`CatalogError::Store`] if the database fails.
 #[async_trait]
 pub trait CategoryStore {
     /// Lists all categories by name, at most [`MAX_CATEGORIES`](crate::MAX_CATEGORIES).
     async fn categories(&self) -> Result<Vec<Category>, CatalogError>;
+
+    /// Lists the ancestors of the category with this name, or else with this slug, from the top level down to the category itself. The list
+    /// is empty if there is no such category.
+    async fn category_path(&self, name_or_slug: &str) -> Result<Vec<CategoryLink>, CatalogError>;
 
     /// Lists the names of the categories and collections of active products, in any order and without their ancestors.
     async fn active_categories(&self) -> Result<Vec<String>, CatalogError>;
@@ -493,8 +506,8 @@ fn deleted(product: &Product, version: i64) -> Vec<Change> {
     [product].into_iter().chain(images).collect()
 }
 
-fn category_change(name: &str, kind: Kind) -> Change {
-    change(CATEGORY_TOPIC, name, 0, kind)
+pub(crate) fn category_change(name: &str, kind: Kind, now: Timestamp) -> Change {
+    change(CATEGORY_TOPIC, name, now.as_micros(), kind)
 }
 
 fn change(topic: &'static str, key: impl fmt::Display, version: i64, kind: Kind) -> Change {

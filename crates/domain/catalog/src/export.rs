@@ -1,6 +1,6 @@
 use bytes::{BufMut as _, Bytes, BytesMut};
-use futures_util::Stream;
 use futures_util::stream::try_unfold;
+use futures_util::{Stream, TryStreamExt as _};
 
 use crate::model::{Product, ProductInput, Status};
 use crate::{Catalog, CatalogError};
@@ -50,6 +50,21 @@ impl Catalog {
         statuses: &[Status],
         options: ExportOptions,
     ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + 'static {
+        self.export_pages(statuses).map_ok(move |products| {
+            let mut lines = BytesMut::new();
+            for product in &products {
+                lines.put_slice(&options.line(product).unwrap_or_default());
+                lines.put_u8(b'\n');
+            }
+            lines.freeze()
+        })
+    }
+
+    /// Reads the products of an export, in pages of at most 500.
+    pub fn export_pages(
+        &self,
+        statuses: &[Status],
+    ) -> impl Stream<Item = Result<Vec<Product>, CatalogError>> + Send + 'static + use<> {
         let (catalog, statuses) = (self.clone(), statuses.to_vec());
         try_unfold((None, PAGE), move |(after, limit)| {
             let (catalog, statuses) = (catalog.clone(), statuses.clone());
@@ -58,15 +73,13 @@ impl Catalog {
                 let Some(last) = products.last() else {
                     return Ok(None);
                 };
-                let mut lines = BytesMut::new();
-                for product in &products {
-                    catalog.check_readable(product)?;
-                    lines.put_slice(&options.line(product).unwrap_or_default());
-                    lines.put_u8(b'\n');
-                }
+                let after = Some(last.sku.clone());
+                products
+                    .iter()
+                    .try_for_each(|it| catalog.check_readable(it))?;
                 // If products are large, the database reads only about as many as the next chunk can have.
                 let limit = u32::try_from(2 * products.len()).unwrap_or(PAGE).min(PAGE);
-                Ok(Some((lines.freeze(), (Some(last.sku.clone()), limit))))
+                Ok(Some((products, (after, limit))))
             }
         })
     }

@@ -1,5 +1,7 @@
 //! Groups: the products that have the same slug.
 
+use std::collections::HashMap;
+
 use futures_util::stream::try_unfold;
 use futures_util::{Stream, StreamExt as _};
 use serde::Serialize;
@@ -7,12 +9,14 @@ use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
 use crate::query::check_limit;
-use crate::{Catalog, CatalogError, Product};
+use crate::{Catalog, CatalogError, Product, is_slug};
 
 /// Largest number of products with the same slug.
 pub const MAX_VARIANTS: usize = 2_048;
 /// Number of products after which a chunk of a scan ends.
 const CHUNK: u32 = 1_000;
+/// Largest number of renames that are followed. A rename updates the earlier ones, so more than one is rare.
+const MAX_RENAMES: usize = 4;
 /// Fingerprint of the query in the cursors of groups.
 const GROUP_LIST: &[u8; 16] = b"groups by slug  ";
 
@@ -71,6 +75,39 @@ impl Catalog {
         let last = items.last().filter(|_| has_more);
         let next_cursor = last.map(|last| self.cursors.write(GROUP_LIST, &last.slug));
         Ok(GroupPage { items, next_cursor })
+    }
+
+    /// Finds the group to which each slug leads: its own, or else the one to which its products have moved. Without `any_status`, only
+    /// active products count. Slugs that lead nowhere are missing.
+    ///
+    /// # Errors
+    /// [`CatalogError::Store`].
+    pub async fn present_slugs(
+        &self,
+        slugs: Vec<&str>,
+        any_status: bool,
+    ) -> Result<HashMap<String, String>, CatalogError> {
+        let valid = slugs.into_iter().filter(|slug| is_slug(slug));
+        let mut open: HashMap<&str, String> = valid.map(|slug| (slug, slug.to_owned())).collect();
+        let mut present = HashMap::new();
+        for _ in 0..=MAX_RENAMES {
+            let mut targets = HashMap::new();
+            for slugs in Vec::from_iter(open.values().cloned()).chunks(CHUNK as usize) {
+                targets.extend(self.slug_targets(slugs, any_status).await?);
+            }
+            open.retain(|wanted, slug| match targets.get(slug) {
+                Some(same) if same == slug => {
+                    present.insert((*wanted).to_owned(), same.clone());
+                    false
+                }
+                Some(next) => {
+                    slug.clone_from(next);
+                    true
+                }
+                None => false,
+            });
+        }
+        Ok(present)
     }
 
     /// Reads all readable products of any status in chunks that contain only whole groups, in the order of

@@ -7,6 +7,7 @@ mod matching;
 mod rematch;
 mod seen;
 mod shared_stock;
+mod sheet;
 mod stored;
 pub(crate) mod surprises;
 mod unique;
@@ -19,6 +20,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
 use utoipa::ToSchema;
 
 use batch::Batch;
@@ -31,7 +33,7 @@ use variants::FileImport;
 pub use variants::{BACKORDER_LIMIT, ImportTarget, StatedStock};
 use writer::{Content, Writer};
 
-use crate::shop_file::{Reader, Report, ShopFileError, Warning, Warnings};
+use crate::shop_file::{Reader, Report, Sheet, ShopFileError, Warning, Warnings};
 use crate::{Catalog, CatalogError, ImportedImages};
 
 /// Number of parsed batches that wait for the database.
@@ -199,12 +201,38 @@ impl Catalog {
             claims: reader.claims(),
         }));
         let parser = tokio::task::spawn_blocking(move || parse_file(reader, &*target, &sender));
-        let report = self.write_import(parsed, content, options, events).await?;
-        let file = parser.await.map_err(|error| ImportError {
-            committed: report.summary,
-            cause: io::Error::other(error).into(),
-        })?;
-        Ok(ImportReport { file, ..report })
+        with_file(
+            self.write_import(parsed, content, options, events).await?,
+            parser,
+        )
+        .await
+    }
+
+    /// Imports our own CSV like [`Catalog::import`], and passes its quantities to `target`.
+    ///
+    /// A missing column changes nothing. A row with a `version` is rejected if it would change a product that has another one.
+    ///
+    /// # Errors
+    /// [`ImportError`] if the file, the database or `target` fails.
+    pub async fn import_sheet(
+        &self,
+        file: Sheet<impl Read + Seek + Send + 'static>,
+        target: Arc<dyn ImportTarget>,
+        options: ImportOptions,
+        events: mpsc::Sender<ImportEvent>,
+    ) -> Result<ImportReport, ImportError> {
+        let (sender, parsed) = mpsc::channel(QUEUE);
+        let (content, seen) = (
+            Content::Sheet(Arc::clone(&target)),
+            SeenSkus::new(self.import_skus()),
+        );
+        let parser =
+            tokio::task::spawn_blocking(move || sheet::parse(file, (&*target, &seen), &sender));
+        with_file(
+            self.write_import(parsed, content, options, events).await?,
+            parser,
+        )
+        .await
     }
 
     async fn write_import(
@@ -215,7 +243,7 @@ impl Catalog {
         events: mpsc::Sender<ImportEvent>,
     ) -> Result<ImportReport, ImportError> {
         let mut summary = ImportSummary {
-            stock: matches!(content, Content::Variants(_)).then(ImportedStock::default),
+            stock: (!matches!(content, Content::Lines(..))).then(ImportedStock::default),
             ..ImportSummary::default()
         };
         let writer = Writer::new(self, options, content, &events, &mut summary);
@@ -237,6 +265,18 @@ impl Catalog {
             file: None,
         })
     }
+}
+
+/// Adds the report of a file's parser to that of its import.
+async fn with_file(
+    report: ImportReport,
+    parser: JoinHandle<Option<Report>>,
+) -> Result<ImportReport, ImportError> {
+    let file = parser.await.map_err(|error| ImportError {
+        committed: report.summary,
+        cause: io::Error::other(error).into(),
+    })?;
+    Ok(ImportReport { file, ..report })
 }
 
 async fn write_parsed(

@@ -5,12 +5,13 @@ pub(crate) mod barcode;
 mod category;
 pub(crate) mod currency;
 mod document;
+pub(crate) mod html;
 mod image;
 pub(crate) mod input;
 mod product;
 
 pub use attributes::{AttributeValue, Attributes, AttributesJson, PrivateAttributes, Scalar};
-pub use category::{Category, CategoryEdit, CategoryInput, SavedCategory};
+pub use category::{Category, CategoryEdit, CategoryInput, CategoryLink, SavedCategory};
 pub use image::{
     AddedImage, Image, ImageEdit, ImageList, ImagePatch, ImageState, ImportedImages, ListedImage,
     NewImage, Rendition,

@@ -12,11 +12,25 @@ pub(crate) fn apply(current: Option<&Product>, patch: &Value) -> Result<NewProdu
         let reason = "the patch must be a JSON object";
         return Err(CatalogError::InvalidPatch(reason.to_owned()));
     }
-    let mut document = match current {
-        Some(current) => serde_json::to_value(current.input())
-            .map_err(|error| CatalogError::InvalidPatch(error.to_string()))?,
-        None => Value::Object(Map::new()),
-    };
+    let (mut document, mut kept_html) = (Value::Object(Map::new()), None);
+    if let Some(current) = current {
+        // The text and the HTML are two forms of one description, so writing one of them discards the other.
+        let mut input = current.input();
+        kept_html = input.description_html.take();
+        match (patch.get("description"), patch.get("description_html")) {
+            (None, None) => {}
+            (None, Some(Value::String(html))) if !html.is_empty() => {
+                (input.description, kept_html) = Default::default();
+            }
+            _ => kept_html = None,
+        }
+        document = serde_json::to_value(input)
+            .map_err(|error| CatalogError::InvalidPatch(error.to_string()))?;
+    }
     json_patch::merge(&mut document, patch);
-    NewProduct::from_json(document)
+    let product = NewProduct::from_json(document)?;
+    Ok(match kept_html {
+        Some(_) => product.with_stored_html(kept_html),
+        None => product,
+    })
 }

@@ -57,6 +57,13 @@ pub(crate) const COLUMNS: &[Column] = &[
     Column::Text("name", |new| Some(&new.product.name)),
     Column::Text("name_key", |new| Some(&new.name_key)),
     Column::Text("description", |new| Some(&new.product.description)),
+    Column::Text("description_html", |new| {
+        new.product.description_html.as_deref()
+    }),
+    Column::Text("seo_title", |new| new.product.seo_title.as_deref()),
+    Column::Text("seo_description", |new| {
+        new.product.seo_description.as_deref()
+    }),
     Column::Text("category", |new| Some(&new.product.category)),
     Column::Integer("price_amount", |new| Some(new.product.price.amount)),
     Column::Text("price_currency", |new| Some(&new.product.price.currency)),
@@ -101,6 +108,9 @@ pub(crate) fn read_product(row: &impl ProductRow) -> Result<Product, CatalogErro
         sku: fields.text("sku")?.unwrap_or_default(),
         name: fields.text("name")?.unwrap_or_default(),
         description: fields.text("description")?.unwrap_or_default(),
+        description_html: fields.text("description_html")?,
+        seo_title: fields.text("seo_title")?,
+        seo_description: fields.text("seo_description")?,
         category: fields.text("category")?.unwrap_or_default(),
         price: Price {
             amount: row.value("price_amount")?,
@@ -139,6 +149,7 @@ pub(crate) fn read_category(row: &impl ProductRow) -> Result<Category, CatalogEr
         parent: fields.text("parent")?,
         position: row.value("position")?,
         description: fields.text("description")?.unwrap_or_default(),
+        featured: fields.list("featured")?,
         created_at: row.time("created_at")?,
     };
     for field in fields.unreadable {

@@ -1,4 +1,4 @@
-//! Product exports of Shopify and WooCommerce, as merge patches of products.
+//! Product exports of Shopify and WooCommerce, and our own CSV, as merge patches of products.
 
 mod columns;
 mod edit;
@@ -6,6 +6,7 @@ mod identity;
 mod index;
 mod inventory;
 mod product;
+mod sheet;
 mod table;
 mod values;
 mod variant;
@@ -27,6 +28,8 @@ use self::index::{Entry, Index};
 pub use self::inventory::{Inventory, InventoryRow};
 pub(crate) use self::product::SHOP_ID;
 use self::product::{Mapper, Product};
+pub(crate) use self::sheet::SheetRow;
+pub use self::sheet::{Sheet, SheetColumns};
 use self::table::{Row, Table};
 use crate::model::currency;
 use crate::{BadLine, StatedStock};
@@ -55,6 +58,8 @@ pub enum Format {
     /// Inventory CSV of Shopify, which [`Inventory`] reads.
     #[serde(rename = "shopify_inventory")]
     ShopifyInventory,
+    /// Our own CSV, which [`Sheet`] reads.
+    Stanchion,
 }
 
 /// Reason why a whole file cannot be read.
@@ -250,10 +255,17 @@ impl<R: Read + Seek> Reader<R> {
             return Err(ShopFileError::Currency(options.currency.clone()));
         }
         let (mut table, mut warnings) = (Table::open(input)?, Warnings::default());
-        if table.columns.format == Format::ShopifyInventory {
-            return Err(ShopFileError::Invalid(
-                "the file is an inventory export, which has no products".to_owned(),
-            ));
+        let other = match table.columns.format {
+            Format::Shopify | Format::WooCommerce => None,
+            Format::ShopifyInventory => {
+                Some("the file is an inventory export, which has no products")
+            }
+            Format::Stanchion => {
+                Some("the file has our own columns, and is not an export of another shop")
+            }
+        };
+        if let Some(reason) = other {
+            return Err(ShopFileError::Invalid(reason.to_owned()));
         }
         let index = Index::read(&mut table, &mut warnings)?;
         let columns = table.columns.clone();

@@ -7,11 +7,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use serde_json::{Value, json};
 use stanchion_kernel::{Timestamp, json};
+use stanchion_store::feed::{Change, Kind};
 use unicode_normalization::char::is_combining_mark;
 
+use crate::backend::category_change;
 use crate::model::{
-    Category, CategoryEdit, CategoryInput, FieldError, MAX_CATEGORY, MAX_DESCRIPTION,
-    SavedCategory, check_line, check_text, reject,
+    Category, CategoryEdit, CategoryInput, FieldError, MAX_CATEGORY, SavedCategory, check_line,
+    check_text, reject,
 };
 use crate::row::Prepared;
 use crate::{Catalog, CatalogError};
@@ -20,6 +22,12 @@ use crate::{Catalog, CatalogError};
 pub const MAX_CATEGORIES: usize = 10_000;
 /// Largest number of levels of the category tree.
 pub const MAX_CATEGORY_DEPTH: usize = 8;
+/// Largest number of featured products of a category.
+pub const MAX_FEATURED: usize = 500;
+/// Largest number of featured products of all categories together, which the list of categories contains.
+const MAX_ALL_FEATURED: usize = 50_000;
+/// Largest length of a description, in characters.
+const MAX_DESCRIPTION: usize = 10_000;
 const MAX_POSITION: i64 = 1_000_000;
 /// Largest length of a derived slug, which leaves room for a number.
 const MAX_DERIVED_SLUG: usize = MAX_CATEGORY - 10;
@@ -32,6 +40,8 @@ pub(crate) struct Tree {
     now: Timestamp,
     /// New and changed categories, which the backend must write.
     pub(crate) changed: Vec<Category>,
+    /// Their entries for the change feed.
+    pub(crate) changes: Vec<Change>,
 }
 
 impl Tree {
@@ -42,6 +52,7 @@ impl Tree {
             categories: all.into_iter().map(|it| (it.name.clone(), it)).collect(),
             now,
             changed: Vec::new(),
+            changes: Vec::new(),
         }
     }
 
@@ -65,6 +76,7 @@ impl Tree {
             parent: parent.map(str::to_owned),
             position: 0,
             description: String::new(),
+            featured: Vec::new(),
             created_at: self.now,
         })
     }
@@ -106,6 +118,7 @@ impl Tree {
             parent: input.parent,
             position: input.position.unwrap_or_default(),
             description: input.description.unwrap_or_default(),
+            featured: input.featured.unwrap_or_default(),
             created_at: current.as_ref().map_or(self.now, |it| it.created_at),
         };
         self.check(&mut errors, &category);
@@ -133,6 +146,18 @@ impl Tree {
             reject(errors, "/position", "must be from 0 to 1,000,000");
         }
         check_text(errors, "/description", &new.description, MAX_DESCRIPTION);
+        let others = self.categories.values().filter(|it| it.name != new.name);
+        if new.featured.len() > MAX_FEATURED {
+            reject(errors, "/featured", "must have at most 500 slugs");
+        } else if new.featured.len() + others.map(|it| it.featured.len()).sum::<usize>()
+            > MAX_ALL_FEATURED
+        {
+            reject(
+                errors,
+                "/featured",
+                "would give all categories together more than 50,000 featured products",
+            );
+        }
         let Some(parent) = &new.parent else { return };
         let distance = |name: &String| self.lineage(name).position(|it| it.name == new.name);
         let levels = 1 + self
@@ -157,7 +182,10 @@ impl Tree {
             return Err(CatalogError::TooManyCategories);
         }
         self.slugs.insert(new.slug.clone(), new.name.clone());
-        self.categories.insert(new.name.clone(), new.clone());
+        let old = self.categories.insert(new.name.clone(), new.clone());
+        let kind = old.map_or(Kind::Created, |_| Kind::Updated);
+        self.changes
+            .push(category_change(&new.name, kind, self.now));
         self.changed.push(new);
         Ok(())
     }
@@ -213,17 +241,79 @@ pub(crate) fn names(products: &[Prepared]) -> Vec<&str> {
 }
 
 impl Catalog {
-    /// Lists the categories that have an active product, in them or in a descendant, by name.
-    pub async fn visible_categories(&self) -> Result<Vec<Category>, CatalogError> {
-        let active = self.active_categories().await?;
-        let tree = Tree::new(self.categories().await?, self.clock.now());
-        let visible = active.iter().flat_map(|name| tree.lineage(name));
-        let visible: HashSet<&str> = visible.map(|it| it.name.as_str()).collect();
-        let all = tree.categories.values();
-        Ok(all
-            .filter(|it| visible.contains(&*it.name))
-            .cloned()
-            .collect())
+    /// Lists the categories by name, with the present slugs of their featured products. Without `any_status`, only active products are
+    /// featured, and a category needs an active product, in it or in a descendant.
+    pub async fn list_categories(&self, any_status: bool) -> Result<Vec<Category>, CatalogError> {
+        let mut all = self.categories().await?;
+        if !any_status {
+            let (active, tree) = (
+                self.active_categories().await?,
+                Tree::new(all.clone(), self.clock.now()),
+            );
+            let visible = active.iter().flat_map(|name| tree.lineage(name));
+            let visible: HashSet<&str> = visible.map(|it| it.name.as_str()).collect();
+            all.retain(|it| visible.contains(&*it.name));
+        }
+        self.update_featured(&mut all, any_status).await?;
+        Ok(all)
+    }
+
+    /// Creates or changes a category like [`put_category`](crate::backend::CategoryStore::put_category), after checking that the products
+    /// which it features exist.
+    ///
+    /// # Errors
+    /// Those of `put_category`, and [`CatalogError::Invalid`] for a slug that is unknown or repeated.
+    pub async fn save_category(
+        &self,
+        name: &str,
+        mut edit: CategoryEdit,
+    ) -> Result<SavedCategory, CatalogError> {
+        let (CategoryEdit::Replace(fields) | CategoryEdit::Patch(fields)) = &mut edit;
+        if let Some(Value::Array(items)) = fields.get_mut("featured")
+            && items.len() <= MAX_FEATURED
+        {
+            let slugs = Vec::from_iter(items.iter().filter_map(Value::as_str));
+            let present = self.present_slugs(slugs, true).await?;
+            let (mut errors, mut seen) = (Vec::new(), HashSet::new());
+            for (at, item) in items.iter_mut().enumerate() {
+                let pointer = format!("/featured/{at}");
+                match item.as_str().and_then(|slug| present.get(slug)) {
+                    Some(slug) if seen.insert(slug) => *item = slug.clone().into(),
+                    Some(_) => reject(&mut errors, &pointer, "must not repeat an earlier product"),
+                    None => reject(&mut errors, &pointer, "must be the slug of a product"),
+                }
+            }
+            if !errors.is_empty() {
+                return Err(CatalogError::Invalid(errors));
+            }
+        }
+        let mut saved = self.put_category(name, edit).await?;
+        self.update_featured(std::slice::from_mut(&mut saved.category), true)
+            .await?;
+        Ok(saved)
+    }
+
+    /// Replaces each featured slug by its present one, and removes those without a product.
+    async fn update_featured(
+        &self,
+        categories: &mut [Category],
+        any_status: bool,
+    ) -> Result<(), CatalogError> {
+        let slugs = Vec::from_iter(
+            categories
+                .iter()
+                .flat_map(|it| &it.featured)
+                .map(String::as_str),
+        );
+        let present = self.present_slugs(slugs, any_status).await?;
+        for category in categories {
+            let (slugs, mut seen) = (
+                category.featured.iter().filter_map(|it| present.get(it)),
+                HashSet::new(),
+            );
+            category.featured = slugs.filter(|it| seen.insert(*it)).cloned().collect();
+        }
+        Ok(())
     }
 }
 

@@ -7,6 +7,8 @@ CREATE TABLE stanchion_catalog.categories (
     parent text,
     position bigint NOT NULL,
     description text NOT NULL,
+    -- JSON array of slugs; NULL if it is empty.
+    featured text,
     created_at timestamptz NOT NULL
 );
 CREATE INDEX categories_by_parent ON stanchion_catalog.categories (parent);
@@ -16,7 +18,10 @@ CREATE TABLE stanchion_catalog.products (
     sku text COLLATE "C" NOT NULL CHECK (length(sku) BETWEEN 1 AND 64),
     name text NOT NULL CHECK (length(name) BETWEEN 1 AND 200),
     name_key text COLLATE "C" NOT NULL,
-    description text NOT NULL CHECK (length(description) <= 10000),
+    description text NOT NULL CHECK (length(description) <= 50000),
+    description_html text CHECK (length(description_html) <= 100000),
+    seo_title text,
+    seo_description text,
     -- No foreign key, because the row of a deleted product must not keep its category.
     category text NOT NULL,
     price_amount bigint NOT NULL CHECK (price_amount BETWEEN 0 AND 1000000000000000),
@@ -62,6 +67,32 @@ CREATE INDEX products_by_popularity_in_category
 CREATE UNIQUE INDEX products_by_options
     ON stanchion_catalog.products (slug, options_key) WHERE deleted_at IS NULL AND slug IS NOT NULL;
 CREATE INDEX products_ungrouped ON stanchion_catalog.products (id) WHERE deleted_at IS NULL AND slug IS NULL;
+
+CREATE INDEX categories_with_featured ON stanchion_catalog.categories (name) WHERE featured IS NOT NULL;
+
+-- The slug to which a product has last moved from another one. It counts only while no product has the old slug.
+CREATE TABLE stanchion_catalog.former_slugs (
+    slug text COLLATE "C" PRIMARY KEY,
+    new_slug text COLLATE "C" NOT NULL
+);
+CREATE INDEX former_slugs_by_new_slug ON stanchion_catalog.former_slugs (new_slug);
+
+-- After the last variant has moved, all references to the old slug follow, because another product can take it. No slug needs escapes in
+-- JSON.
+CREATE FUNCTION stanchion_catalog.follow_slug() RETURNS trigger LANGUAGE plpgsql SET enable_seqscan = off AS $$
+BEGIN
+    INSERT INTO stanchion_catalog.former_slugs VALUES (old.slug, new.slug) ON CONFLICT (slug) DO UPDATE SET new_slug = new.slug;
+    IF NOT EXISTS (SELECT FROM stanchion_catalog.products WHERE slug = old.slug AND deleted_at IS NULL) THEN
+        UPDATE stanchion_catalog.former_slugs SET new_slug = new.slug WHERE new_slug = old.slug;
+        UPDATE stanchion_catalog.categories SET featured = replace(featured, '"' || old.slug || '"', '"' || new.slug || '"')
+        WHERE featured IS NOT NULL AND strpos(featured, '"' || old.slug || '"') > 0;
+    END IF;
+    RETURN NULL;
+END
+$$;
+
+CREATE TRIGGER slug_changed AFTER UPDATE OF slug ON stanchion_catalog.products
+    FOR EACH ROW WHEN (old.slug <> new.slug) EXECUTE FUNCTION stanchion_catalog.follow_slug();
 
 -- Index of the column `collections` of undeleted products. Products without collections never run the function.
 CREATE TABLE stanchion_catalog.collections (

@@ -6,6 +6,8 @@ CREATE TABLE stanchion_catalog_categories (
     parent TEXT,
     position INTEGER NOT NULL,
     description TEXT NOT NULL,
+    -- JSON array of slugs; NULL if it is empty.
+    featured TEXT,
     created_at_us INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX stanchion_catalog_categories_by_parent ON stanchion_catalog_categories (parent);
@@ -17,7 +19,10 @@ CREATE TABLE stanchion_catalog_products (
     sku TEXT NOT NULL CHECK (length(sku) BETWEEN 1 AND 64),
     name TEXT NOT NULL CHECK (length(name) BETWEEN 1 AND 200),
     name_key TEXT NOT NULL,
-    description TEXT NOT NULL CHECK (length(description) <= 10000),
+    description TEXT NOT NULL CHECK (length(description) <= 50000),
+    description_html TEXT CHECK (length(description_html) <= 100000),
+    seo_title TEXT,
+    seo_description TEXT,
     -- No foreign key, because the row of a deleted product must not keep its category.
     category TEXT NOT NULL,
     price_amount INTEGER NOT NULL CHECK (price_amount BETWEEN 0 AND 1000000000000000),
@@ -66,6 +71,27 @@ CREATE UNIQUE INDEX stanchion_catalog_products_by_options
     ON stanchion_catalog_products (slug, options_key) WHERE deleted_at_us IS NULL AND slug IS NOT NULL;
 CREATE INDEX stanchion_catalog_products_ungrouped
     ON stanchion_catalog_products (id) WHERE deleted_at_us IS NULL AND slug IS NULL;
+
+CREATE INDEX stanchion_catalog_categories_with_featured ON stanchion_catalog_categories (name) WHERE featured IS NOT NULL;
+
+-- The slug to which a product has last moved from another one. It counts only while no product has the old slug.
+CREATE TABLE stanchion_catalog_former_slugs (
+    slug TEXT PRIMARY KEY,
+    new_slug TEXT NOT NULL
+) STRICT, WITHOUT ROWID;
+CREATE INDEX stanchion_catalog_former_slugs_by_new_slug ON stanchion_catalog_former_slugs (new_slug);
+
+-- After the last variant has moved, all references to the old slug follow, because another product can take it. No slug needs escapes in
+-- JSON.
+CREATE TRIGGER stanchion_catalog_slug_changed AFTER UPDATE OF slug ON stanchion_catalog_products WHEN old.slug <> new.slug
+BEGIN
+    INSERT INTO stanchion_catalog_former_slugs VALUES (old.slug, new.slug) ON CONFLICT (slug) DO UPDATE SET new_slug = new.slug;
+    UPDATE stanchion_catalog_former_slugs SET new_slug = new.slug
+    WHERE new_slug = old.slug AND NOT EXISTS (SELECT 1 FROM stanchion_catalog_products WHERE slug = old.slug AND deleted_at_us IS NULL);
+    UPDATE stanchion_catalog_categories SET featured = replace(featured, '"' || old.slug || '"', '"' || new.slug || '"')
+    WHERE featured IS NOT NULL AND instr(featured, '"' || old.slug || '"') > 0
+        AND NOT EXISTS (SELECT 1 FROM stanchion_catalog_products WHERE slug = old.slug AND deleted_at_us IS NULL);
+END;
 
 -- Index of the column `collections` of undeleted products. The server writes it, because a trigger slows down every insert.
 CREATE TABLE stanchion_catalog_collections (

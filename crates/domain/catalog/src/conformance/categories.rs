@@ -94,7 +94,7 @@ pub(super) async fn a_category_lists_its_descendants_and_collections(subject: Su
 pub(super) async fn only_categories_with_active_products_are_visible(subject: Subject) {
     let made = subject.create(product("A", &["A/B", "C/D"])).await;
     put(&subject, "A/Empty", json!({})).await.expect("created");
-    let visible = async || names(subject.catalog.visible_categories().await);
+    let visible = async || names(subject.catalog.list_categories(false).await);
     assert_eq!(visible().await, ["A", "A/B", "C", "C/D"]);
     let draft = Edit::Patch(json!({"status": Status::Draft}));
     subject.edit(made.id, draft).await.expect("edited");

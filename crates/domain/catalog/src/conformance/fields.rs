@@ -11,6 +11,9 @@ fn input(n: usize) -> ProductInput {
         sku: format!("A-{n}"),
         name: format!("Name {n}"),
         description: format!("Description {n}"),
+        description_html: (n > 0).then(|| format!("<p>Description <b>{n}</b></p>")),
+        seo_title: (n > 0).then(|| format!("Title {n}")),
+        seo_description: (n > 0).then(|| format!("Summary {n}")),
         category: format!("category {n}"),
         price: PriceInput {
             amount: [100, 200, 300][n],
@@ -92,11 +95,15 @@ pub(super) async fn every_changed_field_is_stored_with_a_new_version(subject: Su
                 .filter(|from| (entry, *from) != ("track_stock", 2))
             {
                 let changed = with_field(&products[0], &field, &products[from]);
+                // HTML that is sent alone would replace the text.
+                let patch =
+                    json!({"description": changed["description"], entry: changed.get(entry)});
                 let edit = match way {
-                    "PATCH" => Edit::Patch(json!({ entry: changed.get(entry) })),
+                    "PATCH" => Edit::Patch(patch),
                     "PUT" => Edit::Replace(Box::new(valid(&changed))),
                     _ => {
-                        let line = json!({"sku": changed["sku"], entry: changed.get(entry)});
+                        let mut line = patch;
+                        line["sku"] = changed["sku"].clone();
                         import(&subject, line.to_string()).await;
                         Edit::Patch(json!({}))
                     }

@@ -4,7 +4,7 @@ use stanchion_store::feed::Kind;
 
 use super::{Subject, attributes, product, product_with, replacement};
 use crate::CatalogError;
-use crate::backend::{Edit, Precondition, TOPIC};
+use crate::backend::{CATEGORY_TOPIC, Edit, Precondition, TOPIC};
 use crate::model::Status;
 
 pub(super) async fn a_product_is_read_as_it_was_written(subject: Subject) {
@@ -245,6 +245,11 @@ pub(super) async fn every_write_appears_once_in_the_feed(subject: Subject) {
         let polled = tail.poll().await.expect("polled");
         announced.extend(polled.entries.into_iter().map(|entry| entry.change));
     }
+    let category = announced.remove(0);
+    assert_eq!(
+        (&*category.topic, category.kind),
+        (CATEGORY_TOPIC, Kind::Created)
+    );
     assert!(announced.iter().all(|change| change.topic == TOPIC));
     let of_first: Vec<_> = announced
         .iter()

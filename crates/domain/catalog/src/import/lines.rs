@@ -5,7 +5,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 use super::line::Reason;
 
 /// Largest length of a line, in bytes. The largest valid product has about half of it.
-const MAX_LINE: usize = 1024 * 1024;
+pub(super) const MAX_LINE: usize = 1024 * 1024;
 const CHUNK: usize = 64 * 1024;
 /// First bytes of a gzip file. No line starts with them, because they are not UTF-8.
 const GZIP: [u8; 2] = [0x1f, 0x8b];

@@ -8,7 +8,7 @@ use super::batch::Batch;
 use super::line::SkuLine;
 use super::seen::SeenSkus;
 use super::variants::{FileImport, ImportTarget};
-use super::{BadLine, ImportEvent, ImportFailure, ImportOptions, ImportSummary, variants};
+use super::{BadLine, ImportEvent, ImportFailure, ImportOptions, ImportSummary, sheet, variants};
 use crate::backend::{Edit, Upserted};
 use crate::model::{normalize_sku, reject};
 use crate::shop_file::Warnings;
@@ -52,6 +52,8 @@ pub(super) enum Content {
     /// Lines of NDJSON, with their SKUs unless lines can have the same SKU.
     Lines(Option<SeenSkus>, Option<Arc<dyn ImportTarget>>),
     Variants(Arc<FileImport>),
+    /// Rows of our own CSV.
+    Sheet(Arc<dyn ImportTarget>),
 }
 
 /// Writes several batches at the same time, as many as the database can use.
@@ -120,6 +122,11 @@ impl<'a> Writer<'a> {
             Content::Lines(seen, _) => {
                 let write = write_batch(catalog, batch.take_lines(), options, seen.clone());
                 self.tasks.spawn(write)
+            }
+            Content::Sheet(target) => {
+                let [lines, _] = batch.take_lines();
+                self.tasks
+                    .spawn(sheet::write(catalog, Arc::clone(target), lines, options))
             }
             Content::Variants(file) => {
                 let (file, batch) = (Arc::clone(file), std::mem::take(&mut batch.variants));

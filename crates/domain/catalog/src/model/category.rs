@@ -20,9 +20,23 @@ pub struct Category {
     pub position: i64,
     /// Description.
     pub description: String,
+    /// Slugs of the products that `sort=featured` puts first, in order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub featured: Vec<String>,
     /// Time of creation.
     #[schema(value_type = String, format = DateTime)]
     pub created_at: Timestamp,
+}
+
+/// The fields of a category that a link to it needs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct CategoryLink {
+    /// Name of the category.
+    pub name: String,
+    /// Text for menus and headings.
+    pub label: String,
+    /// Name for URLs.
+    pub slug: String,
 }
 
 /// Fields of a category that clients set.
@@ -39,6 +53,9 @@ pub struct CategoryInput {
     pub position: Option<i64>,
     /// Description: at most 10,000 characters.
     pub description: Option<String>,
+    /// Slugs of up to 500 products that a listing shows first, in this order. They follow when a product gets a new slug.
+    #[schema(max_items = 500)]
+    pub featured: Option<Vec<String>>,
 }
 
 /// A change of a category, as JSON with the fields of [`CategoryInput`].

@@ -5,14 +5,18 @@ use unicode_normalization::UnicodeNormalization as _;
 use unicode_normalization::char::is_combining_mark;
 use utoipa::ToSchema;
 
-use super::{AttributeValue, Attributes, Scalar, Status, barcode, currency};
+use super::{AttributeValue, Attributes, Scalar, Status, barcode, currency, html};
 
 /// Largest length of a SKU, in characters.
 pub(crate) const MAX_SKU: usize = 64;
 /// Largest length of a name, in characters.
 pub(crate) const MAX_NAME: usize = 200;
 /// Largest length of a description, in characters.
-pub(crate) const MAX_DESCRIPTION: usize = 10_000;
+pub(crate) const MAX_DESCRIPTION: usize = 50_000;
+/// Largest length of a formatted description, in characters.
+pub(crate) const MAX_DESCRIPTION_HTML: usize = 100_000;
+/// Largest length of a description for search engines, in characters.
+pub(crate) const MAX_SEO_DESCRIPTION: usize = 1_000;
 /// Largest length of a category name, in characters.
 pub(crate) const MAX_CATEGORY: usize = 200;
 /// Largest price in minor units. The sum of a few thousand prices still fits into 64 bits.
@@ -54,10 +58,26 @@ pub struct ProductInput<A = Attributes> {
     /// Name: 1 to 200 characters.
     #[schema(min_length = 1, max_length = 200, example = "Two-person tent")]
     pub name: String,
-    /// Description: at most 10,000 characters.
+    /// Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`.
     #[serde(default)]
-    #[schema(max_length = 10_000)]
+    #[schema(max_length = 50_000)]
     pub description: String,
+    /// Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. A patch with
+    /// only `description` removes it, and a patch with only this field replaces `description`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(
+        max_length = 100_000,
+        example = "<p>Pitched in <b>five</b> minutes.</p>"
+    )]
+    pub description_html: Option<String>,
+    /// Title for search engines: 1 to 200 characters.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(min_length = 1, max_length = 200)]
+    pub seo_title: Option<String>,
+    /// Summary for search engines: 1 to 1,000 characters.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(min_length = 1, max_length = 1_000)]
+    pub seo_description: Option<String>,
     /// Name of the category: 1 to 200 characters. A missing category is created, and `Men/Tops` also creates its parent `Men`.
     #[schema(min_length = 1, max_length = 200, example = "camping")]
     pub category: String,
@@ -163,6 +183,14 @@ impl Deref for NewProduct {
     }
 }
 
+impl NewProduct {
+    /// Sets HTML that was sanitized when it was stored.
+    pub(crate) fn with_stored_html(mut self, html: Option<String>) -> Self {
+        self.0.description_html = html;
+        self
+    }
+}
+
 impl ProductInput {
     /// Checks all fields.
     ///
@@ -173,12 +201,7 @@ impl ProductInput {
         self.sku = normalize_sku(self.sku);
         check_line(&mut errors, "/sku", &self.sku, MAX_SKU);
         check_line(&mut errors, "/name", &self.name, MAX_NAME);
-        check_text(
-            &mut errors,
-            "/description",
-            &self.description,
-            MAX_DESCRIPTION,
-        );
+        self.check_texts(&mut errors);
         check_line(&mut errors, "/category", &self.category, MAX_CATEGORY);
         if !(0..=MAX_AMOUNT).contains(&self.price.amount) {
             reject(&mut errors, "/price/amount", "must be from 0 to 10^15");
@@ -234,6 +257,38 @@ impl ProductInput {
             .into_iter()
             .chain(&self.collections)
             .map(String::as_str)
+    }
+
+    /// Sanitizes the HTML, derives a missing description from it, and checks all texts for readers.
+    fn check_texts(&mut self, errors: &mut Vec<FieldError>) {
+        if let Some(sent) = self.description_html.take() {
+            let fits = |html: &String| !longer_than(html, MAX_DESCRIPTION_HTML);
+            match Some(sent)
+                .filter(fits)
+                .and_then(|it| html::sanitize(&it))
+                .filter(fits)
+            {
+                Some(clean) => self.description_html = Some(clean).filter(|it| !it.is_empty()),
+                None => reject(
+                    errors,
+                    "/description_html",
+                    "must have at most 100,000 characters and 10,000 tags",
+                ),
+            }
+        }
+        if let (Some(html), "") = (&self.description_html, &*self.description) {
+            self.description = html::to_text(html, false)
+                .chars()
+                .take(MAX_DESCRIPTION)
+                .collect();
+        }
+        check_text(errors, "/description", &self.description, MAX_DESCRIPTION);
+        if let Some(title) = &self.seo_title {
+            check_line(errors, "/seo_title", title, MAX_NAME);
+        }
+        if let Some(summary) = &self.seo_description {
+            check_line(errors, "/seo_description", summary, MAX_SEO_DESCRIPTION);
+        }
     }
 
     fn check_components(&mut self, errors: &mut Vec<FieldError>) {

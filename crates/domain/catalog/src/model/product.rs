@@ -19,8 +19,17 @@ pub struct Product {
     pub sku: String,
     /// Name.
     pub name: String,
-    /// Description; can be empty.
+    /// Description as plain text; can be empty. Escape it before you insert it into a page.
     pub description: String,
+    /// Formatted description. It is sanitized, so that a page can insert it as it is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub description_html: Option<String>,
+    /// Title for search engines.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seo_title: Option<String>,
+    /// Summary for search engines.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seo_description: Option<String>,
     /// Name of the category.
     pub category: String,
     /// Price.
@@ -166,6 +175,15 @@ impl Product {
         let renditions = self.images.iter().map(|image| image.renditions.len());
         PRODUCT
             + self.description.len()
+            + [
+                &self.description_html,
+                &self.seo_title,
+                &self.seo_description,
+            ]
+            .into_iter()
+            .flatten()
+            .map(String::len)
+            .sum::<usize>()
             + self.attributes.bytes()
             + self
                 .private_attributes
@@ -202,6 +220,9 @@ impl Product {
             sku: self.sku.clone(),
             name: self.name.clone(),
             description: self.description.clone(),
+            description_html: self.description_html.clone(),
+            seo_title: self.seo_title.clone(),
+            seo_description: self.seo_description.clone(),
             category: self.category.clone(),
             price: super::PriceInput {
                 amount: self.price.amount,

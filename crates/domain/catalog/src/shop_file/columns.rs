@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::LazyLock;
 
-use super::{Format, ShopFileError};
+use super::{Format, ShopFileError, sheet};
 
 /// Largest number of metafield columns. Further ones are ignored.
 const MAX_CUSTOM: usize = 500;
@@ -14,8 +14,7 @@ const LAST: &str = "backorders - weight - - - - - sale_price price categories ta
 pub(super) const OPTION: [&str; 3] = ["option_name", "option_value", "option_visible"];
 
 /// Fields that the variants of a product share, besides the name and the metafields.
-const PRODUCT: &str =
-    "summary description brand categories type tags published status gift_card images";
+const PRODUCT: &str = "summary description seo_title seo_description brand categories type tags published status gift_card images";
 
 /// Meanings by section and normalized text.
 static TABLE: LazyLock<HashMap<(&str, String), &str>> = LazyLock::new(|| {
@@ -67,6 +66,19 @@ impl Columns {
         let shopify = Self::named(Format::Shopify, headers);
         let mut woo = Self::named(Format::WooCommerce, headers);
         woo.fill_by_position();
+        // `sku` and `name` are also headers of WooCommerce, but it writes them with capital letters.
+        let is_foreign = |(at, header): (usize, &String)| {
+            !sheet::is_column(header)
+                && (woo.is_used(at) || shopify.fields.values().any(|it| *it == at))
+        };
+        let may_be_sheet = sheet::is_header(headers) && !headers.iter().enumerate().any(is_foreign);
+        let as_sheet = || Self {
+            headers: headers.to_vec(),
+            ..Self::named(Format::Stanchion, &[])
+        };
+        if may_be_sheet && headers.iter().any(|it| it == "sku" || it == "id") {
+            return Ok(as_sheet());
+        }
         let has_handle = shopify.has(&["handle"]);
         let has_product = has_handle || headers.iter().any(|it| it.starts_with("Variant "));
         let is_list = woo.has(&["id", "sku"])
@@ -75,6 +87,13 @@ impl Columns {
         let is_woo = woo.has(&["price", "parent", "in_stock", "visibility"])
             || (woo.has(&["sku"]) && woo.has(&["quantity", "summary"]))
             || is_list;
+        // WooCommerce would ignore the price of `SKU,Name,Price`.
+        let is_woo = is_woo
+            && (!may_be_sheet
+                || headers
+                    .iter()
+                    .enumerate()
+                    .all(|(at, it)| woo.is_used(at) || !sheet::is_column(it)));
         if is_woo && woo.has(&["id", "sku", "name"]) && !(has_product && shopify.has(&["price"])) {
             return Ok(woo.with_weight_unit().with_sale_dates());
         }
@@ -85,11 +104,13 @@ impl Columns {
             "the file has fields of whole products, but does not say which rows belong together: add the column `Handle`".to_owned()
         } else if has_handle || (has_product && shopify.has(&["price", "sku"])) {
             return Ok(shopify);
+        } else if may_be_sheet {
+            return Ok(as_sheet());
         } else {
             let found: String = headers.join(", ").chars().take(100).collect();
             format!(
-                "the file is not a product export: it needs the columns `Handle` and `Variant Price` of Shopify, or `SKU` and \
-                     `Regular price` of WooCommerce, but begins with {found:?}"
+                "the file is not a product export: it needs our columns such as `sku` and `price`, `Handle` and `Variant Price` of \
+                 Shopify, or `SKU` and `Regular price` of WooCommerce, but begins with {found:?}"
             )
         };
         Err(ShopFileError::Invalid(reason))

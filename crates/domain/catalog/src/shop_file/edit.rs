@@ -14,8 +14,9 @@ use serde_json::{Value, json};
 use super::Variant;
 use super::identity::Role;
 use super::product::UNCATEGORIZED;
-use super::values::clip;
-use crate::model::{MAX_DESCRIPTION, reject};
+use super::values::{clip, join, paragraphs};
+use crate::model::input::MAX_DESCRIPTION_HTML;
+use crate::model::{MAX_DESCRIPTION, html, reject};
 use crate::{CatalogError, Product, Status};
 
 /// Attribute with the SKU cell of a variant that has a derived SKU.
@@ -170,6 +171,9 @@ impl Variant {
         self.defaults["category"] = json!(other.category);
         self.defaults["collections"] = json!(other.collections);
         self.defaults["description"] = json!(other.description);
+        self.defaults["description_html"] = json!(other.description_html);
+        self.defaults["seo_title"] = json!(other.seo_title);
+        self.defaults["seo_description"] = json!(other.seo_description);
         let attributes = json!(other.attributes);
         for name in ["brand", "tags"] {
             if let Some(value) = attributes.get(name) {
@@ -402,21 +406,32 @@ impl Cells {
         };
         let old = current.map_or("", |it| &it.description);
         let names = Vec::from_iter(strings(&private[DESCRIPTION_PARTS]));
-        let mut parts = match names.len() == old.split("\n\n").count() {
-            true => split(old, PARTS.map(|name| names.contains(&name))),
-            false => ["", old, ""],
+        let stored_parts = |whole| match names.len() == str::split(whole, "\n\n").count() {
+            true => split(whole, PARTS.map(|name| names.contains(&name))),
+            false => ["", whole, ""],
         };
+        let mut parts = stored_parts(old);
+        let mut formatted = stored_parts(
+            current
+                .and_then(|it| it.description_html.as_deref())
+                .unwrap_or_default(),
+        );
         let new = split(new, self.description.map(|it| it == Some(true)));
-        for ((part, new), column) in parts.iter_mut().zip(new).zip(self.description) {
-            *part = if column.is_some() { new } else { *part };
+        for at in (0..PARTS.len()).filter(|at| self.description[*at].is_some()) {
+            (parts[at], formatted[at]) = (
+                new[at],
+                patch["description_html"][at].as_str().unwrap_or_default(),
+            );
         }
         let (text, has_parts) = join_description(parts);
+        let html = join_html(parts, has_parts, formatted);
         let text = clip(&text, MAX_DESCRIPTION).to_owned();
         let names = PARTS.iter().zip(split(&text, has_parts));
         let names = Vec::from_iter(names.filter(|it| !it.1.is_empty()).map(|it| *it.0));
         let is_usual = matches!(names[..], [] | ["long"]);
         patch["private_attributes"][DESCRIPTION_PARTS] = json!((!is_usual).then_some(names));
         patch["description"] = text.into();
+        patch["description_html"] = html.into();
     }
 
     /// Keeps a category that came from Shopify's type, which outranks the product category.
@@ -475,6 +490,19 @@ pub(super) fn join_description(mut parts: [&str; 3]) -> (String, [bool; 3]) {
     }
     let texts = Vec::from_iter(parts.into_iter().filter(|it| !it.is_empty()));
     (texts.join("\n\n"), parts.map(|it| !it.is_empty()))
+}
+
+/// Joins the formatted [`PARTS`] like [`join_description`], and marks up those that are only text. Returns `None` if no part is
+/// formatted, or if the result is too large.
+fn join_html(texts: [&str; 3], has_parts: [bool; 3], formatted: [&str; 3]) -> Option<String> {
+    let used = (0..PARTS.len())
+        .filter(|at| has_parts[*at] || (texts[*at].is_empty() && !formatted[*at].is_empty()));
+    used.clone().find(|at| !formatted[*at].is_empty())?;
+    let parts = used.map(|at| match formatted[at] {
+        "" => paragraphs(&html_escape::encode_text(texts[at])),
+        html => html.to_owned(),
+    });
+    html::sanitize(&join(parts, "\n\n")).filter(|it| it.chars().count() <= MAX_DESCRIPTION_HTML)
 }
 
 /// Reverses [`join_description`].

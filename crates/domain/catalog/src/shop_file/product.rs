@@ -8,11 +8,11 @@ use super::edit::{Cells, join_description};
 use super::identity::{Role, Slug};
 use super::index::{Entry, Index, handle, hash, sku};
 use super::table::Row;
-use super::values::{clip, join, list, one_line, plain_text};
+use super::values::{self, clip, join, list, one_line};
 use super::{ImageLink, Warnings};
 use crate::model::input::{
     MAX_ATTRIBUTE_NAME, MAX_ATTRIBUTE_TEXT, MAX_ATTRIBUTES, MAX_CATEGORY, MAX_COLLECTIONS,
-    MAX_DESCRIPTION, MAX_LIST, MAX_NAME, MAX_OPTIONS,
+    MAX_DESCRIPTION, MAX_DESCRIPTION_HTML, MAX_LIST, MAX_NAME, MAX_OPTIONS, MAX_SEO_DESCRIPTION,
 };
 use crate::tree::slugify;
 use crate::{StatedStock, is_slug};
@@ -143,12 +143,25 @@ impl Mapper {
         let columns = [summary, head.get("description"), variation];
         let parts = columns.map(Option::unwrap_or_default).map(|html| {
             if head.is_shopify() {
-                return plain_text(html, false);
+                return values::description(html, false);
             }
             let parts = html.split("\\\\n").map(|part| part.replace("\\n", "\n"));
-            plain_text(&join(parts, "\\n"), true)
+            values::description(&join(parts, "\\n"), true)
         });
-        let (text, has_parts) = join_description(parts.each_ref().map(String::as_str));
+        let (text, has_parts) = join_description(parts.each_ref().map(|it| it.0.as_str()));
+        // `Cells::describe` completes these parts. One that is only an image has no text.
+        let formatted = parts
+            .into_iter()
+            .zip(has_parts)
+            .map(|((text, html), is_used)| {
+                let html = html.filter(|_| is_used || text.is_empty())?;
+                let fits = html.chars().count() <= MAX_DESCRIPTION_HTML;
+                if !fits {
+                    self.warnings.add(head, "shortened", head.text("name"));
+                }
+                fits.then_some(html)
+            });
+        patch["description_html"] = formatted.collect();
         patch["description"] = self.shorten(head, &text, MAX_DESCRIPTION).into();
         cells.description = std::array::from_fn(|at| columns[at].map(|_| has_parts[at]));
     }
@@ -229,6 +242,15 @@ impl Mapper {
             patch["name"] = name.into();
         }
         self.description(head, Some(""), patch, cells);
+        for (field, max_length) in [
+            ("seo_title", MAX_NAME),
+            ("seo_description", MAX_SEO_DESCRIPTION),
+        ] {
+            if let Some(text) = head.get(field) {
+                patch[field] =
+                    json!(Some(self.line(head, text, max_length)).filter(|it| !it.is_empty()));
+            }
+        }
         if !head.text("id").is_empty() {
             let id = self.value(head, head.text("id"), false);
             patch["private_attributes"][SHOP_ID] = id;

@@ -2,13 +2,10 @@
 
 use std::collections::HashSet;
 
-use html5gum::emitters::callback::CallbackEvent::{EndTag, OpenStartTag};
-use html5gum::emitters::callback::{CallbackEmitter, CallbackEvent};
-use html5gum::{Span, Tokenizer};
+use crate::model::html;
 
 /// The number 1 in the results of [`number`].
 pub(super) const ONE: i128 = 1_000_000;
-const BLOCKS: &str = "p div br li ul ol dt dd tr table h1 h2 h3 h4 h5 h6 hr blockquote section pre";
 
 /// Returns the last `.` or `,` of a number, unless it repeats, and whether it could also separate thousands, as in `1,299`.
 pub(super) fn last_mark(text: &str) -> Option<(char, bool)> {
@@ -80,32 +77,42 @@ pub(super) fn list(text: &str) -> Vec<String> {
     items.filter(|item| !item.is_empty()).collect()
 }
 
-/// Converts HTML to text with a line for each block. `is_wordpress` keeps line breaks and removes shortcodes.
-pub(super) fn plain_text(html: &str, is_wordpress: bool) -> String {
-    let (mut text, mut is_hidden) = (String::new(), false);
-    let keeps_lines = is_wordpress || !html.contains("</");
-    let line_break = if keeps_lines { "\n" } else { " " };
-    let mut emitter = CallbackEmitter::new(|event: CallbackEvent<'_>, _: Span<()>| {
-        let is = |names: &str, name: &[u8]| names.split(' ').any(|it| it.as_bytes() == name);
-        match event {
-            OpenStartTag { name } if is("script style title iframe", name) => is_hidden = true,
-            EndTag { .. } if is_hidden => is_hidden = false,
-            EndTag { name } if is("td th", name) => text.push(' '),
-            OpenStartTag { name } | EndTag { name } if is(BLOCKS, name) => text.push('\n'),
-            CallbackEvent::String { value } if !is_hidden => {
-                text += &String::from_utf8_lossy(value).replace('\n', line_break);
-            }
-            _ => {}
-        }
-        None::<()>
-    });
-    emitter.naively_switch_states(true);
-    Tokenizer::new_with_emitter(html, emitter).for_each(drop);
-    if is_wordpress {
-        text = without_shortcodes(&text);
+/// Converts a cell with HTML to its text, and to sanitized HTML if it has a tag. `is_wordpress` keeps line breaks and removes shortcodes.
+pub(super) fn description(cell: &str, is_wordpress: bool) -> (String, Option<String>) {
+    let cell = if is_wordpress {
+        without_shortcodes(cell)
+    } else {
+        cell.to_owned()
+    };
+    let text = html::to_text(&cell, is_wordpress || !cell.contains("</"));
+    let is_tag =
+        |rest: &str| rest.starts_with(|c: char| c.is_ascii_alphabetic()) && rest.contains('>');
+    if !cell.split('<').skip(1).any(is_tag) {
+        return (text, None);
     }
-    let lines = text.lines().map(one_line).filter(|line| !line.is_empty());
-    join(lines, "\n")
+    let formatted = html::sanitize(&if is_wordpress {
+        paragraphs(&cell)
+    } else {
+        cell
+    });
+    // Empty lines separate the parts of a description.
+    let without_empty_lines =
+        |html: String| join(html.lines().filter(|it| !it.trim().is_empty()), "\n");
+    (text, formatted.map(without_empty_lines))
+}
+
+/// Marks up the paragraphs and line breaks between the blocks of a text, as WordPress does when it shows it.
+pub(super) fn paragraphs(text: &str) -> String {
+    let text = text.replace('\r', "");
+    let blocks = text
+        .split("\n\n")
+        .map(str::trim)
+        .filter(|it| !it.is_empty());
+    let marked = blocks.map(|block| match html::has_block(block) {
+        true => block.to_owned(),
+        false => format!("<p>{}</p>", block.replace('\n', "<br>")),
+    });
+    join(marked, "\n")
 }
 
 /// Removes `[vc_row]`, `[gallery ids="1"]` and `[b]…[/b]`, but keeps text such as `[2 pack]` and `[new]`.

@@ -7,13 +7,13 @@ use stanchion_store::feed::{Kind, append_postgres};
 use super::PostgresCatalog;
 use super::products::SHORT_LOCK_TIMEOUT;
 use crate::CatalogError;
-use crate::backend::{CategoryStore, category_change};
+use crate::backend::{CategoryStore, category_change, portable};
 use crate::error::corrupt;
-use crate::model::{Category, CategoryEdit, SavedCategory};
+use crate::model::{Category, CategoryEdit, CategoryLink, SavedCategory};
 use crate::row::{Prepared, read_category};
 use crate::tree::{Tree, names};
 
-const ALL: &str = r#"SELECT name, label, slug, parent, position, description, created_at FROM stanchion_catalog.categories ORDER BY name COLLATE "C""#;
+const ALL: &str = r#"SELECT name, label, slug, parent, position, description, featured, created_at FROM stanchion_catalog.categories ORDER BY name COLLATE "C""#;
 pub(super) const ACTIVE: &str = include_str!("active_categories.sql");
 pub(super) const IN_USE: &str = include_str!("category_in_use.sql");
 const LOCK_TREE: &str = include_str!("lock_tree.sql");
@@ -26,6 +26,10 @@ impl CategoryStore for PostgresCatalog {
     async fn categories(&self) -> Result<Vec<Category>, CatalogError> {
         let read = all(self.postgres.pool());
         self.postgres.timed("category_list", read).await
+    }
+
+    async fn category_path(&self, name_or_slug: &str) -> Result<Vec<CategoryLink>, CatalogError> {
+        portable::category_path(&self.store, name_or_slug).await
     }
 
     async fn active_categories(&self) -> Result<Vec<String>, CatalogError> {
@@ -42,10 +46,7 @@ impl CategoryStore for PostgresCatalog {
             Box::pin(async move {
                 let mut tree = lock_tree(tx).await?;
                 let saved = tree.put(name, edit)?;
-                if !tree.changed.is_empty() {
-                    save(tx, &tree).await?;
-                    append_postgres(tx, &[category_change(name, Kind::Updated)]).await?;
-                }
+                save(tx, &tree).await?;
                 Ok(saved)
             })
         });
@@ -55,7 +56,7 @@ impl CategoryStore for PostgresCatalog {
     async fn delete_category(&self, name: &str) -> Result<(), CatalogError> {
         let delete = self.write(None, "category_delete", name, |tx, name| {
             Box::pin(async move {
-                sqlx::query(LOCK_TREE).execute(&mut *tx).await?;
+                let now = sqlx::query_scalar(LOCK_TREE).fetch_one(&mut *tx).await?;
                 check_unused(tx, name).await?;
                 // The deletion waits for writers of products in this category, which can in turn wait for the tree.
                 sqlx::query(SHORT_LOCK_TIMEOUT).execute(&mut *tx).await?;
@@ -64,7 +65,15 @@ impl CategoryStore for PostgresCatalog {
                     return Err(CatalogError::NotFound);
                 }
                 check_unused(tx, name).await?;
-                Ok(append_postgres(tx, &[category_change(name, Kind::Deleted)]).await?)
+                Ok(append_postgres(
+                    tx,
+                    &[category_change(
+                        name,
+                        Kind::Deleted,
+                        Timestamp::from_datetime(now),
+                    )],
+                )
+                .await?)
             })
         });
         delete.await
@@ -133,7 +142,10 @@ async fn lock_tree(tx: &mut PgConnection) -> Result<Tree, CatalogError> {
 }
 
 async fn save(tx: &mut PgConnection, tree: &Tree) -> Result<(), CatalogError> {
+    if tree.changed.is_empty() {
+        return Ok(());
+    }
     let rows = serde_json::to_string(&tree.changed).map_err(|error| corrupt(&error))?;
-    sqlx::query(WRITE).bind(rows).execute(tx).await?;
-    Ok(())
+    sqlx::query(WRITE).bind(rows).execute(&mut *tx).await?;
+    Ok(append_postgres(tx, &tree.changes).await?)
 }

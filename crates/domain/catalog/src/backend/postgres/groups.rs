@@ -7,7 +7,7 @@ use stanchion_kernel::Uuid;
 use stanchion_store::{Statement, StoredTime};
 
 use super::{PostgresCatalog, statement};
-use crate::backend::GroupStore;
+use crate::backend::{GroupStore, portable};
 use crate::row::{Prepared, read_product};
 use crate::{CatalogError, GroupSummary, MAX_VARIANTS, Product};
 
@@ -61,6 +61,14 @@ impl GroupStore for PostgresCatalog {
             })
         };
         rows.iter().map(group).collect()
+    }
+
+    async fn slug_targets(
+        &self,
+        slugs: &[String],
+        any_status: bool,
+    ) -> Result<Vec<(String, String)>, CatalogError> {
+        portable::slug_targets(&self.store, slugs, any_status).await
     }
 
     async fn ungrouped(&self, after: Uuid, limit: u32) -> Result<Vec<Product>, CatalogError> {

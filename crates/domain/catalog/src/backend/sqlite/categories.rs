@@ -5,12 +5,12 @@ use stanchion_store::feed::{Kind, append_sqlite};
 
 use super::{SqliteCatalog, one};
 use crate::CatalogError;
-use crate::backend::{CategoryStore, category_change};
-use crate::model::{Category, CategoryEdit, SavedCategory};
+use crate::backend::{CategoryStore, category_change, portable, to_json};
+use crate::model::{Category, CategoryEdit, CategoryLink, SavedCategory};
 use crate::row::{Prepared, read_category};
 use crate::tree::{Tree, names};
 
-const ALL: &str = "SELECT name, label, slug, parent, position, description, created_at_us AS created_at FROM stanchion_catalog_categories ORDER BY name";
+const ALL: &str = "SELECT name, label, slug, parent, position, description, featured, created_at_us AS created_at FROM stanchion_catalog_categories ORDER BY name";
 pub(super) const ACTIVE: &str = "SELECT c.name FROM stanchion_catalog_categories AS c
     WHERE EXISTS (SELECT 1 FROM stanchion_catalog_products AS p WHERE p.category = c.name AND p.status = 'active' AND p.deleted_at_us IS NULL)
        OR EXISTS (SELECT 1 FROM stanchion_catalog_collections AS m WHERE m.category = c.name AND m.status = 'active')";
@@ -18,9 +18,9 @@ pub(super) const IN_USE: &str = "SELECT EXISTS (SELECT 1 FROM stanchion_catalog_
         OR EXISTS (SELECT 1 FROM stanchion_catalog_collections WHERE category = ?1)
         OR EXISTS (SELECT 1 FROM stanchion_catalog_categories WHERE parent = ?1)";
 const KNOWN: &str = "SELECT 1 FROM stanchion_catalog_categories WHERE name = ?1";
-const WRITE: &str = "INSERT INTO stanchion_catalog_categories (name, label, slug, parent, position, description, created_at_us)
-    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)
-    ON CONFLICT (name) DO UPDATE SET (label, slug, parent, position, description) = (?2, ?3, ?4, ?5, ?6)";
+const WRITE: &str = "INSERT INTO stanchion_catalog_categories (name, label, slug, parent, position, description, created_at_us, featured)
+    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)
+    ON CONFLICT (name) DO UPDATE SET (label, slug, parent, position, description, featured) = (?2, ?3, ?4, ?5, ?6, ?8)";
 const DELETE: &str = "DELETE FROM stanchion_catalog_categories WHERE name = ?1";
 const JOIN: &str =
     "INSERT INTO stanchion_catalog_collections (category, status, product_id) VALUES (?1, ?2, ?3)";
@@ -30,6 +30,10 @@ pub(super) const LEAVE: &str = "DELETE FROM stanchion_catalog_collections WHERE 
 impl CategoryStore for SqliteCatalog {
     async fn categories(&self) -> Result<Vec<Category>, CatalogError> {
         self.sqlite.read("category_list", all).await
+    }
+
+    async fn category_path(&self, name_or_slug: &str) -> Result<Vec<CategoryLink>, CatalogError> {
+        portable::category_path(&self.store, name_or_slug).await
     }
 
     async fn active_categories(&self) -> Result<Vec<String>, CatalogError> {
@@ -50,10 +54,7 @@ impl CategoryStore for SqliteCatalog {
         let put = self.write(None, "category_put", move |connection, now| {
             let mut tree = Tree::new(all(connection)?, now);
             let saved = tree.put(&name, &edit)?;
-            if !tree.changed.is_empty() {
-                save(connection, &tree)?;
-                append_sqlite(connection, now, &[category_change(&name, Kind::Updated)])?;
-            }
+            save(connection, now, &tree)?;
             Ok(saved)
         });
         put.await
@@ -68,7 +69,7 @@ impl CategoryStore for SqliteCatalog {
             if connection.prepare_cached(DELETE)?.execute([&name])? == 0 {
                 return Err(CatalogError::NotFound);
             }
-            let deleted = category_change(&name, Kind::Deleted);
+            let deleted = category_change(&name, Kind::Deleted, now);
             Ok(append_sqlite(connection, now, &[deleted])?)
         });
         delete.await
@@ -87,7 +88,7 @@ pub(super) fn add_categories(
         if !known.exists([name])? {
             let mut tree = Tree::new(all(connection)?, now);
             names.iter().try_for_each(|name| tree.add(name))?;
-            return save(connection, &tree);
+            return save(connection, now, &tree);
         }
     }
     Ok(())
@@ -124,7 +125,10 @@ fn all(connection: &Connection) -> Result<Vec<Category>, CatalogError> {
     categories.collect()
 }
 
-fn save(connection: &Connection, tree: &Tree) -> Result<(), CatalogError> {
+fn save(connection: &Connection, now: Timestamp, tree: &Tree) -> Result<(), CatalogError> {
+    if tree.changed.is_empty() {
+        return Ok(());
+    }
     let mut write = connection.prepare_cached(WRITE)?;
     for new in &tree.changed {
         write.execute(params![
@@ -135,7 +139,10 @@ fn save(connection: &Connection, tree: &Tree) -> Result<(), CatalogError> {
             new.position,
             new.description,
             new.created_at.as_micros(),
+            (!new.featured.is_empty())
+                .then(|| to_json(&new.featured))
+                .transpose()?,
         ])?;
     }
-    Ok(())
+    Ok(append_sqlite(connection, now, &tree.changes)?)
 }

@@ -7,7 +7,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::Statement;
 
 use super::{SqliteCatalog, statement};
-use crate::backend::GroupStore;
+use crate::backend::{GroupStore, portable};
 use crate::query::SizeLimit;
 use crate::row::read_product;
 use crate::{CatalogError, GroupSummary, MAX_PAGE_BYTES, Product};
@@ -62,6 +62,14 @@ impl GroupStore for SqliteCatalog {
             groups.take(limit as usize).collect()
         };
         self.sqlite.read("group_list", read).await
+    }
+
+    async fn slug_targets(
+        &self,
+        slugs: &[String],
+        any_status: bool,
+    ) -> Result<Vec<(String, String)>, CatalogError> {
+        portable::slug_targets(&self.store, slugs, any_status).await
     }
 
     async fn ungrouped(&self, after: Uuid, limit: u32) -> Result<Vec<Product>, CatalogError> {

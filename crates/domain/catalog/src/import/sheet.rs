@@ -1,0 +1,191 @@
+//! Reads and writes the rows of our own CSV. They wait in batches as lines of JSON.
+
+use std::collections::{HashMap, HashSet};
+use std::io::{Read, Seek};
+use std::sync::Arc;
+
+use tokio::sync::mpsc;
+
+use super::batch::Batch;
+use super::line::SkuLine;
+use super::lines::MAX_LINE;
+use super::seen::SeenSkus;
+use super::variants::{FirstCounts, ImportTarget, StatedStock};
+use super::writer::Written;
+use super::{BadLine, ImportOptions, Parsed, Reason};
+use crate::backend::{Edit, Upserted};
+use crate::model::reject;
+use crate::shop_file::{Report, Sheet, SheetRow, Warnings};
+use crate::upsert::Mode;
+use crate::{Catalog, CatalogError, Product, check_sku};
+
+/// Reads rows until the file ends or the channel is closed. Returns the report of a complete file.
+pub(super) fn parse(
+    mut sheet: Sheet<impl Read + Seek>,
+    (target, seen): (&dyn ImportTarget, &SeenSkus),
+    out: &mpsc::Sender<Parsed>,
+) -> Option<Report> {
+    let send = |parsed| out.blocking_send(parsed).ok();
+    let mut batch = Batch::default();
+    loop {
+        let row = match target.check().and_then(|()| Ok(sheet.next_row()?)) {
+            Ok(Some(row)) => row,
+            Ok(None) => return send(Parsed::Batch(batch)).map(|()| sheet.report()),
+            Err(error) => return send(Parsed::Failed(error)).and(None),
+        };
+        match row.and_then(|(line, row)| {
+            to_line(line, &row, seen).map_err(|reason| BadLine { line, reason })
+        }) {
+            Ok(line) => batch.add(line, false),
+            Err(bad) => send(Parsed::Bad(bad))?,
+        }
+        if batch.is_full() {
+            send(Parsed::Batch(std::mem::take(&mut batch)))?;
+        }
+    }
+}
+
+/// A row without a SKU has its id in place of it.
+fn to_line(number: u64, row: &SheetRow, seen: &SeenSkus) -> Result<SkuLine, Reason> {
+    let sku = row
+        .sku()
+        .or(row.id()?.map(|id| id.to_string()))
+        .unwrap_or_default();
+    check_sku(&sku).map_err(Reason::Invalid)?;
+    let text = serde_json::to_string(row).unwrap_or_default();
+    if text.len() > MAX_LINE {
+        return Err(Reason::TooLong);
+    }
+    if !seen.add(&sku, number)? {
+        seen.replace(&sku, number)?;
+    }
+    Ok(SkuLine { number, sku, text })
+}
+
+pub(super) async fn write(
+    catalog: Catalog,
+    target: Arc<dyn ImportTarget>,
+    lines: Vec<SkuLine>,
+    options: ImportOptions,
+) -> Written {
+    let mut written = Written::new(Vec::new(), Warnings::default(), Ok(()));
+    let result = async {
+        let rows = find_skus(&catalog, lines, &mut written).await?;
+        write_rows(&catalog, &*target, &rows, options, &mut written).await
+    };
+    written.result = result.await;
+    written
+}
+
+/// Parses the lines, and looks up the SKU of each row that has only an id.
+async fn find_skus(
+    catalog: &Catalog,
+    lines: Vec<SkuLine>,
+    written: &mut Written,
+) -> Result<Vec<(SkuLine, SheetRow)>, CatalogError> {
+    let parse = |line: SkuLine| serde_json::from_str(&line.text).map(|row: SheetRow| (line, row));
+    let rows = lines.into_iter().map(parse).collect::<Result<Vec<_>, _>>();
+    let mut rows = rows.map_err(|error| crate::error::corrupt(&error))?;
+    let ids = Vec::from_iter(
+        rows.iter()
+            .filter(|it| it.1.sku().is_none())
+            .filter_map(|it| it.1.id().ok()?),
+    );
+    let mut skus = HashMap::new();
+    for ids in ids.chunks(50) {
+        skus.extend(
+            catalog
+                .backend()
+                .products(ids)
+                .await?
+                .into_iter()
+                .map(|it| (it.id.to_string(), it.sku)),
+        );
+    }
+    let mut taken: HashSet<String> = rows.iter().filter_map(|it| it.1.sku()).collect();
+    rows.retain_mut(|(line, row)| {
+        let message = match skus.remove(&line.sku) {
+            _ if row.sku().is_some() => return true,
+            Some(sku) if taken.insert(sku.clone()) => {
+                line.sku = sku;
+                return true;
+            }
+            Some(_) => "belongs to the product of another row",
+            None => "is not the id of a product",
+        };
+        let mut errors = Vec::new();
+        reject(&mut errors, "/id", message);
+        written
+            .outcomes
+            .push(Err(line.bad(Reason::Invalid(errors))));
+        false
+    });
+    Ok(rows)
+}
+
+async fn write_rows(
+    catalog: &Catalog,
+    target: &dyn ImportTarget,
+    rows: &[(SkuLine, SheetRow)],
+    options: ImportOptions,
+    written: &mut Written,
+) -> Result<(), CatalogError> {
+    let stated = |(line, row): &(SkuLine, SheetRow)| {
+        let on_hand = Some(row.quantity().ok()??);
+        Some(StatedStock {
+            sku: line.sku.clone(),
+            on_hand,
+            backorders: None,
+        })
+    };
+    let stocks = Vec::from_iter(rows.iter().map(stated));
+    let by_sku = stocks
+        .iter()
+        .flatten()
+        .map(|it| (it.sku.as_str(), it))
+        .collect();
+    let counts = FirstCounts { target, by_sku };
+    let mode = match (options.dry_run, counts.by_sku.is_empty()) {
+        (true, _) => Mode::DryRun,
+        (false, true) => Mode::Write(None),
+        (false, false) => Mode::Write(Some(&counts)),
+    };
+    let skus = Vec::from_iter(rows.iter().map(|(line, _)| line.sku.as_str()));
+    let edit = |at: usize, current: Option<&Product>| {
+        rows[at]
+            .1
+            .patch(skus[at], current, options)
+            .map(Edit::Patch)
+    };
+    let mut edited = catalog.edit_by_sku(&skus, edit, mode).await;
+    let existed =
+        |at: &usize| matches!(edited.outcomes[*at], Some(Ok(how)) if how != Upserted::Created);
+    let later =
+        (0..rows.len()).filter(|at| options.set_stock && edited.result.is_ok() && existed(at));
+    let (indexes, later): (Vec<_>, Vec<_>) = later
+        .filter_map(|at| Some((at, stocks[at].clone()?)))
+        .unzip();
+    let mut is_set = false;
+    if !later.is_empty() {
+        let refusals = target.later_stock(&later).await.map(|results| {
+            let refused = indexes
+                .into_iter()
+                .zip(results)
+                .filter_map(|(at, it)| Some((at, it.err()?)));
+            refused.for_each(|(at, error)| edited.outcomes[at] = Some(Err(error)));
+        });
+        (is_set, edited.result) = (refusals.is_ok(), refusals);
+    }
+    let results = edited.outcomes.into_iter().zip(edited.surprises);
+    for (((line, _), stock), (outcome, found)) in rows.iter().zip(&stocks).zip(results) {
+        let Some(outcome) = outcome else { continue };
+        let is_applied = matches!(outcome, Ok(how) if is_set || how == Upserted::Created);
+        written.counts_applied += u64::from(stock.is_some() && is_applied);
+        written.counts_skipped += u64::from(stock.is_some() && !is_applied);
+        written.warnings.add_all(line.number, found);
+        written
+            .outcomes
+            .push(outcome.map_err(|error| line.bad(error.into())));
+    }
+    edited.result
+}

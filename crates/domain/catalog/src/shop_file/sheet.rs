@@ -1,0 +1,266 @@
+//! Our own CSV, with one row for each product, for editing in a spreadsheet.
+//!
+//! A cell has no type, so `42` could be a number or a text, and a spreadsheet writes `19.90` back as `19.9`. An import therefore compares
+//! each cell with the one that an export would write, and changes only the fields whose cells differ.
+
+mod cells;
+mod row;
+
+use std::collections::{BTreeMap, HashSet};
+use std::io::{Read, Seek};
+
+use serde_json::{Value, json};
+
+pub(crate) use self::row::SheetRow;
+use super::index::bad_row;
+use super::table::Table;
+use super::{Format, Report, ShopFileError};
+use crate::model::currency;
+use crate::{BadLine, Product};
+
+/// The columns in the order of an export. Those of the attributes follow.
+const FIXED: [&str; 21] = [
+    "id",
+    "version",
+    "sku",
+    "name",
+    "status",
+    "price",
+    "compare_at_price",
+    "currency",
+    "quantity",
+    "track_stock",
+    "category",
+    "collections",
+    "slug",
+    "options",
+    "position",
+    "barcode",
+    "weight_grams",
+    "description",
+    "description_html",
+    "seo_title",
+    "seo_description",
+];
+/// The prefix of the columns of each field with attributes.
+const ATTRIBUTES: [(&str, &str); 2] = [
+    ("attribute:", "attributes"),
+    ("private:", "private_attributes"),
+];
+/// Largest number of attributes that get a column.
+const MAX_ATTRIBUTE_COLUMNS: usize = 500;
+/// Largest number of attribute names that an export counts.
+const MAX_NAMES: usize = 100_000;
+
+/// Returns the usual spelling of a header; `None` if it is not one of ours. The name of an attribute keeps its case.
+fn column(header: &str) -> Option<String> {
+    let Some((prefix, name)) = header.split_once(':') else {
+        return Some(header.to_lowercase()).filter(|it| FIXED.contains(&&**it));
+    };
+    let prefix = format!("{}:", prefix.to_lowercase());
+    ATTRIBUTES
+        .iter()
+        .any(|it| it.0 == prefix)
+        .then(|| prefix + name.trim())
+}
+
+pub(super) fn is_column(header: &str) -> bool {
+    column(header).is_some()
+}
+
+/// Whether the headers identify a product and have a further column of ours.
+pub(super) fn is_header(headers: &[String]) -> bool {
+    let columns = Vec::from_iter(headers.iter().filter_map(|it| column(it)));
+    columns.len() > 1 && columns.iter().any(|it| it == "sku" || it == "id")
+}
+
+/// Returns the field and the name of the attribute in a column.
+fn attribute(column: &str) -> Option<(&'static str, &str)> {
+    ATTRIBUTES
+        .iter()
+        .find_map(|(prefix, field)| Some((*field, column.strip_prefix(prefix)?)))
+}
+
+/// Returns the value of a column in the JSON of a product with its private fields.
+fn value<'a>(document: &'a Value, column: &str) -> &'a Value {
+    match (column, attribute(column)) {
+        (_, Some((field, name))) => &document[field][name],
+        ("price", _) => &document["price"]["amount"],
+        ("currency", _) => &document["price"]["currency"],
+        ("compare_at_price", _) => &document["compare_at_amount"],
+        _ => &document[column],
+    }
+}
+
+/// The columns of an export.
+#[derive(Clone, Debug)]
+pub struct SheetColumns {
+    has_private: bool,
+    has_quantity: bool,
+    /// Number of products with each attribute, by its column.
+    attributes: BTreeMap<String, usize>,
+}
+
+impl SheetColumns {
+    /// Creates the fixed columns.
+    pub fn new(has_private: bool, has_quantity: bool) -> Self {
+        Self {
+            has_private,
+            has_quantity,
+            attributes: BTreeMap::new(),
+        }
+    }
+
+    /// Adds columns for the attributes of a product.
+    pub fn add(&mut self, product: &Product) {
+        let private = product
+            .private_attributes
+            .reveal()
+            .filter(|_| self.has_private);
+        for (attributes, (prefix, _)) in [Some(&product.attributes), private]
+            .into_iter()
+            .zip(ATTRIBUTES)
+        {
+            for (name, _) in attributes
+                .and_then(|it| it.parse().ok())
+                .unwrap_or_default()
+                .iter()
+            {
+                let column = format!("{prefix}{name}");
+                if self.attributes.len() < MAX_NAMES || self.attributes.contains_key(&column) {
+                    *self.attributes.entry(column).or_default() += 1;
+                }
+            }
+        }
+    }
+
+    /// Keeps the columns of the 500 most common attributes, and returns the line with the headers.
+    pub fn finish(&mut self) -> Vec<u8> {
+        let mut all = Vec::from_iter(std::mem::take(&mut self.attributes));
+        all.sort_by_key(|(_, products)| std::cmp::Reverse(*products));
+        self.attributes = all.into_iter().take(MAX_ATTRIBUTE_COLUMNS).collect();
+        line(self.names())
+    }
+
+    fn names(&self) -> impl Iterator<Item = &str> {
+        let fixed = FIXED
+            .into_iter()
+            .filter(|it| self.has_quantity || *it != "quantity");
+        fixed.chain(self.attributes.keys().map(String::as_str))
+    }
+
+    /// Returns the line of a product. `quantity` is `None` if one number cannot describe its stock.
+    pub fn line(&self, product: &Product, quantity: Option<i64>) -> Vec<u8> {
+        let document = json!(product.with_private_fields());
+        line(
+            self.names()
+                .map(|column| match (column, value(&document, column)) {
+                    ("quantity", _) => quantity.map(|it| it.to_string()).unwrap_or_default(),
+                    ("id", _) => product.id.to_string(),
+                    ("price" | "compare_at_price", amount) => {
+                        let decimals = currency::decimals(&product.price.currency);
+                        amount
+                            .as_i64()
+                            .map(|it| cells::write_amount(it, decimals))
+                            .unwrap_or_default()
+                    }
+                    ("track_stock", _) => if product.track_stock { "yes" } else { "no" }.to_owned(),
+                    (_, value) => cells::protect(cells::text(value)),
+                }),
+        )
+    }
+}
+
+fn line(cells: impl Iterator<Item = impl AsRef<[u8]>>) -> Vec<u8> {
+    let mut writer = csv::WriterBuilder::new()
+        .terminator(csv::Terminator::CRLF)
+        .from_writer(Vec::new());
+    let _memory_takes_everything = writer.write_record(cells);
+    writer.into_inner().unwrap_or_default()
+}
+
+/// A row with its number, unless its cells do not fit the header.
+type NumberedRow = Result<(u64, SheetRow), BadLine>;
+
+/// The rows of a file. It blocks, and it holds one row at a time.
+pub struct Sheet<R> {
+    table: Table<R>,
+    columns: Vec<Option<String>>,
+    /// Currency of the rows that name none.
+    currency: Option<String>,
+    rows: u64,
+}
+
+impl<R: Read + Seek> Sheet<R> {
+    /// Reads the whole input once from its start, so an unreadable file fails before its first row.
+    pub fn open(input: R, currency: Option<String>) -> Result<Self, ShopFileError> {
+        let currency = currency.map(|it| it.to_uppercase());
+        if let Some(unknown) = currency.as_ref().filter(|it| !currency::is_known(it)) {
+            return Err(ShopFileError::Currency(unknown.clone()));
+        }
+        let mut table = Table::open(input)?;
+        let (columns, mut seen) = (
+            Vec::from_iter(table.columns.headers.iter().map(|it| column(it))),
+            HashSet::new(),
+        );
+        if let Some(twice) = columns.iter().flatten().find(|it| !seen.insert(*it)) {
+            return Err(ShopFileError::Invalid(format!(
+                "the file has the column `{twice}` twice: remove one"
+            )));
+        }
+        let start = table.next_place();
+        while table.next_row()?.is_some() {}
+        table.seek(start)?;
+        Ok(Self {
+            table,
+            columns,
+            currency,
+            rows: 0,
+        })
+    }
+
+    /// Reads the next row that is not empty.
+    pub(crate) fn next_row(&mut self) -> Result<Option<NumberedRow>, ShopFileError> {
+        while let Some(row) = self.table.next_row()? {
+            if row.cells.as_slice().trim().is_empty() {
+                continue;
+            }
+            // A missing cell must not count as an empty one, which would clear its field.
+            let has_more = row
+                .cells
+                .iter()
+                .skip(self.columns.len())
+                .any(|it| !it.trim().is_empty());
+            if has_more || row.cells.len() < self.columns.len() {
+                return Ok(Some(Err(bad_row(
+                    row.place.0,
+                    "it has more or fewer cells than the header: check its quotes",
+                ))));
+            }
+            self.rows += 1;
+            let cells = self.columns.iter().zip(&row.cells);
+            let cells =
+                cells.filter_map(|(column, cell)| Some((column.clone()?, cells::read(cell))));
+            return Ok(Some(Ok((
+                row.place.0.into(),
+                SheetRow::new(cells.collect(), self.currency.clone()),
+            ))));
+        }
+        Ok(None)
+    }
+
+    pub(crate) fn report(&self) -> Report {
+        let headers = self.table.columns.headers.iter().zip(&self.columns);
+        let ignored = headers.filter(|(header, column)| column.is_none() && !header.is_empty());
+        Report {
+            format: Format::Stanchion,
+            products: 0,
+            variants: self.rows,
+            images: 0,
+            warnings: Vec::new(),
+            ignored_columns: ignored
+                .map(|(header, _)| super::values::one_line(header))
+                .collect(),
+        }
+    }
+}
