@@ -33,6 +33,7 @@ use std::time::Duration;
 use serde::Serialize;
 use stanchion_catalog::Catalog;
 use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_stock::Stock;
 use stanchion_store::{Store, StoreError};
 use stanchion_web::Host;
 use tokio_util::sync::CancellationToken;
@@ -74,6 +75,11 @@ impl Session {
     /// Opens the catalog for a command that only reads.
     pub(crate) fn catalog(&self, store: &Store) -> Catalog {
         Catalog::new(store, self.ids.clone())
+    }
+
+    pub(crate) fn stock(&self, store: &Store) -> Stock {
+        let (ids, clock, entropy) = (self.ids.clone(), self.clock.clone(), self.entropy.clone());
+        Stock::new(store, ids, clock, entropy, self.config.stock.config())
     }
 
     /// Opens the shared parts of a command that obeys the switches. They are closed at its end, also after a signal, so that servers do not

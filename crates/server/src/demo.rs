@@ -15,7 +15,7 @@ pub const PRODUCTS: usize = 2_400;
 /// Seed of the demo products.
 pub const SEED: u64 = 20_261_124;
 /// Collection of the products with a reduced price.
-const SALE: &str = "sale";
+pub(crate) const SALE: &str = "sale";
 /// Number of sizes of a product with variants. Each comes in two colors.
 const SIZES: usize = 3;
 const VARIANTS: usize = 2 * SIZES;

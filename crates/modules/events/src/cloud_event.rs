@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use stanchion_brokers::Event;
-use stanchion_catalog::backend::{IMAGE_TOPIC, TOPIC as PRODUCT_TOPIC};
+use stanchion_catalog::backend::{CATEGORY_TOPIC, IMAGE_TOPIC, TOPIC as PRODUCT_TOPIC};
 use stanchion_incident::backend::TOPIC as INCIDENT_TOPIC;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, Entry, Kind};
@@ -21,10 +21,25 @@ enum When {
 }
 
 /// Event types with their topics in the change feed.
-const TYPES: [(&str, &str, When); 14] = [
+const TYPES: [(&str, &str, When); 17] = [
     ("product.created", PRODUCT_TOPIC, When::Kind(Kind::Created)),
     ("product.updated", PRODUCT_TOPIC, When::Kind(Kind::Updated)),
     ("product.deleted", PRODUCT_TOPIC, When::Kind(Kind::Deleted)),
+    (
+        "category.created",
+        CATEGORY_TOPIC,
+        When::Kind(Kind::Created),
+    ),
+    (
+        "category.updated",
+        CATEGORY_TOPIC,
+        When::Kind(Kind::Updated),
+    ),
+    (
+        "category.deleted",
+        CATEGORY_TOPIC,
+        When::Kind(Kind::Deleted),
+    ),
     (
         "stock.available",
         stanchion_stock::TOPIC,

@@ -127,10 +127,14 @@ pub fn json(value: &impl serde::Serialize) -> Result<Bytes, CatalogError> {
 pub enum ListKey {
     /// A page of products.
     Products(ListQuery),
+    /// The same for a caller with `catalog:write`, for whom no category is hidden.
+    EditorProducts(ListQuery),
     /// A page of products that the search index selects.
     Search {
         /// Hash of the text, the filters and the order.
         fingerprint: [u8; 16],
+        /// Whether the caller has `catalog:write`.
+        is_editor: bool,
         /// Number of products on the page.
         limit: usize,
         /// `next_cursor` of the previous page.
@@ -288,6 +292,7 @@ impl CatalogCache {
             }
             Changes::One(entry) if entry.change.topic == CATEGORY_TOPIC => {
                 self.lists.forget_all_after(entry.transaction);
+                self.groups.forget_all_after(entry.transaction);
             }
             Changes::One(entry) if entry.change.topic == stanchion_stock::TOPIC => {
                 self.groups.forget_all_after(entry.transaction);
@@ -444,7 +449,7 @@ impl ListKey {
     /// Approximate size in bytes.
     fn bytes(&self) -> usize {
         let query = match self {
-            Self::Products(query) => query,
+            Self::Products(query) | Self::EditorProducts(query) => query,
             Self::Group { slug: text, .. }
             | Self::Search {
                 cursor: Some(text), ..

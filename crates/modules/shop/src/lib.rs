@@ -12,6 +12,7 @@ mod routes;
 mod sales;
 mod search;
 mod settings;
+mod sheet;
 mod shop;
 mod status_cache;
 mod tasks;
@@ -33,5 +34,6 @@ pub use settings::{
     CachePolicy, CacheSection, CatalogSection, MediaSection, SearchSection, ShopSettings,
     StockSection,
 };
+pub use sheet::export_sheet;
 pub use shop::Shop;
 pub use stanchion_cache::{Cached, InvalidAddress, Redis, RedisAddress, RedisConfig, Source};

@@ -1,11 +1,11 @@
 //! The search index of a server. A background task feeds it from the change feed, so that writes never wait for it.
 
 mod bundles;
+mod categories;
 mod documents;
 mod indexer;
 mod peers;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -16,10 +16,11 @@ use stanchion_guard::Class;
 use stanchion_search::{Analyzer, Query, Results, SearchError, Snapshot};
 use stanchion_store::Cursors;
 use stanchion_store::feed::Follower;
-use stanchion_web::auth::Caller;
+use stanchion_web::auth::{Caller, Scope};
 use stanchion_web::problem::Problem;
 use tokio::sync::watch;
 
+use self::categories::Categories;
 pub(crate) use self::documents::{LEVELS, SearchVariant};
 use crate::error::ShopError;
 use crate::products::Products;
@@ -91,8 +92,14 @@ pub(crate) struct Index {
     snapshot: Snapshot,
     /// Whether a search has failed. All states of one index share it.
     is_damaged: Arc<AtomicBool>,
-    /// Label of each category.
-    pub(crate) labels: Arc<BTreeMap<String, String>>,
+    pub(crate) categories: Arc<Categories>,
+}
+
+/// The error for a category that does not exist, or that has no product which the caller may see.
+pub(crate) fn unknown_category(name: &str) -> CatalogError {
+    CatalogError::InvalidQuery(format!(
+        "unknown category `{name}`: `GET /v1/categories` lists their names and slugs"
+    ))
 }
 
 impl Inner {
@@ -186,7 +193,14 @@ impl Search {
         let index = self.index().await?;
         let guard = &self.0.products.host().guard;
         let slot = guard.admit(Class::Searches, caller).await?;
-        let (results, next_cursor) = self.find(&index, query, cursor, slot).await?;
+        let (results, next_cursor) = self
+            .find(
+                &index,
+                query,
+                (cursor, caller.scopes.allows(Scope::CatalogWrite)),
+                slot,
+            )
+            .await?;
         Ok(Found {
             index,
             results,
@@ -235,14 +249,19 @@ impl Search {
     }
 
     /// Searches on a blocking thread, after the position in `cursor`. Also returns the cursor of the next page. `permit` is kept until the
-    /// search ends, even if the caller stops waiting.
+    /// search ends, even if the caller stops waiting. Only an editor may name a category without visible products.
     pub(crate) async fn find<P: Send + 'static>(
         &self,
         index: &Arc<Index>,
         mut query: Query,
-        cursor: Option<&str>,
+        (cursor, is_editor): (Option<&str>, bool),
         permit: P,
     ) -> Result<(Results, Option<String>), ShopError> {
+        let wanted = query.category.clone();
+        let known = wanted.as_ref().and_then(|it| index.categories.find(it));
+        if let Some((category, featured)) = known {
+            (query.category, query.featured) = (Some(category.name.clone()), featured.clone());
+        }
         let (shared, cursors, fingerprint) =
             (Arc::clone(index), &self.0.cursors, query.fingerprint());
         let after = cursor.map(|text| {
@@ -255,6 +274,12 @@ impl Search {
             tokio::task::spawn_blocking(move || (shared.snapshot.search(&query), permit).0);
         let error = match search.await {
             Ok(Ok(results)) => {
+                // This comes last, so that no other error shows whether a hidden category exists.
+                if let Some(wanted) =
+                    wanted.filter(|_| !(results.has_category || (is_editor && known.is_some())))
+                {
+                    return Err(unknown_category(&wanted).into());
+                }
                 let next = results
                     .next
                     .as_ref()

@@ -2,7 +2,6 @@ use std::process::ExitCode;
 
 use clap::Args;
 use serde_json::json;
-use stanchion_stock::Stock;
 
 use super::{Session, print, print_json};
 use crate::database;
@@ -26,12 +25,7 @@ pub(crate) struct Arguments {
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let store = database::open(session).await?;
     let catalog = session.catalog(&store);
-    let (ids, clock, entropy) = (
-        session.ids.clone(),
-        session.clock.clone(),
-        session.entropy.clone(),
-    );
-    let stock = Stock::new(&store, ids, clock, entropy, session.config.stock.config());
+    let stock = session.stock(&store);
     let findings = stanchion_shop::audit(&catalog, &stock, arguments.limit).await?;
     for finding in &findings {
         if arguments.json {

@@ -17,7 +17,7 @@ use super::progress::Progress;
 use super::{Session, print, print_json, printable};
 use crate::database;
 
-/// Import products from NDJSON, or from a CSV export of Shopify or WooCommerce
+/// Import products from NDJSON, from our own CSV, or from an export of Shopify or WooCommerce
 ///
 /// The first bytes decide on the format. A line with a known SKU changes only the fields that it contains. A line with a new SKU creates a
 /// product. Invalid lines are skipped and reported with their number and the reason; the exit code is then 1. Warnings do not change it.
@@ -36,7 +36,7 @@ pub(crate) struct Arguments {
     /// Print the report without writing anything
     #[arg(long)]
     dry_run: bool,
-    /// Product CSV, required: currency of the prices, such as EUR
+    /// CSV: currency of the prices, such as EUR; required for Shopify and WooCommerce
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
     /// CSV: also apply the quantities to SKUs that exist already; an old file then undoes sales
@@ -183,6 +183,10 @@ fn print_report(
         match file.format {
             Format::ShopifyInventory => lines.extend([
                 "format    Shopify inventory CSV".to_owned(),
+                format!("rows      {counts}"),
+            ]),
+            Format::Stanchion => lines.extend([
+                "format    Stanchion CSV".to_owned(),
                 format!("rows      {counts}"),
             ]),
             format => lines.extend([

@@ -27,6 +27,8 @@ const BATCH: usize = 500;
 const VIEWED: usize = 23;
 /// Number of views of the most popular product.
 const MAX_VIEWS: usize = 200;
+/// Number of featured products.
+const FEATURED: usize = 8;
 /// Threshold of low stock for the SKUs that have sold most of their units.
 const LOW_STOCK: i64 = 5;
 /// Backorder limit of some sold-out SKUs.
@@ -84,6 +86,9 @@ async fn fill(shop: &Products) -> anyhow::Result<()> {
     add_bundle(shop)
         .await
         .context("cannot add the demo bundle")?;
+    feature(catalog, &products)
+        .await
+        .context("cannot feature demo products")?;
     let viewed: Vec<&str> = products
         .iter()
         .step_by(VIEWED)
@@ -142,6 +147,16 @@ async fn add_categories(catalog: &Catalog) -> anyhow::Result<()> {
         try_join_all(puts).await?;
     }
     Ok(())
+}
+
+/// Features the oldest products of the sale, which the order by age would show last.
+async fn feature(catalog: &Catalog, products: &[NewProduct]) -> Result<(), CatalogError> {
+    let on_sale = products.iter().filter(|it| {
+        it.status == Status::Active && it.options.is_empty() && !it.collections.is_empty()
+    });
+    let slugs = Vec::from_iter(on_sale.filter_map(|it| it.slug.as_ref()).take(FEATURED));
+    let edit = CategoryEdit::Patch(json!({"featured": slugs}));
+    catalog.save_category(demo::SALE, edit).await.map(drop)
 }
 
 /// What happens to a SKU after its first delivery.

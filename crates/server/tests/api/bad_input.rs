@@ -179,7 +179,8 @@ async fn hostile_queries_are_rejected_or_return_nothing(world: World) {
         problem(ask(&world, "cursor", cursor).await, "invalid-cursor").await;
     }
     for text in HOSTILE {
-        for parameter in ["q", "sku", "category", "attr.color", "attr.a'--"] {
+        problem(ask(&world, "category", text).await, "bad-request").await;
+        for parameter in ["q", "sku", "attr.color", "attr.a'--"] {
             let page = ask(&world, parameter, text).ok().await;
             assert!(page["items"].as_array().unwrap().len() <= 1);
         }

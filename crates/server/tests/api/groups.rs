@@ -166,7 +166,7 @@ async fn a_patch_changes_all_variants_or_none(shop: Shop) {
         each(&merged["variants"], "/product/sku"),
         json!(["S", "XL", "M", "L"])
     );
-    problem(shop.world.get_as(&shop.key, TEE).fetch().await, "not-found").await;
+    assert_eq!(shop.world.get_as(&shop.key, TEE).status().await, 301);
     problem(shop.patch("*", json!({})).await, "not-found").await;
 }
 

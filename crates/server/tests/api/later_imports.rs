@@ -13,6 +13,7 @@ use crate::world::{Fetch as _, FromWorld, Pending as _, World, id_of};
 on_both_databases! {
     a_later_file_changes_only_what_it_states
     no_order_of_files_doubles_a_quantity_or_undoes_a_sale
+    a_sheet_changes_only_the_cells_that_differ
     a_copy_in_another_batch_leaves_the_sku_to_the_original
     an_export_with_bundles_can_be_imported
     an_inventory_export_needs_the_right_to_change_stock
@@ -179,7 +180,8 @@ impl Shop {
                     fields.split("; ").all(|field| {
                         let (path, value) = field.split_once(' ').unwrap();
                         let found = product.pointer(&format!("/{path}")).unwrap_or(&Value::Null);
-                        found.as_str().map_or(found.to_string(), str::to_owned) == value
+                        found.as_str().map_or(found.to_string(), str::to_owned)
+                            == value.replace('↵', "\n")
                     })
                 }),
             };
@@ -197,6 +199,10 @@ async fn a_later_file_changes_only_what_it_states(shop: Shop) {
 
 async fn no_order_of_files_doubles_a_quantity_or_undoes_a_sale(shop: Shop) {
     run_cases(&shop, include_str!("later_imports/stock.txt")).await;
+}
+
+async fn a_sheet_changes_only_the_cells_that_differ(shop: Shop) {
+    run_cases(&shop, include_str!("later_imports/sheets.txt")).await;
 }
 
 async fn run_cases(shop: &Shop, cases: &str) {

@@ -145,7 +145,8 @@ async fn main_routes_need_few_statements_and_no_planning() {
     shop.expect(0, |_| get(format!("/v1/products/{}", id(0))))
         .await;
     // The products, and their stock.
-    shop.expect(2, |n| get(format!("/v1/groups/lamp-{n}")))
+    // The variants, their stock, and the categories for the breadcrumbs.
+    shop.expect(3, |n| get(format!("/v1/groups/lamp-{n}")))
         .await;
     shop.expect(2, |n| get(format!("/v1/availability?sku=S-{n}&sku=S-9000")))
         .await;

@@ -74,7 +74,7 @@ async fn a_page_has_groups_facets_and_corrections(world: World) {
     let id = &page["items"][0]["id"];
     let first = json!({
         "id": id, "sku": "A-1", "slug": "alpine", "name": "alpine hoodie", "category": "Men/Tops",
-        "price": {"amount": 3000, "currency": "EUR"}, "attributes": {"color": "red", "size": "S"},
+        "price": {"amount": 3000, "currency": "EUR"}, "options": ["color", "size"], "attributes": {"color": "red", "size": "S"},
         "price_range": {"min": 3000, "max": 3500, "currency": "EUR"}, "availability": "sold_out",
     });
     let colors = json!([{"value": "red", "count": 2}, {"value": "blue", "count": 1}]);
@@ -85,7 +85,7 @@ async fn a_page_has_groups_facets_and_corrections(world: World) {
     );
     assert_eq!(
         page["facets"][1]["values"][1],
-        json!({"value": "Men/Tops", "label": "Tops", "count": 2})
+        json!({"value": "Men/Tops", "label": "Tops", "slug": "men-tops", "count": 2})
     );
     assert_eq!(
         page["price_range"],
@@ -152,6 +152,11 @@ async fn groups_follow_changes_of_products_stock_and_categories(world: World) {
     .await;
     assert_eq!(shop.search("category=Sale").await["total"], 2);
     assert_eq!(shop.search("category=Men").await["total"], 0);
+    let page = shop.search("q=beach+hoodie&sort=price").await;
+    assert_eq!(
+        (&page["total"], &page["similar"][0]["sku"]),
+        (&json!(1), &json!("A-2"))
+    );
 
     let delete = shop.0.request(Method::DELETE, &path).bearer_auth(&shop.1);
     assert_eq!(delete.header("if-match", "*").status().await, 204);

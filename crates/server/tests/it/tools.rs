@@ -11,6 +11,7 @@ mod locking;
 mod previous;
 mod prometheus;
 mod promtool;
+mod spreadsheet;
 mod storefront;
 mod workers;
 

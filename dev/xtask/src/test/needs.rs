@@ -107,6 +107,8 @@ const SLOW_TOOLS: &[Need] = &[
     PythonModule("urllib3", "urllib3==2.*"),
     PythonModule("dateutil", "python-dateutil==2.*"),
     PythonModule("pydantic", "pydantic==2.*"),
+    // A spreadsheet that saves our CSV.
+    Debian("localc", "libreoffice-calc"),
     // The examples in `docs/examples/brokers`.
     MongoDb,
     Npm("@aws-sdk/client-sqs@3"),

@@ -9,13 +9,13 @@ impl Products {
     /// Creates or changes a category.
     ///
     /// # Errors
-    /// Those of [`put_category`](stanchion_catalog::backend::CategoryStore::put_category).
+    /// Those of [`save_category`](stanchion_catalog::Catalog::save_category).
     pub async fn put_category(
         &self,
         name: &str,
         edit: CategoryEdit,
     ) -> Result<SavedCategory, ShopError> {
-        let put = async { Ok(self.catalog().put_category(name, edit).await?) };
+        let put = async { Ok(self.catalog().save_category(name, edit).await?) };
         self.write(put, |_| Vec::new()).await
     }
 

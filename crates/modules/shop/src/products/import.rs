@@ -14,7 +14,7 @@ use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use serde_json::Value;
 use stanchion_catalog::shop_file::{
-    self, DETECT_BYTES, Format, Inventory, Reader, ShopFileError, Variant, Warning,
+    self, DETECT_BYTES, Format, Inventory, Reader, Sheet, ShopFileError, Variant, Warning,
 };
 use stanchion_catalog::{
     BACKORDER_LIMIT, CatalogError, Edit, FieldError, ImportError, ImportEvent, ImportFailure,
@@ -71,8 +71,30 @@ pub struct Import {
 enum Source {
     Lines(Stream),
     ShopFile(Box<Reader<AdmittedFile>>, Turn),
+    Sheet(Box<Sheet<AdmittedFile>>, Turn),
     /// An inventory export with the name of the default location.
     Inventory(Box<Inventory<AdmittedFile>>, Option<String>),
+}
+
+impl Source {
+    /// Reads a CSV file once. It blocks.
+    fn open(
+        (file, turn): (AdmittedFile, Turn),
+        format: Option<Format>,
+        (currency, default_location): (Option<String>, Option<String>),
+        now: Timestamp,
+    ) -> Result<Self, ShopFileError> {
+        Ok(match (format, currency) {
+            (Some(Format::Stanchion), currency) => {
+                Self::Sheet(Box::new(Sheet::open(file, currency)?), turn)
+            }
+            (Some(Format::Shopify | Format::WooCommerce), Some(currency)) => {
+                let reader = Reader::open(file, &shop_file::Options { currency, now })?;
+                Self::ShopFile(Box::new(reader), turn)
+            }
+            _ => Self::Inventory(Box::new(Inventory::open(file)?), default_location),
+        })
+    }
 }
 
 impl Import {
@@ -107,7 +129,7 @@ impl Import {
                     "the options to replace products and to allow duplicates apply only to NDJSON, and this is CSV: leave them out",
                 );
             }
-            (Some(Format::ShopifyInventory), _) => None,
+            (Some(Format::ShopifyInventory | Format::Stanchion), currency) => currency,
             (_, None) => {
                 return refuse(
                     "a CSV export does not name its currency: add it, as in `--currency EUR` or `?currency=EUR`",
@@ -121,11 +143,13 @@ impl Import {
         };
         let turn = input.queue.wait().await;
         let file = AdmittedFile::new(file, &turn);
-        let open = move || match currency {
-            Some(currency) => Reader::open(file, &shop_file::Options { currency, now })
-                .map(|it| Source::ShopFile(Box::new(it), turn)),
-            None => Inventory::open(file)
-                .map(|it| Source::Inventory(Box::new(it), input.default_location)),
+        let open = move || {
+            Source::open(
+                (file, turn),
+                format,
+                (currency, input.default_location),
+                now,
+            )
         };
         let source = match tokio::task::spawn_blocking(open)
             .await
@@ -227,6 +251,12 @@ impl Products {
                     )
                     .await;
                 }
+                Source::Sheet(sheet, _turn) => {
+                    inner
+                        .catalog
+                        .import_sheet(*sheet, target.clone(), options, events)
+                        .await
+                }
                 Source::ShopFile(reader, _turn) => {
                     let target = Arc::clone(&target);
                     inner
@@ -235,14 +265,8 @@ impl Products {
                         .await
                 }
             };
-            if let Ok(ImportReport {
-                file: Some(file),
-                summary,
-                ..
-            }) = &mut outcome
-            {
-                file.warnings.append(&mut target.warnings());
-                summary.images = Some(*target.images());
+            if let Ok(report) = &mut outcome {
+                target.complete(report);
             }
             // An import that an outage has stopped before its first commit must not empty the cache.
             if !options.dry_run
@@ -276,6 +300,14 @@ impl Target {
 
     fn warnings(&self) -> MutexGuard<'_, Vec<Warning>> {
         self.warnings.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds its warnings and images to the report of a file.
+    fn complete(&self, report: &mut ImportReport) {
+        if let Some(file) = &mut report.file {
+            file.warnings.append(&mut self.warnings());
+            report.summary.images = (file.format != Format::Stanchion).then(|| *self.images());
+        }
     }
 
     /// Counts the stock of existing products, or foresees the results in a dry run.

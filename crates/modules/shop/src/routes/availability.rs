@@ -8,13 +8,14 @@ use serde::Serialize;
 use stanchion_catalog::{Price, Product, normalize_sku};
 use stanchion_stock::Line;
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{Parameters, unknown};
+use stanchion_web::extract::{Parameters, boolean, once, unknown};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
 use crate::availability::Supply;
 use crate::problems::to_problem;
 use crate::routes::visibility::can_read;
+use crate::search::SearchVariant;
 use crate::{Availability, Shop};
 
 /// Largest number of SKUs in a request.
@@ -40,33 +41,26 @@ struct Offer {
     /// The contents of a bundle, without the products that the caller cannot read.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     components: Vec<Line>,
+    /// With `details=true`: the name, the options and the image that a line of a cart shows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    variant: Option<SearchVariant>,
 }
 
 /// Get prices and availability, for example of a cart
 ///
 /// The response comes from the database, not from a cache. For callers without `catalog:write`, products that are not active are missing.
 #[utoipa::path(get, path = "/v1/availability", tag = "catalog",
-    params(("sku" = Vec<String>, Query, description = "One to 100 SKUs", min_items = 1, max_items = 100)),
+    params(
+        ("sku" = Vec<String>, Query, description = "One to 100 SKUs", min_items = 1, max_items = 100),
+        ("details" = Option<bool>, Query, description = "Whether each item has its `variant`, for the page of a cart"),
+    ),
     responses((status = 200, description = "Prices and availability", body = OfferList)))]
 pub(crate) async fn get_availability(
     State(shop): State<Arc<Shop>>,
     caller: Caller,
     parameters: Parameters,
 ) -> Result<Response, Problem> {
-    let sku = |(name, value): (String, String)| {
-        (name == "sku")
-            .then(|| normalize_sku(value))
-            .ok_or_else(|| unknown(&name))
-    };
-    let skus = parameters
-        .into_iter()
-        .map(sku)
-        .collect::<Result<Vec<_>, _>>()?;
-    if !(1..=MAX_SKUS).contains(&skus.len()) {
-        return Err(
-            Problem::new(ProblemKind::BAD_REQUEST).detail("`sku` must occur 1 to 100 times")
-        );
-    }
+    let (skus, has_details) = read(parameters)?;
     let skus: Vec<&str> = skus.iter().map(String::as_str).collect();
     let found = shop
         .products
@@ -81,12 +75,25 @@ pub(crate) async fn get_availability(
     let supply = Supply::of_products(&shop.products, &products)
         .await
         .map_err(to_problem)?;
+    // Only a read by id has the images.
+    let ids = Vec::from_iter(products.iter().filter(|_| has_details).map(|it| it.id));
+    let detailed = match ids.is_empty() {
+        true => Vec::new(),
+        false => shop
+            .products
+            .catalog()
+            .products(&ids)
+            .await
+            .map_err(to_problem)?,
+    };
     let items = products.into_iter().map(|product| {
+        let detailed = detailed.iter().find(|it| it.id == product.id);
         let components = supply.components(&product.sku);
         let readable =
             components.filter(|(_, status)| status.is_some_and(|it| can_read(&caller, it)));
         Offer {
             availability: supply.exact(&product),
+            variant: detailed.map(|it| SearchVariant::new(it, None)),
             components: readable.map(|(component, _)| component.clone()).collect(),
             sku: product.sku,
             price: product.price,
@@ -97,4 +104,22 @@ pub(crate) async fn get_availability(
         items: items.collect(),
     };
     Ok(([(CACHE_CONTROL, "private, no-cache")], Json(list)).into_response())
+}
+
+/// Returns the SKUs, and whether their details are requested.
+fn read(parameters: Parameters) -> Result<(Vec<String>, bool), Problem> {
+    let (mut skus, mut details) = (Vec::new(), None);
+    for (name, value) in parameters {
+        match name.as_str() {
+            "sku" => skus.push(normalize_sku(value)),
+            "details" => once(&mut details, &name, boolean(&name, &value)?)?,
+            _ => return Err(unknown(&name)),
+        }
+    }
+    if !(1..=MAX_SKUS).contains(&skus.len()) {
+        return Err(
+            Problem::new(ProblemKind::BAD_REQUEST).detail("`sku` must occur 1 to 100 times")
+        );
+    }
+    Ok((skus, details == Some(true)))
 }

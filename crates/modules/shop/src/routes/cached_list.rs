@@ -25,12 +25,29 @@ pub(crate) async fn cached_list<F, E: Into<ShopError> + 'static>(
 where
     F: Future<Output = Result<Bytes, E>> + Send + 'static,
 {
+    respond(
+        shop,
+        request,
+        &read_list(shop, caller, request, key, load).await?,
+    )
+}
+
+/// Like [`cached_list`], without the response.
+pub(super) async fn read_list<F, E: Into<ShopError> + 'static>(
+    shop: &Shop,
+    caller: &Caller,
+    request: &CacheHeaders,
+    key: &ListKey,
+    load: impl Fn() -> F,
+) -> Result<Cached<Arc<CachedList>>, Problem>
+where
+    F: Future<Output = Result<Bytes, E>> + Send + 'static,
+{
     let cache = shop.products.cache();
     cache.check_overload(key, caller)?;
     let freshness = freshness(shop, caller, request);
     // Boxed, so that the middleware does not copy the state of a load.
-    let list = Box::pin(cache.list(key, freshness, Some(caller), load));
-    respond(shop, request, &list.await?)
+    Box::pin(cache.list(key, freshness, Some(caller), load)).await
 }
 
 /// Responds with a list from the cache.

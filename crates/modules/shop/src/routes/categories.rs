@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Serialize;
-use stanchion_catalog::{Catalog, CatalogError, Category, CategoryEdit, CategoryInput};
+use stanchion_catalog::{Category, CategoryEdit, CategoryInput};
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{MergePatch, Strict};
 use stanchion_web::problem::{Problem, ProblemKind};
@@ -25,16 +25,10 @@ pub(crate) struct CategoryList {
     items: Vec<Category>,
 }
 
-async fn read(catalog: &Catalog, all: bool) -> Result<Vec<Category>, CatalogError> {
-    match all {
-        true => catalog.categories().await,
-        false => catalog.visible_categories().await,
-    }
-}
-
 /// List categories, sorted by name
 ///
-/// Callers without `catalog:write` see only categories with an active product, in them or in a descendant.
+/// Callers without `catalog:write` see only categories with an active product, in them or in a descendant, and only
+/// active products in `featured`.
 #[utoipa::path(get, path = "/v1/categories", tag = "catalog", responses(
     (status = 200, description = "All categories", body = CategoryList, headers(
         ("ETag" = String, description = "Hash of the body; `If-None-Match` with it returns 304"),
@@ -51,7 +45,7 @@ pub(crate) async fn list_categories(
     let load = || {
         let catalog = shop.products.catalog().clone();
         async move {
-            let items = read(&catalog, all).await?;
+            let items = catalog.list_categories(all).await?;
             json(&CategoryList { items })
         }
     };
@@ -61,7 +55,7 @@ pub(crate) async fn list_categories(
 
 /// Get a category
 ///
-/// The response is not cached, so a storefront should use the list.
+/// The path can also have its slug. The response is not cached, so a storefront should use the list.
 #[utoipa::path(get, path = "/v1/categories/{name}", tag = "catalog", params(CategoryName),
     responses((status = 200, description = "The category", body = Category), CategoryProblems))]
 pub(crate) async fn get_category(
@@ -69,9 +63,16 @@ pub(crate) async fn get_category(
     CategoryName(name): CategoryName,
     caller: Caller,
 ) -> Result<Json<Category>, Problem> {
-    let categories = read(shop.products.catalog(), can_read_inactive(&caller)).await;
-    let mut categories = categories.map_err(to_problem)?.into_iter();
-    let category = categories.find(|category| category.name == name);
+    let categories = shop
+        .products
+        .catalog()
+        .list_categories(can_read_inactive(&caller))
+        .await;
+    let matches = categories
+        .map_err(to_problem)?
+        .into_iter()
+        .filter(|it| it.name == name || it.slug == name);
+    let category = matches.max_by_key(|it| it.name == name);
     Ok(Json(category.ok_or(ProblemKind::NOT_FOUND)?))
 }
 

@@ -38,16 +38,28 @@ pub(crate) enum Topic {
     Job,
     /// Reservation; the key is its id.
     Reservation,
+    /// Category; the key is its name.
+    Category,
 }
 
 impl Topic {
-    const ALL: [(&'static str, Self); 5] = [
+    const ALL: [(&'static str, Self); 6] = [
         (stanchion_catalog::backend::TOPIC, Self::Product),
         (stanchion_stock::TOPIC, Self::Stock),
         (stanchion_catalog::backend::IMAGE_TOPIC, Self::Image),
         (stanchion_jobs::TOPIC, Self::Job),
         (stanchion_stock::RESERVATION_TOPIC, Self::Reservation),
+        (stanchion_catalog::backend::CATEGORY_TOPIC, Self::Category),
     ];
+
+    /// Returns the further scope that a topic needs. The keys of these two name drafts and hidden categories, whereas ids reveal nothing.
+    fn scope(self) -> Option<Scope> {
+        match self {
+            Self::Stock => Some(Scope::StockRead),
+            Self::Category => Some(Scope::CatalogWrite),
+            Self::Product | Self::Image | Self::Job | Self::Reservation => None,
+        }
+    }
 
     /// Finds a topic by its name. The feed has other topics for the servers themselves.
     fn named(name: &str) -> Option<Self> {
@@ -69,7 +81,7 @@ pub(crate) enum ChangeKind {
 #[derive(Serialize, ToSchema)]
 pub(crate) struct ChangeView {
     topic: Topic,
-    /// Id or SKU of the resource.
+    /// Id, SKU or name of the resource.
     key: String,
     /// Version of the resource after the change. It increases with each change of the same key.
     version: i64,
@@ -97,7 +109,7 @@ pub(crate) struct ChangePage {
     params(
         ("after" = String, Query, description = "`next_cursor` of the previous response, or `now` for a cursor at the newest change"),
         ("topic" = Option<Vec<Topic>>, Query, description = "One or more topics; default all that the caller may read. `stock` \
-            also requires the scope `stock:read`."),
+            also requires the scope `stock:read`, and `category` requires `catalog:write`."),
         ("wait_seconds" = Option<u32>, Query, description = "Maximum time to wait for a change; default 20. The response can be \
             empty even before this time is over.", minimum = 0, maximum = 20),
     ),
@@ -218,18 +230,15 @@ impl Request {
         })
     }
 
-    /// Hides the topic `stock` from a caller that cannot read stock, because its keys include the SKUs of drafts and of archived and
-    /// deleted products. The keys of the other topics are ids, which reveal no content.
+    /// Refuses a topic that the caller may not read, or selects all that it may.
     fn restrict(&mut self, caller: &Caller) -> Result<(), Problem> {
-        if caller.scopes.allows(Scope::StockRead) {
-            return Ok(());
-        }
-        if self.topics.contains(&Topic::Stock) {
-            return Err(forbidden(Scope::StockRead));
+        let missing = |topic: &Topic| topic.scope().filter(|scope| !caller.scopes.allows(*scope));
+        if let Some(scope) = self.topics.iter().find_map(missing) {
+            return Err(forbidden(scope));
         }
         if self.topics.is_empty() {
             self.topics.extend(Topic::ALL.map(|(_, topic)| topic));
-            self.topics.retain(|topic| *topic != Topic::Stock);
+            self.topics.retain(|topic| missing(topic).is_none());
         }
         Ok(())
     }
@@ -237,8 +246,7 @@ impl Request {
     /// Returns a change if its topic was requested.
     fn view(&self, entry: Entry) -> Option<ChangeView> {
         let topic = Topic::named(&entry.change.topic)?;
-        let is_requested = self.topics.is_empty() || self.topics.contains(&topic);
-        is_requested.then_some(ChangeView {
+        self.topics.contains(&topic).then_some(ChangeView {
             topic,
             key: entry.change.key,
             version: entry.change.version,
@@ -257,7 +265,7 @@ fn products(items: &[ChangeView]) -> Option<Vec<Uuid>> {
     let id = |item: &ChangeView| match item.topic {
         Topic::Product => Some(item.key.parse().ok()),
         Topic::Image => Some(None),
-        Topic::Stock | Topic::Job | Topic::Reservation => None,
+        Topic::Stock | Topic::Job | Topic::Reservation | Topic::Category => None,
     };
     items.iter().filter_map(id).collect()
 }

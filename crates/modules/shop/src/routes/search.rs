@@ -6,6 +6,7 @@ use axum::extract::State;
 use axum::response::Response;
 use serde::Serialize;
 use serde_json::value::RawValue;
+use stanchion_catalog::{Category, CategoryLink};
 use stanchion_search::{Hit, Results};
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::Parameters;
@@ -28,23 +29,39 @@ pub(crate) struct SearchPage<'a> {
     items: Vec<Box<RawValue>>,
     /// Number of items on all pages.
     total: usize,
-    /// Number of these items that contain all words of `q`. They come first by relevance, and the others are only similar.
-    total_with_all_words: usize,
+    /// Products that meet the filters but lack a word of `q`, best first. They fill the first page up to `limit`, and count neither in
+    /// `total` nor in the facets.
+    #[schema(value_type = Vec<SearchItem<'static>>)]
+    similar: Vec<Box<RawValue>>,
+    /// The requested category, for the heading of its page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    category: Option<SearchedCategory<'a>>,
     /// The requested facets.
     facets: Vec<Facet<'a>>,
     /// Prices of all matches without `price_min` and `price_max`; `null` without a match, or if they have several currencies.
     price_range: Option<PriceRange<'a>>,
     /// Words of `q` that no product contains, with the words that were used instead. Both are in lower case and without accents.
     corrected_words: Vec<Correction<'a>>,
-    /// Words of `q` that even the best match lacks.
+    /// Words of `q` that were left out, because no product has all words.
     dropped_words: &'a [String],
     /// `cursor` for the next page; `null` on the last page.
     next_cursor: Option<String>,
 }
 
+/// The category of a search.
+#[derive(Serialize, ToSchema)]
+struct SearchedCategory<'a> {
+    #[serde(flatten)]
+    link: CategoryLink,
+    /// Its description.
+    description: &'a str,
+    /// Its ancestors from the top level down, for breadcrumbs.
+    ancestors: Vec<CategoryLink>,
+}
+
 /// The best matching variant of a group, with a summary of all its matching variants.
 #[derive(Serialize, ToSchema)]
-struct SearchItem<'a> {
+pub(super) struct SearchItem<'a> {
     /// `None`, because the index has these fields as JSON already.
     #[serde(flatten)]
     #[schema(value_type = SearchVariant)]
@@ -71,7 +88,7 @@ struct PriceRange<'a> {
 struct Facet<'a> {
     /// Name of the attribute, or `category`.
     name: &'a str,
-    /// The 100 most common values and the selected ones, most common first.
+    /// The 100 most common values and the selected ones. Sizes and numbers are in their natural order, and other values by count.
     values: Vec<FacetValue<'a>>,
     /// Whether there are more than 100 values.
     truncated: bool,
@@ -80,11 +97,17 @@ struct Facet<'a> {
 /// A value of a facet.
 #[derive(Serialize, ToSchema)]
 struct FacetValue<'a> {
-    /// Value for the parameter `attribute` or `category`.
+    /// Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`, it is the most common one.
     value: &'a str,
     /// Label of a category.
     #[serde(skip_serializing_if = "Option::is_none")]
     label: Option<&'a str>,
+    /// Slug of a category.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    slug: Option<&'a str>,
+    /// Whether the request filters by this value, in any spelling; missing if it does not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    selected: bool,
     /// `total` of the search with only this value selected in its facet.
     count: usize,
 }
@@ -104,17 +127,19 @@ struct Correction<'a> {
 /// database, and contains each change within a second. Callers with `catalog:write` wait until it contains all changes.
 #[utoipa::path(get, path = "/v1/search", tag = "catalog",
     params(
-        ("q" = Option<String>, Query, description = "Any text. Typos are corrected, and words are dropped until ten products match"),
-        ("category" = Option<String>, Query, description = "Name of a category; includes its descendants"),
+        ("q" = Option<String>, Query, description = "Any text. Typos are corrected, and words are dropped if no product has all"),
+        ("category" = Option<String>, Query, description = "Name or slug of a category; includes its descendants. An unknown one \
+            gets 400"),
         ("attribute" = Option<Vec<String>>, Query, description = "Filters, each as `NAME:VALUE`. Values of one name combine with OR, \
-            different names with AND; at most 8 names and 100 values"),
+            different names with AND, and case is ignored; at most 8 names and 100 values"),
         ("price_min" = Option<i64>, Query, description = "Lowest price in minor units", minimum = 0),
         ("price_max" = Option<i64>, Query, description = "Highest price in minor units", minimum = 0),
         ("currency" = Option<String>, Query, description = "Currency of the prices. A price range needs it if the catalog has several"),
         ("in_stock" = Option<bool>, Query, description = "Whether a variant must be available or on backorder, or must be sold out"),
         ("facet" = Option<Vec<String>>, Query, description = "Up to 16 facets to count: names of attributes, `category`, or `*` for \
             the eight most common attributes of the matches"),
-        ("sort" = inline(Option<SortName>), Query, description = "Sort order; default `relevance`, which is `newest` without `q`"),
+        ("sort" = inline(Option<SortName>), Query, description = "Sort order; default `relevance` with `q`, otherwise \
+            `featured` with `category`, otherwise `newest`"),
         ("limit" = Option<u32>, Query, description = "Maximum number of items; default 24", minimum = 1, maximum = 200),
         ("offset" = Option<u32>, Query, description = "Number of items to skip, for page numbers", maximum = 1000),
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same text, filters and order"),
@@ -137,9 +162,15 @@ pub(crate) async fn search_products(
     parameters.check_switches(&shop)?;
     let SearchParameters { query, cursor } = parameters;
     let (search, latest) = (&shop.search, need_for_latest(&caller, &request));
+    let category = query.category.clone();
     let found = search.search(&caller, latest, query, cursor.as_deref());
     let found = found.await?;
-    let page = page(&found.index, &found.results, found.next_cursor);
+    let page = page(
+        &found.index,
+        category.as_deref(),
+        &found.results,
+        found.next_cursor,
+    );
     let response = request.respond_uncached(&shop, json(&page).map_err(to_problem)?);
     Ok(match found.lag {
         Some(age) => with_status(response, Source::Stale(age)),
@@ -156,18 +187,39 @@ pub(super) fn need_for_latest(caller: &Caller, request: &CacheHeaders) -> Latest
     }
 }
 
-fn page<'a>(index: &'a Index, results: &'a Results, next_cursor: Option<String>) -> SearchPage<'a> {
+fn page<'a>(
+    index: &'a Index,
+    category: Option<&str>,
+    results: &'a Results,
+    next_cursor: Option<String>,
+) -> SearchPage<'a> {
+    let link = |it: &Category| CategoryLink {
+        name: it.name.clone(),
+        label: it.label.clone(),
+        slug: it.slug.clone(),
+    };
+    let category = category
+        .and_then(|it| index.categories.find(it))
+        .map(|(category, _)| {
+            let mut ancestors = Vec::from_iter(index.categories.ancestors(category).map(link));
+            ancestors.reverse();
+            SearchedCategory {
+                link: link(category),
+                description: &category.description,
+                ancestors,
+            }
+        });
     let facets = results.facets.iter().map(|facet| {
-        let values = facet.values.iter().map(|(value, count)| {
-            // A selected category without matches may be hidden.
-            let label = index
-                .labels
-                .get(value)
-                .filter(|_| facet.name == "category" && *count > 0);
+        let values = facet.values.iter().map(|it| {
+            let category = (facet.name == "category")
+                .then(|| index.categories.get(&it.value))
+                .flatten();
             FacetValue {
-                value,
-                label: label.map(String::as_str),
-                count: *count,
+                value: &it.value,
+                label: category.map(|it| it.label.as_str()),
+                slug: category.map(|it| it.slug.as_str()),
+                selected: it.is_selected,
+                count: it.count,
             }
         });
         Facet {
@@ -180,7 +232,8 @@ fn page<'a>(index: &'a Index, results: &'a Results, next_cursor: Option<String>)
     SearchPage {
         items: results.hits.iter().filter_map(item).collect(),
         total: results.total,
-        total_with_all_words: results.complete,
+        similar: results.similar.iter().filter_map(item).collect(),
+        category,
         facets: facets.collect(),
         price_range: results.prices.as_ref().map(PriceRange::of),
         corrected_words: corrected
@@ -192,7 +245,7 @@ fn page<'a>(index: &'a Index, results: &'a Results, next_cursor: Option<String>)
 }
 
 /// Joins the stored object of a variant and the object with the summary of its group.
-fn item(hit: &Hit) -> Option<Box<RawValue>> {
+pub(super) fn item(hit: &Hit) -> Option<Box<RawValue>> {
     let summary = SearchItem {
         variant: None,
         price_range: PriceRange::of(&hit.prices),

@@ -37,6 +37,9 @@ pub(crate) struct SearchVariant {
     /// Its crossed-out price.
     #[serde(skip_serializing_if = "Option::is_none")]
     compare_at_amount: Option<i64>,
+    /// Names of the attributes that distinguish it from the other variants.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    options: Vec<String>,
     /// Its attributes.
     #[schema(value_type = Attributes)]
     attributes: AttributesJson,
@@ -45,15 +48,16 @@ pub(crate) struct SearchVariant {
     image: Option<Image>,
 }
 
-/// Lists the slugs that these products have in the index.
-pub(super) fn slugs(snapshot: &Snapshot, ids: &[Uuid]) -> Result<Vec<String>, SearchError> {
+/// Lists those of these products that have a slug in the index, with that slug.
+pub(super) fn slugs(snapshot: &Snapshot, ids: &[Uuid]) -> Result<Vec<(Uuid, String)>, SearchError> {
     #[derive(Deserialize)]
     struct Grouped {
+        id: Uuid,
         slug: String,
     }
     let items = snapshot.items(ids)?.into_iter();
     let grouped = items.filter_map(|item| serde_json::from_slice::<Grouped>(&item).ok());
-    Ok(grouped.map(|it| it.slug).collect())
+    Ok(grouped.map(|it| (it.id, it.slug)).collect())
 }
 
 /// Adds whole groups, whose variants follow each other, and products without a slug.
@@ -80,18 +84,25 @@ fn image(product: &Product) -> Option<&Image> {
         .find(|image| image.state == ImageState::Ready)
 }
 
+impl SearchVariant {
+    pub(crate) fn new(product: &Product, shared_image: Option<&Image>) -> Self {
+        Self {
+            id: product.id,
+            sku: product.sku.clone(),
+            slug: product.slug.clone(),
+            name: product.name.clone(),
+            category: product.category.clone(),
+            price: product.price.clone(),
+            compare_at_amount: product.compare_at_amount,
+            options: product.options.clone(),
+            attributes: product.attributes.clone(),
+            image: image(product).or(shared_image).cloned(),
+        }
+    }
+}
+
 fn variant(product: &Product, position: i64, shared_image: Option<&Image>) -> Variant {
-    let item = SearchVariant {
-        id: product.id,
-        sku: product.sku.clone(),
-        slug: product.slug.clone(),
-        name: product.name.clone(),
-        category: product.category.clone(),
-        price: product.price.clone(),
-        compare_at_amount: product.compare_at_amount,
-        attributes: product.attributes.clone(),
-        image: image(product).or(shared_image).cloned(),
-    };
+    let item = SearchVariant::new(product, shared_image);
     let attributes = product.attributes.parse().unwrap_or_default();
     let attributes = attributes.iter().flat_map(|(name, value)| {
         value.scalars().iter().map(move |scalar| Attribute {

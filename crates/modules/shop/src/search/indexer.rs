@@ -2,7 +2,7 @@
 //!
 //! The index is a cache of the database. After a gap in the feed, damage or a panic it is built again, while the old one keeps serving.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,7 +21,7 @@ use stanchion_store::feed::{ClientPosition, Consumer, Page};
 use tokio::time::sleep;
 
 use super::bundles::Bundles;
-use super::{Index, Inner, LEVELS, documents};
+use super::{Categories, Index, Inner, LEVELS, documents};
 use crate::catalog_cache::{ALL, PURGE};
 use crate::error::ShopError;
 
@@ -129,7 +129,7 @@ struct Indexer<'a> {
     writer: Arc<Mutex<Writer>>,
     /// Position in the feed at which the index was opened or built.
     start: ClientPosition,
-    labels: Arc<BTreeMap<String, String>>,
+    categories: Arc<Categories>,
     bundles: Bundles,
     is_damaged: Arc<AtomicBool>,
     /// Monotonic times at which the indexer has begun to follow the feed, and of the last commit.
@@ -214,7 +214,7 @@ impl<'a> Indexer<'a> {
             _last_reference: LastReference(Some(Arc::clone(&writer))),
             writer,
             start,
-            labels: Arc::default(),
+            categories: Arc::default(),
             bundles: Bundles::default(),
             is_damaged: Arc::default(),
             following_since: now,
@@ -277,30 +277,33 @@ impl<'a> Indexer<'a> {
         Ok(())
     }
 
-    /// Replaces products and their whole groups. Returns whether one of them has a new category.
+    /// Replaces products and their whole groups. Returns whether one of them has left a featured slug.
     async fn replace(&mut self, ids: &[Uuid]) -> Result<bool, Failure> {
         let catalog = self.search.products.catalog();
-        let (mut slugs, mut has_new_category) = (BTreeSet::new(), false);
+        let (mut slugs, mut has_left_featured) = (BTreeSet::new(), false);
         for ids in ids.chunks(PRODUCTS).map(<[_]>::to_vec) {
             let mut products = catalog.products(&ids).await?;
             // `track_stock` of a component affects its bundles.
             products
                 .iter()
                 .for_each(|it| self.bundles.sku_changed(&it.sku));
-            let is_new = |name| !self.labels.contains_key(name);
-            has_new_category |= products
-                .iter()
-                .any(|it| it.collections.iter().chain([&it.category]).any(is_new));
+            let mut grouped = HashMap::new();
             products.retain_mut(|product: &mut Product| {
-                product.slug.take().map(|slug| slugs.insert(slug)).is_none()
+                let slug = product.slug.take();
+                slug.map(|slug| grouped.insert(product.id, slug)).is_none()
             });
             let earlier = self.write(move |writer| {
                 ids.iter().for_each(|id| writer.remove(*id));
                 documents::add(writer, &products)?;
                 documents::slugs(&writer.snapshot(), &ids)
             });
-            // The group that a variant has left may show its image.
-            slugs.extend(earlier.await?);
+            for (id, slug) in earlier.await? {
+                has_left_featured |=
+                    grouped.get(&id) != Some(&slug) && self.categories.is_featured(&slug);
+                // The group that a variant has left may show its image.
+                slugs.insert(slug);
+            }
+            slugs.extend(grouped.into_values());
         }
         for slugs in Vec::from_iter(slugs).chunks(GROUPS).map(<[_]>::to_vec) {
             let names: Vec<&str> = slugs.iter().map(String::as_str).collect();
@@ -313,7 +316,7 @@ impl<'a> Indexer<'a> {
             })
             .await?;
         }
-        Ok(has_new_category)
+        Ok(has_left_featured)
     }
 
     /// Loads the data that the index keeps only in memory. Changes that the feed repeats afterwards lead to the same state.
@@ -333,18 +336,10 @@ impl<'a> Indexer<'a> {
     }
 
     async fn load_categories(&mut self) -> Result<(), Failure> {
-        let categories = self.search.products.catalog().categories().await?;
-        let parents = categories
-            .iter()
-            .filter_map(|it| Some((it.name.clone(), it.parent.clone()?)));
-        let parents = parents.collect();
+        let categories = Categories::read(self.search.products.catalog()).await?;
+        let parents = categories.parents();
         self.write(|writer| writer.set_parents(parents)).await?;
-        self.labels = Arc::new(
-            categories
-                .into_iter()
-                .map(|it| (it.name, it.label))
-                .collect(),
-        );
+        self.categories = Arc::new(categories);
         Ok(())
     }
 
@@ -401,7 +396,7 @@ impl<'a> Indexer<'a> {
         gauge!("stanchion_search_indexed_products").set(snapshot.variants() as f64);
         let index = Index {
             snapshot,
-            labels: Arc::clone(&self.labels),
+            categories: Arc::clone(&self.categories),
             is_damaged: Arc::clone(&self.is_damaged),
         };
         self.search.state.send_modify(|state| {

@@ -5,6 +5,6 @@ stanchion_kernel::section! {
     [catalog] CatalogSection {
         /// Language of the products, which selects the stemmer of the search; `none` disables stemming. After a change, a server builds a
         /// new search index when it starts.
-        language: Language = Language::English, Choice(&["en", "de", "es", "fr", "none"]);
+        language: Language = Language::ENGLISH, Choice(Language::CODES);
     }
 }

@@ -18,7 +18,7 @@ stanchion_kernel::section! {
 impl SearchSection {
     /// Returns the key with a wrong value, and the reason.
     pub fn conflict(&self) -> Option<(&'static str, String)> {
-        let wrong = Analyzer::new(Language::None, &self.synonyms).err()?;
+        let wrong = Analyzer::new(Language::NONE, &self.synonyms).err()?;
         Some((
             "search.synonyms",
             format!("contains \"{wrong}\", which is not written like \"sofa = couch\""),

@@ -1,29 +1,21 @@
-// Serves `examples/storefront` on its own origin, and uses it like a shopper. Arguments: the origins of the API and of the shop.
+// Uses `examples/storefront` like a shopper. Arguments: the origins of the API and of the shop.
 const assert = require("node:assert/strict");
 const { execSync } = require("node:child_process");
-const fs = require("node:fs/promises");
-const http = require("node:http");
-const path = require("node:path");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { chromium } = require("playwright-core");
 
 const [api, shop] = process.argv.slice(2);
-const FILES = path.join(__dirname, "../../../../../examples/storefront");
-const TYPES = { ".html": "text/html", ".css": "text/css", ".js": "text/javascript" };
 const DEADLINE_MS = 60_000;
 const HOSTILE = `<img src=x onerror="window.injected=1"><script>window.injected=1</script>`;
-
-async function serveFile(request, response) {
-  const name = path.basename(new URL(request.url, shop).pathname) || "index.html";
-  const text = await fs.readFile(path.join(FILES, name), "utf8").catch(() => null);
-  response.writeHead(text ? 200 : 404, { "content-type": TYPES[path.extname(name)] ?? "text/plain" });
-  response.end(name === "config.js" ? text.replace("http://127.0.0.1:8080", api) : text);
-}
 
 async function post(route, body) {
   const headers = { authorization: `Bearer ${process.env.STANCHION_KEY}`, "content-type": "application/json" };
   const response = await fetch(api + route, { method: "POST", headers, body: JSON.stringify(body) });
   assert.ok(response.ok, await response.text());
+}
+
+async function read(route) {
+  return (await fetch(api + route, { headers: { authorization: `Bearer ${process.env.STANCHION_KEY}` } })).json();
 }
 
 // Waits until an item of a search meets a condition.
@@ -54,7 +46,7 @@ class Shopper {
     await Promise.all([this.page.waitForEvent("load"), action()]);
     await this.page.waitForSelector("main:not([aria-busy])");
     // This fails for an image that cannot be loaded.
-    await this.page.evaluate(() => Promise.all([...document.images].map((image) => image.decode())));
+    await this.page.evaluate(() => Promise.all([...document.querySelectorAll("img[src]")].map((image) => image.decode())));
     const requests = this.requests.splice(0);
     assert.equal(requests.length, 1, `${this.page.url()}: ${requests.map((it) => it.url())}`);
     assert.equal((await requests[0].allHeaders()).authorization, undefined);
@@ -74,7 +66,11 @@ class Shopper {
 async function browse(shopper) {
   const { page } = shopper;
   await searchable("sort=newest", (item) => item.image?.state === "ready");
-  const all = await shopper.visit("utm_source=newsletter");
+  const home = await shopper.visit("utm_source=newsletter");
+  const { featured } = await read("/v1/categories/sale");
+  assert.deepEqual(home.items.slice(0, 8).map((item) => item.slug), featured);
+  assert.deepEqual(await shopper.names(), home.items.map((item) => item.name));
+  const all = await shopper.follow("text=All products");
   assert.equal((await shopper.names()).length, 24);
   const images = await page.evaluate(() => [...document.images].map((image) => image.naturalWidth > 0 && image.currentSrc));
   assert.ok(images.length > 0 && images.every((url) => url.startsWith(`${api}/media/`)), String(images));
@@ -118,10 +114,11 @@ async function search(shopper) {
 // A group with markup in its data, a currency without decimals, and a variant that is sold out.
 async function pickVariant(shopper) {
   const { page } = shopper;
+  const texts = [{ description_html: `<p><b>Cloth</b></p>${HOSTILE.replace("src=x", "")}` }, { description: HOSTILE }];
   for (const [position, size] of ["S", HOSTILE].entries()) {
     await post("/v1/products", {
       sku: `ODD-${position}`, slug: "ふろしき", options: ["size"], position, attributes: { size }, status: "active", category: "bags",
-      name: `Furoshiki ${HOSTILE}`, description: `<p>Cloth</p>${HOSTILE}`, price: { amount: 1999 + position, currency: "JPY" },
+      name: `Furoshiki ${HOSTILE}`, ...texts[position], price: { amount: 1999 + position, currency: "JPY" },
     });
   }
   await post("/v1/stock/ODD-0/adjustments", { delta: 100 });
@@ -133,20 +130,46 @@ async function pickVariant(shopper) {
   const shown = () => Promise.all([".price", ".availability", ".description"].map(shopper.text));
   await page.getByRole("button", { name: "S", exact: true }).click();
   assert.deepEqual(await shown(), ["¥1,999", "In stock", "Cloth"]);
+  assert.equal(await shopper.text(".description b"), "Cloth");
   await page.getByRole("button", { name: HOSTILE }).click();
-  assert.deepEqual(await shown(), ["¥2,000", "Sold out", "Cloth"]);
+  assert.deepEqual(await shown(), ["¥2,000", "Sold out", HOSTILE]);
   assert.equal(await page.evaluate(() => window.injected), undefined);
   assert.deepEqual([shopper.requests, shopper.errors], [[], []]);
 }
 
+// Two shoppers have the last unit in their carts, and check out at the same time.
+async function compete(shoppers) {
+  const price = { amount: 4900, currency: "EUR" };
+  await post("/v1/products", { sku: "LAST-1", slug: "last-lamp", name: "Last lamp", category: "bags", status: "active", price });
+  await post("/v1/stock/LAST-1/adjustments", { delta: 1 });
+  for (const shopper of shoppers) {
+    const { related } = await shopper.visit("product=last-lamp");
+    assert.equal(related.length, 4);
+    await shopper.page.getByRole("button", { name: "Add to cart" }).click();
+    await shopper.follow("text=Cart (1)");
+    assert.deepEqual(await Promise.all([".cart li a", ".sum"].map(shopper.text)), ["Last lamp", "Total: €49.00"]);
+  }
+  const carts = await Promise.all(shoppers.map(({ page }) => page.evaluate(() => localStorage.cart)));
+  await Promise.all(shoppers.map(({ page }) => page.getByRole("button", { name: "Check out" }).click()));
+  const messages = await Promise.all(shoppers.map((shopper) => shopper.text("[role=status]:not(:empty)")));
+  assert.deepEqual([...messages].sort(), ["Sorry, we do not have enough of: Last lamp.", "Thank you for your order."]);
+
+  // The winner sends the order again, as after a lost response.
+  await post("/v1/stock/LAST-1/adjustments", { delta: 5 });
+  const again = await fetch(`${shop}/checkout`, { method: "POST", body: carts[messages.findIndex((it) => it.startsWith("Thank"))] });
+  const { on_hand, reserved } = await read("/v1/stock/LAST-1");
+  assert.deepEqual([again.status, on_hand, reserved], [200, 5, 0]);
+  assert.deepEqual(shoppers.flatMap((shopper) => [...shopper.requests, ...shopper.errors]), []);
+}
+
 async function main() {
-  const { hostname, port } = new URL(shop);
-  http.createServer(serveFile).listen(port, hostname).unref();
   const browser = await chromium.launch({ executablePath: execSync("command -v chromium", { encoding: "utf8" }).trim() });
   try {
     // Without the content security policy, the test shows that the code alone prevents script injection.
     const shopper = new Shopper(await browser.newPage({ bypassCSP: true }));
     for (const step of [browse, search, pickVariant]) await step(shopper);
+    // Each page has a browser context of its own, and so a cart of its own.
+    await compete([shopper, new Shopper(await browser.newPage())]);
   } finally {
     await browser.close();
   }

@@ -1,9 +1,9 @@
 //! The shop in `examples/storefront`, in a browser.
 
-use stanchion_testkit::{Process, TempDir, free_port};
+use stanchion_testkit::{Process, TempDir, eventually, free_port};
 
 use crate::alerts::in_repository;
-use crate::process::{DEADLINE, stanchion};
+use crate::process::{DEADLINE, new_key, stanchion};
 use crate::server::Server;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -16,6 +16,19 @@ async fn each_page_of_the_storefront_is_one_request_without_a_key() {
         .env("STANCHION_SERVER__CORS_ORIGINS", format!("http://{shop}"))
         .env("STANCHION_MEDIA__PUBLIC_URL", format!("http://{api}"));
     let server = Server::start_demo(process).await;
+    let backend = Process::new("node")
+        .arg(in_repository("examples/storefront/server.js"))
+        .env("STANCHION_URL", &server.base)
+        .env(
+            "STANCHION_KEY",
+            new_key(stanchion(directory.path()), "stock:write").await,
+        )
+        .env("PORT", shop.trim_start_matches("127.0.0.1:"))
+        .start();
+    eventually("the shop listens", DEADLINE, async || {
+        backend.stdout().contains("listens on")
+    })
+    .await;
     let packages = std::env::var_os("STANCHION_NODE_MODULES");
     let packages = packages.expect("`cargo xtask test --all` installs Playwright");
     let browser = Process::new("node")

@@ -56,7 +56,7 @@ function fields(values, categories) {
     card(
       {},
       line("name", { required: true }),
-      lines("description", 5, "Text or HTML."),
+      lines("description", 5, "Plain text. Changing it removes the formatting of an imported description."),
       row(line("sku", { required: true }), line("barcode"), numeric("weight_grams", integerInput)),
       row(
         numeric("price/amount", amountInput, true),

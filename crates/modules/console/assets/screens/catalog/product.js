@@ -32,7 +32,9 @@ export async function productPage(view, id) {
     {},
     h("div", { class: "row offer" }, price(product), availability && availabilityBadge(availability)),
     group?.options.map((option) => optionPicker(option, product, variants)),
-    product.description && description(product.description),
+    product.description_html
+      ? description(product.description_html)
+      : product.description && h("p", { class: "lines" }, product.description),
   );
   const details = facts({
     ...readable(product.attributes),

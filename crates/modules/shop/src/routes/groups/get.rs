@@ -1,30 +1,49 @@
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::response::Response;
+use axum::http::StatusCode;
+use axum::http::header::{CACHE_CONTROL, LOCATION};
+use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
+use percent_encoding::{AsciiSet, utf8_percent_encode};
+use serde::Deserialize;
+use stanchion_catalog::{CatalogError, CategoryLink, Status};
+use stanchion_search::{Query, Sort};
 use stanchion_web::auth::Caller;
-use stanchion_web::problem::Problem;
+use stanchion_web::extract::{Parameters, number, once, unknown};
+use stanchion_web::problem::{Problem, ProblemKind};
 
 use super::representation::Group;
-use crate::problems::GroupProblems;
-use crate::routes::cached_list::cached_list;
-use crate::routes::caching::CacheHeaders;
+use crate::problems::{GroupProblems, to_problem};
+use crate::routes::cached_list::{read_list, respond};
+use crate::routes::caching::{CacheHeaders, with_status};
 use crate::routes::extract::Slug;
+use crate::routes::search::item;
 use crate::routes::visibility::can_read_inactive;
-use crate::{ListKey, Shop, json};
+use crate::search::Latest;
+use crate::{ListKey, Products, Shop, json};
+
+/// Largest number of related products.
+const MAX_RELATED: u32 = 24;
 
 /// Get the variants of a slug
 ///
 /// The response has everything for a product page: variants, options, images and availability. Callers without `catalog:write` see only
 /// active variants, and can get a response that is up to `cache.list_ms` old, unless they send `Cache-Control: no-cache`.
 #[utoipa::path(get, path = "/v1/groups/{slug}", tag = "catalog",
-    params(("slug" = String, Path, description = "Slug of the variants", min_length = 1, max_length = 200)),
+    params(
+        ("slug" = String, Path, description = "Slug of the variants, or one that they had before", min_length = 1, max_length = 200),
+        ("related" = Option<u32>, Query, description = "Number of other products to recommend. The list is empty while the search is \
+            unavailable", maximum = 24),
+    ),
     responses(
         (status = 200, description = "The group", body = Group, headers(
             ("ETag" = String, description = "Hash of the body; `If-None-Match` with it returns 304"),
             ("Cache-Control" = String, description = "Caching rules"),
             ("Cache-Status" = String, description = "Use of the cache of the server (RFC 9211)"),
+        )),
+        (status = 301, description = "The group has a new slug, and no other one has taken this one", headers(
+            ("Location" = String, description = "URL of the group"),
         )),
         GroupProblems,
     ))]
@@ -33,18 +52,99 @@ pub(crate) async fn get_group(
     Slug(slug): Slug,
     caller: Caller,
     request: CacheHeaders,
+    parameters: Parameters,
 ) -> Result<Response, Problem> {
-    let any_status = can_read_inactive(&caller);
-    let load = || {
-        let (products, slug) = (shop.products.clone(), slug.clone());
-        async move {
-            let group = Group::read(&products, slug, any_status).await?;
-            group.map_or(Ok(Bytes::new()), |group| json(&group))
+    let mut related = None;
+    for (name, value) in parameters {
+        match name.as_str() {
+            "related" => once(&mut related, &name, number(&name, &value)?)?,
+            _ => return Err(unknown(&name)),
         }
-    };
+    }
+    if related > Some(MAX_RELATED) {
+        return Err(Problem::new(ProblemKind::BAD_REQUEST).detail("`related` must be at most 24"));
+    }
+    let any_status = can_read_inactive(&caller);
     let key = ListKey::Group {
         any_status,
         slug: slug.clone(),
     };
-    cached_list(&shop, &caller, &request, &key, load).await
+    let load = || load(shop.products.clone(), slug.clone(), any_status);
+    let found = read_list(&shop, &caller, &request, &key, load).await?;
+    match (&found.value.json[..], related) {
+        ([b'"', new_slug @ .., b'"'], _) => {
+            Ok(redirect(&String::from_utf8_lossy(new_slug), related))
+        }
+        ([group @ .., b'}'], Some(count)) => {
+            let items = find_related(&shop, &caller, &found.value.json, count as usize).await;
+            let items = json(&items.unwrap_or_default()).map_err(to_problem)?;
+            let body = [group, br#","related":"#, &items, b"}"].concat();
+            Ok(with_status(
+                request.respond_uncached(&shop, body.into()),
+                found.source,
+            ))
+        }
+        _ => respond(&shop, &request, &found),
+    }
+}
+
+/// Returns the JSON of the group, or else its new slug as a JSON string, or else nothing.
+async fn load(products: Products, slug: String, any_status: bool) -> Result<Bytes, CatalogError> {
+    if let Some(group) = Group::read(&products, slug.clone(), any_status).await? {
+        return json(&group);
+    }
+    let present = products
+        .catalog()
+        .present_slugs(vec![&slug], any_status)
+        .await?;
+    present
+        .get(&slug)
+        .filter(|it| **it != slug)
+        .map_or(Ok(Bytes::new()), json)
+}
+
+/// The URL is relative, so that it also works behind a proxy with a prefix. Browsers must not keep it, because a product can take the slug.
+fn redirect(slug: &str, related: Option<u32>) -> Response {
+    let query = related.map_or(String::new(), |count| format!("?related={count}"));
+    let location = format!("{}{query}", utf8_percent_encode(slug, &AsciiSet::EMPTY));
+    (
+        StatusCode::MOVED_PERMANENTLY,
+        [(LOCATION, &*location), (CACHE_CONTROL, "no-cache")],
+    )
+        .into_response()
+}
+
+/// Finds other groups in the category of a group. Returns `None` if the search fails, because the page is useful without them.
+async fn find_related(
+    shop: &Shop,
+    caller: &Caller,
+    group: &[u8],
+    count: usize,
+) -> Option<Vec<Box<serde_json::value::RawValue>>> {
+    #[derive(Deserialize)]
+    struct Placed {
+        slug: Option<String>,
+        #[serde(default)]
+        categories: Vec<CategoryLink>,
+    }
+    let Placed {
+        slug,
+        mut categories,
+    } = serde_json::from_slice(group).ok()?;
+    let query = Query {
+        category: Some(categories.pop()?.name),
+        statuses: vec![Status::Active.to_string()],
+        sort: Sort::Featured,
+        limit: count + 1,
+        ..Query::default()
+    };
+    let found = shop
+        .search
+        .search(caller, Latest::Optional, query, None)
+        .await
+        .ok()?;
+    let is_other =
+        |item: &[u8]| serde_json::from_slice(item).is_ok_and(|it: Placed| it.slug != slug);
+    let others = found.results.hits.iter().filter(|hit| is_other(&hit.item));
+    Some(others.take(count).filter_map(item).collect())
 }

@@ -3,11 +3,17 @@
 use std::collections::HashSet;
 
 use serde::Serialize;
-use stanchion_catalog::{AttributeValue, CatalogError, Image, Product, Status, group_revision};
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+use stanchion_catalog::{
+    AttributeValue, CatalogError, CategoryLink, Image, Product, Status, group_revision,
+};
 use stanchion_store::StoreError;
-use utoipa::ToSchema;
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
 
 use crate::availability::Supply;
+use crate::routes::search::SearchItem;
 use crate::{Availability, Products};
 
 /// The variants of a slug, with everything that a product page shows.
@@ -19,13 +25,79 @@ pub(crate) struct Group {
     revision: String,
     /// Best availability of any variant.
     availability: Availability,
+    /// Name of the first variant.
+    name: String,
+    #[serde(flatten)]
+    texts: Texts,
+    /// The category of the first variant with its ancestors, from the top level down, for breadcrumbs.
+    categories: Vec<CategoryLink>,
     /// Options with their values, in the order of the variants.
     options: Vec<GroupOption>,
     /// Ready images of all variants, in order. An image that several variants have occurs once.
     images: Vec<Image>,
     /// Variants by position, at most 2,048.
     variants: Vec<Variant>,
+    /// With the parameter `related`: other products of its category, featured ones first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Vec<SearchItem<'static>>>)]
+    related: Option<Vec<Box<RawValue>>>,
 }
+
+/// The texts of the first variant. The others usually share them.
+#[derive(Clone, PartialEq, Serialize, ToSchema)]
+#[schema(as = GroupTexts)]
+struct Texts {
+    /// Description as plain text.
+    description: String,
+    /// Formatted description, which is sanitized.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    description_html: Option<String>,
+    /// Title for search engines.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seo_title: Option<String>,
+    /// Summary for search engines.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seo_description: Option<String>,
+}
+
+impl Texts {
+    fn of(product: &Product) -> Self {
+        Self {
+            description: product.description.clone(),
+            description_html: product.description_html.clone(),
+            seo_title: product.seo_title.clone(),
+            seo_description: product.seo_description.clone(),
+        }
+    }
+}
+
+/// The JSON of a product, without the texts that it shares with its group.
+#[derive(Serialize)]
+struct GroupProduct(Value);
+
+impl GroupProduct {
+    fn new(product: &Product, shared: &Texts) -> Self {
+        let mut document = json!(product);
+        if let (Value::Object(fields), true) = (&mut document, Texts::of(product) == *shared) {
+            fields.retain(|name, _| !name.starts_with("description") && !name.starts_with("seo_"));
+        }
+        Self(document)
+    }
+}
+
+impl PartialSchema for GroupProduct {
+    fn schema() -> RefOr<Schema> {
+        let mut schema = Product::schema();
+        if let RefOr::T(Schema::Object(object)) = &mut schema {
+            object.required.retain(|name| name != "description");
+            let text = "A product in a group. Without `description`, its descriptions and its fields for search engines are the group's.";
+            object.description = Some(text.to_owned());
+        }
+        schema
+    }
+}
+
+impl ToSchema for GroupProduct {}
 
 /// An attribute that distinguishes variants.
 #[derive(Serialize, ToSchema)]
@@ -40,7 +112,7 @@ struct GroupOption {
 #[derive(Serialize, ToSchema)]
 struct Variant {
     availability: Availability,
-    product: Product,
+    product: GroupProduct,
 }
 
 impl Group {
@@ -52,9 +124,10 @@ impl Group {
     ) -> Result<Option<Self>, CatalogError> {
         let mut variants = products.catalog().variants(&[&slug]).await?;
         variants.retain(|variant| any_status || variant.status == Status::Active);
-        if variants.is_empty() {
+        let Some(first) = variants.first() else {
             return Ok(None);
-        }
+        };
+        let texts = Texts::of(first);
         let supply = Supply::of_products(products, &variants).await?;
         let levels = Vec::from_iter(
             variants
@@ -66,16 +139,20 @@ impl Group {
             slug,
             revision: group_revision(&variants),
             availability: best.unwrap_or(Availability::SoldOut),
+            name: first.name.clone(),
+            categories: products.catalog().category_path(&first.category).await?,
             options: options(&variants).map_err(|error| StoreError::Corrupt(error.to_string()))?,
             images: images(&variants),
             variants: variants
-                .into_iter()
+                .iter()
                 .zip(levels)
                 .map(|(product, availability)| Variant {
                     availability,
-                    product,
+                    product: GroupProduct::new(product, &texts),
                 })
                 .collect(),
+            texts,
+            related: None,
         }))
     }
 }
@@ -119,8 +196,6 @@ fn images(variants: &[Product]) -> Vec<Image> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]

@@ -7,25 +7,31 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt as _};
 use stanchion_catalog::{ExportOptions, Status};
-use stanchion_web::auth::Caller;
+use stanchion_web::auth::{Caller, Scope};
 use stanchion_web::extract::{Parameters, boolean, once, unknown};
-use stanchion_web::problem::Problem;
+use stanchion_web::problem::{Problem, ProblemKind};
 
 use super::import::JsonLines;
-use crate::Shop;
 use crate::problems::{ReadProblems, to_problem};
 use crate::routes::visibility::can_read_inactive;
+use crate::{Shop, export_sheet};
 
 /// Export all products
 ///
 /// The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If the
 /// database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
 /// export. Only callers with `catalog:write` get `private_attributes` and `components`.
+///
+/// With `format=csv` it is a file for spreadsheets, which an import accepts with any subset of its columns. It has the column `quantity` for
+/// callers with `stock:read`.
 #[utoipa::path(get, path = "/v1/products/export", tag = "catalog",
-    params(("complete" = Option<bool>, Query, description = "Whether the lines are complete products with `id` and `version`, as in \
+    params(
+        ("format" = Option<String>, Query, description = "`ndjson`, the default, or `csv`", pattern = "^(ndjson|csv)$"),
+        ("complete" = Option<bool>, Query, description = "Whether the lines are complete products with `id` and `version`, as in \
         `GET /v1/products/{id}`. An import ignores the additional fields")),
     responses(
-        (status = 200, description = "One `ProductInput` or `Product` per line", body = JsonLines, content_type = "application/x-ndjson"),
+        (status = 200, description = "One `ProductInput` or `Product` per line, or CSV",
+            content((JsonLines = "application/x-ndjson"), (JsonLines = "text/csv"))),
         ReadProblems,
     ))]
 pub(crate) async fn export_products(
@@ -33,10 +39,15 @@ pub(crate) async fn export_products(
     caller: Caller,
     parameters: Parameters,
 ) -> Result<Response, Problem> {
-    let mut complete = None;
+    let (mut complete, mut is_csv) = (None, None);
+    let invalid = |detail| Problem::new(ProblemKind::BAD_REQUEST).detail(detail);
     for (name, value) in parameters {
         match name.as_str() {
             "complete" => once(&mut complete, &name, boolean(&name, &value)?)?,
+            "format" if value == "csv" || value == "ndjson" => {
+                once(&mut is_csv, &name, value == "csv")?;
+            }
+            "format" => return Err(invalid("`format` must be one of: ndjson, csv")),
             _ => return Err(unknown(&name)),
         }
     }
@@ -49,7 +60,24 @@ pub(crate) async fn export_products(
         complete: complete.unwrap_or_default(),
         private: can_read_inactive(&caller),
     };
-    let mut chunks = Box::pin(shop.products.catalog().export_with(statuses, options));
+    let catalog = shop.products.catalog();
+    let (mut chunks, media_type) = match (is_csv, complete) {
+        (Some(true), Some(_)) => return Err(invalid("`complete` applies only to NDJSON")),
+        (Some(true), None) => {
+            let stock = caller
+                .scopes
+                .allows(Scope::StockRead)
+                .then(|| shop.products.stock().clone());
+            (
+                export_sheet(catalog, statuses, options.private, stock).boxed(),
+                "text/csv; charset=utf-8",
+            )
+        }
+        _ => (
+            catalog.export_with(statuses, options).boxed(),
+            "application/x-ndjson",
+        ),
+    };
     // If the database is unavailable, the first chunk fails, and the client gets a problem instead of an empty export.
     let first: Bytes = chunks
         .next()
@@ -58,5 +86,5 @@ pub(crate) async fn export_products(
         .map_err(to_problem)?
         .unwrap_or_default();
     let body = Body::from_stream(stream::iter([Ok(first)]).chain(chunks));
-    Ok(([(CONTENT_TYPE, "application/x-ndjson")], body).into_response())
+    Ok(([(CONTENT_TYPE, media_type)], body).into_response())
 }

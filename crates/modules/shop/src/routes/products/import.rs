@@ -70,8 +70,8 @@ type Outcome = Result<ImportReport, ImportError>;
 
 /// Import products
 ///
-/// The body is NDJSON, or the product CSV of Shopify or WooCommerce with at most 256 MiB. The first bytes decide. It can
-/// also be the inventory CSV of Shopify, which needs the scope `stock:write`.
+/// The body is NDJSON, or CSV with at most 256 MiB: our own, or the product export of Shopify or WooCommerce. The first bytes decide. It
+/// can also be the inventory CSV of Shopify, which needs the scope `stock:write`.
 ///
 /// NDJSON has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it
 /// changes only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while
@@ -86,7 +86,7 @@ type Outcome = Result<ImportReport, ImportError>;
             Missing fields then get their default values"),
         ("allow_duplicates" = Option<bool>, Query, description = "NDJSON: whether several lines can have the same SKU. The last \
             one wins. By default, only the first one is imported"),
-        ("currency" = Option<String>, Query, description = "Product CSV, required: ISO 4217 code of the prices"),
+        ("currency" = Option<String>, Query, description = "CSV: ISO 4217 code of the prices. Shopify and WooCommerce need it"),
         ("set_stock" = Option<bool>, Query, description = "CSV: whether quantities also apply to SKUs that exist already. It needs \
             the scope `stock:write`"),
         ("change_currency" = Option<bool>, Query, description = "CSV: whether stored products may get another currency. By default, \

@@ -6,7 +6,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use futures_util::TryFutureExt as _;
 use serde::Serialize;
-use stanchion_catalog::{ListQuery, Product, Sort, Status};
+use stanchion_catalog::{Catalog, CatalogError, ListQuery, Page, Product, Sort, Status};
 use stanchion_guard::Class;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::Parameters;
@@ -17,8 +17,8 @@ use crate::problems::{SearchProblems, to_problem};
 use crate::routes::cached_list::{cached_list, freshness, respond};
 use crate::routes::caching::{CacheHeaders, with_status};
 use crate::routes::search::{SearchParameters, SortName, need_for_latest};
-use crate::routes::visibility::can_read;
-use crate::search::Latest;
+use crate::routes::visibility::{can_read, can_read_inactive};
+use crate::search::{Latest, unknown_category};
 use crate::{ListKey, Shop, ShopError, Source, json};
 
 /// A page of products.
@@ -43,7 +43,8 @@ pub(crate) struct ProductPage {
         ("q" = Option<String>, Query, description = "Search text. All words must match, or the 16 most selective ones of a longer \
             text. An empty text lists all products"),
         ("sku" = Option<String>, Query, description = "Exact SKU; the page has one product at most"),
-        ("category" = Option<String>, Query, description = "Name of a category; includes its descendants and collections"),
+        ("category" = Option<String>, Query, description = "Name or slug of a category; includes its descendants and collections. \
+            An unknown one gets 400"),
         ("status" = Option<Vec<Status>>, Query, description = "One or more product statuses"),
         ("attribute" = Option<Vec<String>>, Query, description = "Required attributes, each as `NAME:VALUE`; at most 8 with \
             different names. `attr.NAME=VALUE` has the same meaning"),
@@ -76,7 +77,10 @@ pub(crate) async fn list_products(
         let nothing = json(&ProductPage::default()).map_err(to_problem)?;
         return Ok(request.respond_uncached(&shop, nothing));
     }
-    if !query.text.is_empty() || !query.attributes.is_empty() {
+    if !query.text.is_empty()
+        || !query.attributes.is_empty()
+        || query.sort == stanchion_search::Sort::Featured
+    {
         query.statuses = statuses.iter().map(Status::to_string).collect();
         return search(&shop, &caller, &request, &parameters).await;
     }
@@ -88,30 +92,56 @@ pub(crate) async fn list_products(
         limit: Some(query.limit as u32),
         cursor: parameters.cursor,
     };
+    let is_editor = can_read_inactive(&caller);
     let load = || {
         let (catalog, query) = (shop.products.catalog().clone(), query.clone());
         async move {
-            let page = catalog.list(&query).await?;
+            let page = list(&catalog, query, is_editor).await?;
             json(&ProductPage {
                 items: page.items,
                 next_cursor: page.next_cursor,
             })
         }
     };
-    let key = ListKey::Products(query.clone());
+    let key = match is_editor {
+        true => ListKey::EditorProducts(query.clone()),
+        false => ListKey::Products(query.clone()),
+    };
     cached_list(&shop, &caller, &request, &key, load).await
+}
+
+/// Lists a page from the database. Other callers than editors cannot tell a category without active products from an unknown one.
+async fn list(
+    catalog: &Catalog,
+    mut query: ListQuery,
+    is_editor: bool,
+) -> Result<Page, CatalogError> {
+    let Some(wanted) = query.category.clone() else {
+        return catalog.list(&query).await;
+    };
+    let known = catalog.category_path(&wanted).await?.pop();
+    query.category = Some(known.as_ref().map_or(&wanted, |it| &it.name).clone());
+    let page = catalog.list(&query).await?;
+    if !page.items.is_empty() || (is_editor && known.is_some()) {
+        return Ok(page);
+    }
+    (query.sku, query.cursor, query.limit) = (None, None, Some(1));
+    match catalog.list(&query).await?.items.is_empty() {
+        true => Err(unknown_category(&wanted)),
+        false => Ok(page),
+    }
 }
 
 fn sort_of(sort: stanchion_search::Sort) -> Sort {
     use stanchion_search::Sort::{
-        Name, NameDescending, Newest, Popular, Price, PriceDescending, Relevance,
+        Featured, Name, NameDescending, Newest, Popular, Price, PriceDescending, Relevance,
     };
     match sort {
         Name => Sort::Name,
         NameDescending => Sort::NameDescending,
         Price => Sort::Price,
         PriceDescending => Sort::PriceDescending,
-        Newest | Relevance => Sort::Newest,
+        Newest | Relevance | Featured => Sort::Newest,
         Popular => Sort::Popular,
     }
 }
@@ -125,9 +155,9 @@ async fn search(
 ) -> Result<Response, Problem> {
     let latest = need_for_latest(caller, request);
     let accepts_lag = latest != Latest::Required;
-    let cache = shop.products.cache();
+    let (cache, is_editor) = (shop.products.cache(), can_read_inactive(caller));
     let read = || {
-        let hits = read_hits(Arc::clone(shop), parameters.clone());
+        let hits = read_hits(Arc::clone(shop), parameters.clone(), is_editor);
         cache.admitted(Class::Lists, Some(caller), hits.map_err(Problem::from))
     };
     // The wait for the index needs no database, so it must not hold a slot.
@@ -140,6 +170,7 @@ async fn search(
     };
     let key = ListKey::Search {
         fingerprint: parameters.query.fingerprint(),
+        is_editor,
         limit: parameters.query.limit,
         cursor: parameters.cursor.clone(),
     };
@@ -162,16 +193,24 @@ async fn search(
 }
 
 /// Reads the hits of a search from the database, without those that have been deleted or hidden since.
-async fn read_hits(shop: Arc<Shop>, parameters: SearchParameters) -> Result<Bytes, ShopError> {
+async fn read_hits(
+    shop: Arc<Shop>,
+    parameters: SearchParameters,
+    is_editor: bool,
+) -> Result<Bytes, ShopError> {
     let SearchParameters { mut query, cursor } = parameters;
     let (search, cursor) = (&shop.search, cursor.as_deref());
     let index = search.index().await?;
-    let (results, mut next_cursor) = search.find(&index, query.clone(), cursor, ()).await?;
+    let (results, mut next_cursor) = search
+        .find(&index, query.clone(), (cursor, is_editor), ())
+        .await?;
     let ids: Vec<_> = results.hits.iter().map(|hit| hit.id).collect();
     let products = shop.products.catalog().page_of(&ids).await?;
     if products.len() < ids.len() {
         query.limit = products.len();
-        (_, next_cursor) = search.find(&index, query.clone(), cursor, ()).await?;
+        (_, next_cursor) = search
+            .find(&index, query.clone(), (cursor, is_editor), ())
+            .await?;
     }
     let is_visible = |product: &Product| query.statuses.contains(&product.status.to_string());
     let items = products.into_iter().flatten().filter(is_visible).collect();

@@ -17,7 +17,7 @@ const STOREFRONT_LIMIT: u32 = 24;
 const MAX_OFFSET: u32 = 1_000;
 /// Largest number of `attribute` parameters.
 const MAX_VALUES: usize = 100;
-const SORTS: [(&str, Sort); 7] = [
+const SORTS: [(&str, Sort); 8] = [
     ("name", Sort::Name),
     ("-name", Sort::NameDescending),
     ("price", Sort::Price),
@@ -25,6 +25,7 @@ const SORTS: [(&str, Sort); 7] = [
     ("newest", Sort::Newest),
     ("relevance", Sort::Relevance),
     ("popular", Sort::Popular),
+    ("featured", Sort::Featured),
 ];
 
 /// Name of a sort order, for the OpenAPI document.
@@ -151,7 +152,13 @@ impl SearchParameters {
         query.text = text
             .filter(|text: &String| !text.trim().is_empty())
             .unwrap_or_default();
-        query.sort = sort.unwrap_or_default();
+        query.sort = match (sort, &query.category) {
+            (Some(Sort::Featured), None) => {
+                return Err(invalid("`sort=featured` needs `category`"));
+            }
+            (None, Some(_)) if mode == Mode::Storefront && query.text.is_empty() => Sort::Featured,
+            _ => sort.unwrap_or_default(),
+        };
         Ok(Self { query, cursor })
     }
 

@@ -1,0 +1,518 @@
+//! The content that a storefront shows: descriptions, old slugs, featured products and categories.
+
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, FromWorld, Pending as _, World, id_of, product};
+
+on_both_databases! {
+    html_is_sanitized_on_each_write_and_follows_the_text
+    html_is_bounded
+    a_group_has_its_shared_texts_once
+    an_old_slug_leads_to_its_product_until_another_takes_it
+    featured_products_keep_their_place_and_reveal_no_draft
+    only_known_products_can_be_featured
+    a_category_is_found_by_its_slug_and_a_hidden_one_is_unknown
+    changes_of_categories_reach_only_editors
+    an_exported_sheet_changes_nothing_and_an_old_row_is_rejected
+}
+
+struct Shop {
+    world: World,
+    key: String,
+}
+
+impl FromWorld for Shop {
+    async fn from_world(world: World) -> Self {
+        let key = world.key(&Scope::ALL).await;
+        Self { world, key }
+    }
+}
+
+impl Shop {
+    async fn send(&self, method: Method, path: &str, body: Value) -> (StatusCode, Value) {
+        let request = match path.starts_with("/v1/categories") || method == Method::POST {
+            true => self.world.request(method, path),
+            false => self.world.overwrite(method, path),
+        };
+        let response = request.bearer_auth(&self.key).json(&body).fetch().await;
+        (response.status(), response.json().await.unwrap_or_default())
+    }
+
+    async fn write(&self, method: Method, path: &str, body: Value) -> Value {
+        let (status, body) = self.send(method, path, body).await;
+        assert!(status.is_success(), "{path}: {body}");
+        body
+    }
+
+    /// Creates an active product in `Home/Lamps` whose slug is its SKU, with further fields. Returns its path.
+    async fn create(&self, sku: &str, fields: Value) -> String {
+        let mut new = product(sku, "active");
+        (new["slug"], new["category"]) = (sku.into(), "Home/Lamps".into());
+        new.as_object_mut()
+            .unwrap()
+            .extend(fields.as_object().unwrap().clone());
+        format!(
+            "/v1/products/{}",
+            id_of(&self.write(Method::POST, "/v1/products", new).await)
+        )
+    }
+
+    async fn rename(&self, slug: &str, new: &str) {
+        self.write(
+            Method::PATCH,
+            &format!("/v1/groups/{slug}"),
+            json!({"slug": new}),
+        )
+        .await;
+    }
+
+    /// Reads the newest state without a key.
+    async fn public(&self, path: &str) -> (u16, Value) {
+        let response = self
+            .world
+            .get(path)
+            .header("cache-control", "no-cache, stale-if-error=0")
+            .fetch()
+            .await;
+        (response.status().as_u16(), response.json().await.unwrap())
+    }
+
+    async fn slugs(&self, query: &str) -> String {
+        let (_, page) = self.public(&format!("/v1/search?{query}")).await;
+        let items = page["items"].as_array().unwrap_or_else(|| panic!("{page}"));
+        Vec::from_iter(items.iter().map(|it| it["slug"].as_str().unwrap())).join(" ")
+    }
+
+    async fn import(&self, query: &str, file: &str) -> String {
+        let path = format!("/v1/products/import?{query}");
+        self.world
+            .post_as(&self.key, &path)
+            .body(file.to_owned())
+            .read_text()
+            .await
+    }
+}
+
+async fn html_is_sanitized_on_each_write_and_follows_the_text(shop: Shop) {
+    let hostile =
+        "<ul><li onclick=steal()>Warm &amp; soft</li><li>Wool</li></ul><script>steal()</script>";
+    let formatted = json!([
+        "Warm & soft\nWool",
+        "<ul><li>Warm &amp; soft</li><li>Wool</li></ul>"
+    ]);
+    let path = shop
+        .create("a", json!({"description": "", "description_html": hostile}))
+        .await;
+    let texts = async || {
+        let (_, product) = shop.public(&path).await;
+        json!([product["description"], product["description_html"]])
+    };
+    assert_eq!(texts().await, formatted);
+    shop.write(Method::PATCH, &path, json!({"name": "Scarf"}))
+        .await;
+    assert_eq!(texts().await, formatted);
+    let mut whole = product("a", "active");
+    (
+        whole["slug"],
+        whole["description"],
+        whole["description_html"],
+    ) = ("a".into(), "".into(), hostile.into());
+    for way in ["patch", "put", "group", "ndjson", "sheet", "shopify"] {
+        shop.write(Method::PATCH, &path, json!({"description": "1 < 2"}))
+            .await;
+        assert_eq!(texts().await, json!(["1 < 2", null]));
+        let patch = json!({"description_html": hostile});
+        match way {
+            "patch" => drop(shop.write(Method::PATCH, &path, patch).await),
+            "put" => drop(shop.write(Method::PUT, &path, whole.clone()).await),
+            "group" => drop(shop.write(Method::PATCH, "/v1/groups/a", patch).await),
+            "ndjson" => drop(
+                shop.import(
+                    "",
+                    &json!({"sku": "a", "description_html": hostile}).to_string(),
+                )
+                .await,
+            ),
+            "sheet" => drop(
+                shop.import("", &format!("sku,description_html\na,{hostile}"))
+                    .await,
+            ),
+            _ => drop(
+                shop.import(
+                    "currency=EUR",
+                    &format!("Handle,Body (HTML),Variant SKU\na,{hostile},a"),
+                )
+                .await,
+            ),
+        }
+        assert_eq!(texts().await, formatted, "{way}");
+    }
+    shop.write(Method::PATCH, &path, json!({"description_html": null}))
+        .await;
+    assert_eq!(texts().await, json!(["Warm & soft\nWool", null]));
+}
+
+async fn html_is_bounded(shop: Shop) {
+    let path = shop.create("a", json!({})).await;
+    for (html, status) in [
+        ("<p>long</p>".repeat(4_000), 200),
+        ("x".repeat(100_001), 422),
+        ("<b>".repeat(10_001), 422),
+    ] {
+        assert_eq!(
+            shop.send(Method::PATCH, &path, json!({"description_html": html}))
+                .await
+                .0,
+            status
+        );
+    }
+}
+
+async fn a_group_has_its_shared_texts_once(shop: Shop) {
+    for (position, text) in ["<p>Shared</p>", "<p>Shared</p>", "<p>Own</p>"]
+        .into_iter()
+        .enumerate()
+    {
+        let fields = json!({"slug": "tee", "position": position, "description": "", "description_html": text, "seo_title": "Tee"});
+        shop.create(&format!("T{position}"), fields).await;
+    }
+    shop.create("other", json!({})).await;
+    shop.slugs("").await;
+    let (_, group) = shop.public("/v1/groups/tee?related=3").await;
+    assert_eq!(group.to_string().matches("Shared").count(), 2, "{group}");
+    assert_eq!(
+        [
+            &group["description"],
+            &group["description_html"],
+            &group["seo_title"]
+        ],
+        ["Shared", "<p>Shared</p>", "Tee"]
+    );
+    assert_eq!(
+        group["variants"][2]["product"]["description_html"],
+        "<p>Own</p>"
+    );
+    let path = json!([{"name": "Home", "label": "Home", "slug": "home"}, {"name": "Home/Lamps", "label": "Lamps", "slug": "home-lamps"}]);
+    assert_eq!(group["categories"], path);
+    assert_eq!(
+        (&group["related"][0]["slug"], &group["related"][1]),
+        (&json!("other"), &Value::Null)
+    );
+    shop.write(
+        Method::PATCH,
+        "/v1/categories/Home",
+        json!({"label": "Living"}),
+    )
+    .await;
+    assert_eq!(
+        shop.public("/v1/groups/tee").await.1["categories"][0]["label"],
+        "Living"
+    );
+    let (_, cart) = shop.public("/v1/availability?sku=T1&details=true").await;
+    assert_eq!(cart["items"][0]["variant"]["slug"], "tee");
+}
+
+async fn an_old_slug_leads_to_its_product_until_another_takes_it(shop: Shop) {
+    let found = async |slug: &str| {
+        let request = shop.world.get(&format!("/v1/groups/{slug}"));
+        let response = request.header("cache-control", "no-cache").fetch().await;
+        let path = match response.status() {
+            StatusCode::MOVED_PERMANENTLY => response
+                .url()
+                .join(response.headers()["location"].to_str().unwrap())
+                .unwrap(),
+            _ => response.url().clone(),
+        };
+        shop.public(path.path()).await.1["slug"].clone()
+    };
+    let path = shop.create("s0", json!({})).await;
+    assert_eq!(found("s0").await, "s0");
+    for number in 0..8 {
+        shop.rename(&format!("s{number}"), &format!("s{}", number + 1))
+            .await;
+    }
+    shop.import("", r#"{"sku": "s0", "slug": "лампа"}"#).await;
+    assert_eq!([found("s0").await, found("s8").await], ["лампа"; 2]);
+    let other = shop.create("s1", json!({"status": "draft"})).await;
+    assert_eq!(found("s1").await, "лампа");
+    shop.write(Method::PATCH, &other, json!({"status": "active"}))
+        .await;
+    assert_eq!([found("s0").await, found("s1").await], ["лампа", "s1"]);
+    shop.write(Method::PATCH, &path, json!({"slug": "s0"}))
+        .await;
+    assert_eq!([found("s0").await, found("лампа").await], ["s0"; 2]);
+    shop.write(
+        Method::PATCH,
+        &path,
+        json!({"slug": "secret", "status": "draft"}),
+    )
+    .await;
+    assert_eq!(shop.public("/v1/groups/s0").await.0, 404);
+    let moved = shop
+        .world
+        .get_as(&shop.key, "/v1/groups/s0?related=2")
+        .fetch()
+        .await;
+    assert_eq!(moved.headers()["location"], "secret?related=2");
+    shop.write(Method::DELETE, &path, Value::Null).await;
+    assert_eq!(
+        shop.world.get_as(&shop.key, "/v1/groups/s0").status().await,
+        404
+    );
+}
+
+async fn featured_products_keep_their_place_and_reveal_no_draft(shop: Shop) {
+    let mut paths = Vec::new();
+    for (slug, status) in [
+        ("a", "active"),
+        ("b", "active"),
+        ("c", "active"),
+        ("d", "active"),
+        ("secret", "draft"),
+    ] {
+        paths.push(
+            shop.create(
+                slug,
+                json!({"status": status, "attributes": {"even": slug == "b" || slug == "d"}}),
+            )
+            .await,
+        );
+    }
+    let feature = async |slugs: Value| {
+        shop.send(
+            Method::PATCH,
+            "/v1/categories/Home",
+            json!({"featured": slugs}),
+        )
+        .await
+    };
+    assert_eq!(shop.slugs("category=home").await, "d c b a");
+    assert_eq!(
+        feature(json!(["b", "secret", "a"])).await.1["featured"],
+        json!(["b", "secret", "a"])
+    );
+    assert_eq!(shop.slugs("category=home").await, "b a d c");
+    assert_eq!(
+        shop.slugs("category=home&attribute=even:false").await,
+        "a c"
+    );
+    assert_eq!(shop.slugs("category=home&sort=newest").await, "d c b a");
+
+    shop.rename("b", "bee").await;
+    shop.create("new", json!({"slug": "b"})).await;
+    assert_eq!(shop.slugs("category=home").await, "bee a b d c");
+    assert_eq!(
+        shop.public("/v1/categories").await.1["items"][0]["featured"],
+        json!(["bee", "a"])
+    );
+    shop.write(Method::DELETE, &paths[0], Value::Null).await;
+    let saved = shop
+        .write(
+            Method::PATCH,
+            "/v1/categories/Home",
+            json!({"label": "Start"}),
+        )
+        .await;
+    assert_eq!(saved["featured"], json!(["bee", "secret"]));
+    assert_eq!(
+        shop.public("/v1/categories/home").await.1["featured"],
+        json!(["bee"])
+    );
+    feature(Value::Null).await;
+    assert_eq!(shop.slugs("category=home").await, "b d c bee");
+    assert_eq!(shop.public("/v1/search?sort=featured").await.0, 400);
+}
+
+async fn only_known_products_can_be_featured(shop: Shop) {
+    shop.create("a", json!({})).await;
+    let feature = async |slugs: Value| {
+        shop.send(
+            Method::PATCH,
+            "/v1/categories/Home",
+            json!({"featured": slugs}),
+        )
+        .await
+    };
+    let (status, problem) = feature(json!(["a", "nothing", "a"])).await;
+    assert_eq!(
+        (status.as_u16(), problem["errors"].as_array().map(Vec::len)),
+        (422, Some(2)),
+        "{problem}"
+    );
+    assert_eq!(feature(json!(vec!["a"; 501])).await.0, 422);
+}
+
+async fn a_category_is_found_by_its_slug_and_a_hidden_one_is_unknown(shop: Shop) {
+    shop.create("a", json!({})).await;
+    shop.create("b", json!({"category": "Spring", "status": "draft"}))
+        .await;
+    let (_, page) = shop.public("/v1/search?category=home-lamps").await;
+    let home = json!({"name": "Home", "label": "Home", "slug": "home"});
+    let lamps = json!({"name": "Home/Lamps", "label": "Lamps", "slug": "home-lamps", "description": "", "ancestors": [home]});
+    assert_eq!(page["category"], lamps);
+    for route in [
+        "search?",
+        "products?status=active&",
+        "products?status=active&q=a&",
+    ] {
+        let path = |category: &str| format!("/v1/{route}category={category}");
+        assert_eq!(
+            shop.public(&path("home")).await.1["items"][0]["sku"],
+            "a",
+            "{route}"
+        );
+        // The editor's empty page must not reach the cache of the shoppers.
+        assert_eq!(
+            shop.world.get_as(&shop.key, &path("spring")).status().await,
+            200,
+            "{route}"
+        );
+        assert_eq!(
+            shop.world.get_as(&shop.key, &path("autumn")).status().await,
+            400,
+            "{route}"
+        );
+        let ((status, hidden), (_, unknown)) = (
+            shop.public(&path("spring")).await,
+            shop.public(&path("autumn")).await,
+        );
+        assert_eq!(
+            (
+                status,
+                hidden["detail"].to_string().replace("spring", "autumn")
+            ),
+            (400, unknown["detail"].to_string()),
+            "{route}"
+        );
+    }
+    assert_eq!(
+        shop.public("/v1/search?category=home&q=nothing").await.1["total"],
+        0
+    );
+    assert_eq!(
+        shop.public("/v1/products?category=home&sku=nothing")
+            .await
+            .0,
+        200
+    );
+}
+
+async fn changes_of_categories_reach_only_editors(shop: Shop) {
+    let start = shop
+        .world
+        .get_as(&shop.key, "/v1/changes?after=now")
+        .read_json()
+        .await;
+    let path = format!(
+        "/v1/changes?wait_seconds=0&after={}",
+        start["next_cursor"].as_str().unwrap()
+    );
+    shop.create("a", json!({})).await;
+    shop.write(Method::PUT, "/v1/categories/Empty", json!({}))
+        .await;
+    shop.write(
+        Method::PATCH,
+        "/v1/categories/Empty",
+        json!({"position": 1}),
+    )
+    .await;
+    shop.write(Method::DELETE, "/v1/categories/Empty", Value::Null)
+        .await;
+    let only = format!("{path}&topic=category");
+    let has_all = async || {
+        let page = shop.world.get_as(&shop.key, &only).read_json().await;
+        let changes = Vec::from_iter(
+            page["items"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|it| json!([it["key"], it["kind"]])),
+        );
+        json!(changes)
+            == json!([
+                ["Home", "created"],
+                ["Home/Lamps", "created"],
+                ["Empty", "created"],
+                ["Empty", "updated"],
+                ["Empty", "deleted"]
+            ])
+    };
+    stanchion_testkit::eventually("the feed has the categories", crate::world::SOON, has_all).await;
+    let reader = shop.world.key(&[Scope::CatalogRead]).await;
+    shop.world
+        .get_as(&reader, &only)
+        .fetch()
+        .refused(403, "forbidden")
+        .await;
+    assert!(
+        !shop
+            .world
+            .get_as(&reader, &path)
+            .read_text()
+            .await
+            .contains("category")
+    );
+}
+
+async fn an_exported_sheet_changes_nothing_and_an_old_row_is_rejected(shop: Shop) {
+    let attributes = json!({"size": 42, "fit": "42", "ratio": 1.5, "new": true, "tags": ["a | b", "=c"], "note": " two\r\nlines "});
+    let fields = json!({"name": "=1+1", "attributes": attributes, "private_attributes": {"cost": 7}, "barcode": "0012345678905",
+        "description": "", "description_html": "<p>One, \"two\"</p>", "collections": ["Hats, caps"]});
+    let path = shop.create("00123", fields).await;
+    shop.create(
+        "b",
+        json!({"status": "draft", "price": {"amount": 1299, "currency": "KWD"}}),
+    )
+    .await;
+    shop.write(
+        Method::POST,
+        "/v1/stock/00123/adjustments",
+        json!({"delta": 3}),
+    )
+    .await;
+    let export = async |key: &str| {
+        shop.world
+            .get_as(key, "/v1/products/export?format=csv")
+            .read_text()
+            .await
+    };
+    let file = export(&shop.key).await;
+    assert!(
+        file.contains(",'00123,'=1+1,active,")
+            && file.contains(",EUR,3,yes,")
+            && file.contains("private:cost"),
+        "{file}"
+    );
+    for query in ["", "set_stock=true"] {
+        let report = shop.import(query, &file).await;
+        assert!(report.contains(r#""unchanged":2,"failed":0"#), "{report}");
+    }
+    assert_eq!(export(&shop.key).await, file);
+    let public = export(&shop.world.key(&[Scope::CatalogRead]).await).await;
+    assert!(
+        ["private:", "quantity", "draft"]
+            .iter()
+            .all(|it| !public.contains(it)),
+        "{public}"
+    );
+
+    let id = path.trim_start_matches("/v1/products/");
+    assert!(
+        shop.import("", &format!("id,version,price\n{id},1,8.5"))
+            .await
+            .contains(r#""updated":1"#)
+    );
+    for (file, reason) in [
+        (file.clone(), "has changed since"),
+        (format!("id,sku,price\n{id},123,1"), "is not the SKU"),
+    ] {
+        let report = shop.import("", &file).await;
+        assert!(
+            report.contains(reason) && report.contains(r#""updated":0"#),
+            "{report}"
+        );
+    }
+    assert_eq!(shop.public(&path).await.1["price"]["amount"], 850);
+}

@@ -1,0 +1,113 @@
+//! An export that LibreOffice has opened and saved.
+
+use std::process::Command;
+
+use serde_json::{Value, json};
+use stanchion_testkit::{TempDir, data};
+
+use super::run;
+use crate::process::{finish, import, stanchion, succeed};
+
+/// Texts that a spreadsheet takes for numbers, dates or formulas, and some that only look like them.
+const TEXTS: [&str; 30] = [
+    "00123",
+    "123",
+    "1E5",
+    "4006381333931",
+    "1/2",
+    "1-2",
+    "10-12",
+    "1.50",
+    "1,5",
+    "1,000",
+    "5%",
+    "$5",
+    "(5)",
+    "12:30",
+    "3 PM",
+    "May 5",
+    "SEPT2",
+    "2030-01-31",
+    "2030-01-31T10:00:00",
+    "1 1/2",
+    "TRUE",
+    "=1+1",
+    "+49 30",
+    "-5",
+    "@home",
+    "'7",
+    "'Tis",
+    "a \"b\", c",
+    "Café ½ 東京",
+    "#N/A",
+];
+
+fn products() -> Vec<u8> {
+    let product = |(at, text): (usize, &str)| {
+        let currency = ["EUR", "JPY", "KWD"][at % 3];
+        json!({
+            "sku": text, "name": text, "category": text, "description": format!("{text}\r\n\tnext  line "), "barcode": "0012345678905",
+            "price": {"amount": 1_100 + 10 * at, "currency": currency}, "compare_at_amount": 10_i64.pow(at as u32 % 16),
+            "attributes": {"text": text, "list": [text, 1], "number": at as f64 / 8.0, "flag": at % 2 == 0},
+            "private_attributes": {"note": text},
+        })
+    };
+    let mut lines = Vec::from_iter(TEXTS.into_iter().enumerate().map(product));
+    lines[0]["description_html"] = "<p>long</p>\n".repeat(4_000).into();
+    [
+        String::from_iter(lines.iter().map(|it| format!("{it}\n"))).into_bytes(),
+        data::retail_products().1,
+    ]
+    .concat()
+}
+
+#[tokio::test]
+#[ignore = "needs LibreOffice"]
+async fn slow_a_file_that_a_spreadsheet_has_saved_alters_no_product() {
+    let directory = TempDir::new().expect("a directory");
+    let shop = || stanchion(directory.path());
+    import(shop(), &products()).await;
+    let before = succeed(shop().arg("export")).await;
+    succeed(shop().args(["export", "--output", "products.csv"])).await;
+    // Commas, quotes and UTF-8, with the numbers of the United States and of Germany, and with the detection of dates.
+    for (language, is_lossless) in [(1033, true), (1031, false)] {
+        let mut office = Command::new("soffice");
+        office
+            .current_dir(directory.path())
+            .env("HOME", directory.path());
+        office.args([
+            "--headless",
+            &format!("--infilter=CSV:44,34,76,1,,{language},false,true"),
+        ]);
+        office.args([
+            "--convert-to",
+            "csv:Text - txt - csv (StarCalc):44,34,76",
+            "--outdir",
+            "saved",
+            "products.csv",
+        ]);
+        let (has_succeeded, output) = run(&mut office);
+        assert!(has_succeeded, "{output}");
+        let read = |name: &str| std::fs::read(directory.path().join(name)).expect("a file");
+        assert_ne!(read("saved/products.csv"), read("products.csv"));
+
+        let (_, running) = finish(shop().args(["import", "saved/products.csv", "--json"])).await;
+        let printed = running.stdout();
+        let report: Value = printed
+            .lines()
+            .last()
+            .and_then(|it| it.parse().ok())
+            .expect("a report");
+        let counts = ["created", "updated", "lines"].map(|it| &report["summary"][it]);
+        assert_eq!(
+            counts,
+            [0, 0, TEXTS.len() + data::RETAIL_PRODUCTS],
+            "{printed}"
+        );
+        assert!(
+            !is_lossless || report["summary"]["failed"] == 0,
+            "{printed}"
+        );
+        assert_eq!(succeed(shop().arg("export")).await, before);
+    }
+}
