@@ -35,3 +35,18 @@ export function price({ price: { amount, currency }, compare_at_amount: before, 
   const now = h("span", { class: isReduced && "reduced" }, money(amount, currency));
   return h("p", { class: "price" }, now, isReduced && h("s", {}, money(before, currency)));
 }
+
+export const categoryLink = ({ label, slug }) => h("a", { href: `?${new URLSearchParams({ category: slug })}` }, label);
+
+export const breadcrumbs = (categories) => h("nav", { class: "breadcrumbs", "aria-label": "Breadcrumbs" }, categories.map(categoryLink));
+
+export const productLink = ({ id, slug, sku }) => `?${new URLSearchParams(slug ? { product: slug, sku } : { id })}`;
+
+// Shows an item of a search.
+export function card(item) {
+  return h("li", {}, h("a", { class: "card", href: productLink(item) },
+    photo(item.image, item.name, "(max-width: 760px) 45vw, 240px"),
+    item.availability !== "in_stock" && h("span", { class: `badge ${item.availability}` }, AVAILABILITY[item.availability]),
+    h("h2", {}, item.name),
+    price(item)));
+}

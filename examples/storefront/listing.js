@@ -1,7 +1,7 @@
 // Listing, category page and search. All of them are one `GET /v1/search`, and use its parameters in their own URL.
 import { get } from "./api.js";
 import { CURRENCY, FACETS } from "./config.js";
-import { AVAILABILITY, h, heading, photo, price } from "./elements.js";
+import { breadcrumbs, card, h, heading } from "./elements.js";
 import { amountPattern, toMajor, toMinor } from "./money.js";
 
 const PAGE_SIZE = 24;
@@ -10,7 +10,9 @@ const MAX_OFFSET = 1000;
 // Number of values of a facet that are visible at first.
 const SHOWN_VALUES = 6;
 const FILTERS = ["category", "attribute", "price_min", "price_max", "in_stock"];
+export const LISTING_PARAMETERS = ["q", "sort", "offset", ...FILTERS];
 const SORTS = {
+  featured: "Featured",
   relevance: "Best match",
   newest: "Newest",
   popular: "Most popular",
@@ -21,9 +23,9 @@ const SORTS = {
 
 export async function listing(parameters) {
   // The API rejects unknown parameters, such as those that advertisements add to a link.
-  const known = ["q", "sort", "offset", ...FILTERS];
-  const state = new URLSearchParams([...parameters].filter(([name, value]) => known.includes(name) && value));
-  const sort = state.get("sort") ?? (state.has("q") ? "relevance" : "newest");
+  const state = new URLSearchParams([...parameters].filter(([name, value]) => LISTING_PARAMETERS.includes(name) && value));
+  const sorts = Object.keys(SORTS).filter((it) => (it !== "relevance" || state.has("q")) && (it !== "featured" || state.has("category")));
+  const sort = sorts.find((it) => it === state.get("sort")) ?? (state.has("q") ? "relevance" : sorts[0]);
   const query = new URLSearchParams(state);
   query.set("sort", sort);
   query.set("limit", PAGE_SIZE);
@@ -33,10 +35,12 @@ export async function listing(parameters) {
 
   const total = h("p", { class: "total" }, `${result.total.toLocaleString("en")} ${result.total === 1 ? "product" : "products"}`);
   const results = h("section", {},
-    h("div", { class: "toolbar" }, h("h1", {}, title(state, result)), total, sorter(state, sort)),
+    result.category && breadcrumbs(result.category.ancestors),
+    h("div", { class: "toolbar" }, h("h1", {}, title(state, result)), total, sorter(state, sorts, sort)),
     corrections(state, result),
     result.total === 0 && h("p", { class: "notice" }, "Nothing matches. Try other words or fewer filters."),
     h("ul", { class: "grid" }, result.items.map(card)),
+    result.similar.length > 0 && [h("h2", {}, "Similar products"), h("ul", { class: "grid similar" }, result.similar.map(card))],
     pagination(state, result.total));
   return h("div", { class: "listing" }, filters(state, result), results);
 }
@@ -48,20 +52,17 @@ function link(state, changes) {
     next.delete(name);
     for (const value of [values ?? []].flat()) next.append(name, value);
   }
-  return `?${next}`;
+  // A URL without parameters is the home page.
+  return `?${String(next) || "sort=newest"}`;
 }
 
-function title(state, { facets }) {
-  if (state.has("q")) return `Results for “${state.get("q")}”`;
-  const name = state.get("category");
-  const categories = facets.find((facet) => facet.name === "category")?.values ?? [];
-  return categories.find((it) => it.value === name)?.label ?? name ?? "All products";
+function title(state, { category }) {
+  return state.has("q") ? `Results for “${state.get("q")}”` : (category?.label ?? "All products");
 }
 
-function sorter(state, sort) {
-  const sorts = Object.entries(SORTS).filter(([value]) => value !== "relevance" || state.has("q"));
+function sorter(state, sorts, sort) {
   const onchange = (event) => location.assign(link(state, { sort: event.target.value }));
-  const options = sorts.map(([value, label]) => h("option", { value, selected: value === sort }, label));
+  const options = sorts.map((value) => h("option", { value, selected: value === sort }, SORTS[value]));
   return h("select", { "aria-label": "Sort by", onchange }, options);
 }
 
@@ -73,15 +74,6 @@ function corrections(state, { corrected_words: corrected, dropped_words: dropped
   return h("p", { class: "corrections" },
     corrected.length > 0 && ["Did you mean ", h("a", { href: link(state, { q }) }, q), "? These are its results. "],
     dropped.length > 0 && `No product has all words. Missing: ${dropped.join(", ")}.`);
-}
-
-function card(item) {
-  const target = new URLSearchParams(item.slug ? { product: item.slug, sku: item.sku } : { id: item.id });
-  return h("li", {}, h("a", { class: "card", href: `?${target}` },
-    photo(item.image, item.name, "(max-width: 760px) 45vw, 240px"),
-    item.availability !== "in_stock" && h("span", { class: `badge ${item.availability}` }, AVAILABILITY[item.availability]),
-    h("h2", {}, item.name),
-    price(item)));
 }
 
 function filters(state, result) {
@@ -99,12 +91,14 @@ function filters(state, result) {
 function facet(state, { name, values }) {
   const isCategory = name === "category";
   const parameter = isCategory ? "category" : "attribute";
-  const selected = state.getAll(parameter);
+  // The server ignores the case of values, so it says which ones are selected.
+  const ofOtherFacets = isCategory ? [] : state.getAll(parameter).filter((it) => !it.startsWith(`${name}:`));
+  const filterOf = ({ value, slug }) => slug ?? `${name}:${value}`;
+  const selected = values.filter((it) => it.selected && !isCategory).map(filterOf);
   const [shown, more] = [[], []];
-  for (const { value, label, count } of values) {
-    const filter = isCategory ? value : `${name}:${value}`;
-    const isSelected = selected.includes(filter);
-    const others = isCategory ? [] : selected.filter((it) => it !== filter);
+  for (const { value, label, slug, count, selected: isSelected = false } of values) {
+    const filter = filterOf({ value, slug });
+    const others = [...ofOtherFacets, ...selected.filter((it) => it !== filter)];
     const href = link(state, { [parameter]: isSelected ? others : [...others, filter] });
     (isSelected || shown.length < SHOWN_VALUES ? shown : more).push(choice(label ?? value, isSelected, href, count));
   }

@@ -1,6 +1,7 @@
 // Product page. One response has all variants, so the picker needs no further request.
 import { get } from "./api.js";
-import { AVAILABILITY, h, heading, photo, price } from "./elements.js";
+import { addToCart } from "./cart.js";
+import { AVAILABILITY, breadcrumbs, card, h, heading, photo, price } from "./elements.js";
 
 export async function product(parameters) {
   const group = await load(parameters);
@@ -14,14 +15,16 @@ export async function product(parameters) {
     document.getElementById(button).focus();
   };
   show(group.variants.find((it) => it.product.sku === parameters.get("sku")) ?? group.variants[0]);
-  return page;
+  document.querySelector("meta[name=description]").content = group.seo_description ?? group.description.slice(0, 160);
+  const related = group.related.length > 0 && [h("h2", {}, "You may also like"), h("ul", { class: "grid" }, group.related.map(card))];
+  return h("div", { "data-title": group.seo_title }, page, related);
 }
 
 // A product without a slug belongs to no group. Its own JSON never contains stock, so its page shows no availability.
 async function load(parameters) {
-  if (parameters.has("product")) return get(`/v1/groups/${encodeURIComponent(parameters.get("product"))}`);
+  if (parameters.has("product")) return get(`/v1/groups/${encodeURIComponent(parameters.get("product"))}?related=4`);
   const product = await get(`/v1/products/${encodeURIComponent(parameters.get("id"))}`);
-  return { options: [], images: [], variants: [{ product }] };
+  return { ...product, categories: [], options: [], images: [], related: [], variants: [{ product }] };
 }
 
 // Shows the images of the variant, or else those of the whole group.
@@ -36,12 +39,13 @@ function details(group, variant, select) {
   const facts = Object.entries(product.attributes).filter(([name]) => !group.options.some((option) => option.name === name));
   const text = (value) => (typeof value === "boolean" ? (value ? "Yes" : "No") : [value].flat().join(", "));
   return h("div", {},
-    h("a", { href: `?${new URLSearchParams({ category: product.category })}` }, heading(product.category)),
+    breadcrumbs(group.categories),
     h("h1", {}, product.name),
     price(product),
     availability && h("p", { class: `availability ${availability}` }, AVAILABILITY[availability]),
     group.options.map((option) => picker(group, option, variant, select)),
-    h("p", { class: "description" }, plainText(product.description ?? "")),
+    h("button", { class: "buy", disabled: availability === "sold_out", onclick: () => addToCart(product.sku) }, "Add to cart"),
+    description("description" in product ? product : group),
     h("dl", {}, [...facts, ["SKU", product.sku]].map(([name, value]) => [h("dt", {}, heading(name)), h("dd", {}, text(value))])));
 }
 
@@ -62,10 +66,9 @@ function picker(group, { name, values }, current, select) {
   return h("fieldset", { class: "options", name }, h("legend", {}, heading(name)), buttons);
 }
 
-// Descriptions often contain HTML. A document of `DOMParser` runs no script and loads nothing, and only its text is used.
-function plainText(html) {
-  const { body } = new DOMParser().parseFromString(html, "text/html");
-  for (const element of body.querySelectorAll("script, style")) element.remove();
-  for (const element of body.querySelectorAll("p, li, br")) element.after("\n");
-  return body.textContent.trim();
+// The server sanitizes `description_html`, so it is the only field that may be inserted as HTML. `description` is plain text.
+function description({ description: text, description_html: html }) {
+  const element = h("div", { class: html ? "description" : "description plain" }, text);
+  if (html) element.innerHTML = html;
+  return element;
 }

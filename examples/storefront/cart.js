@@ -1,0 +1,86 @@
+// The cart lives in the browser. Its page gets names, prices and availability in one request, and `server.js` checks it out.
+import { get } from "./api.js";
+import { AVAILABILITY, h, photo, price, productLink } from "./elements.js";
+import { money } from "./money.js";
+
+const read = () => JSON.parse(localStorage.cart ?? '{"lines": []}');
+
+// Each changed cart is a new order. An unchanged one keeps its id, so that its checkout can be repeated.
+function write(lines) {
+  localStorage.cart = JSON.stringify({ order: crypto.randomUUID(), lines });
+  showCount();
+}
+
+export function showCount() {
+  const count = read().lines.reduce((sum, line) => sum + line.quantity, 0);
+  document.querySelector(".cart-link").textContent = count > 0 ? `Cart (${count})` : "Cart";
+}
+
+export function addToCart(sku) {
+  const { lines } = read();
+  const line = lines.find((it) => it.sku === sku);
+  if (line) line.quantity += 1;
+  write(line ? lines : [...lines, { sku, quantity: 1 }]);
+}
+
+export async function cart() {
+  const skus = read().lines.map((line) => ["sku", line.sku]);
+  const { items } = skus.length > 0 ? await get(`/v1/availability?${new URLSearchParams([...skus, ["details", true]])}`) : { items: [] };
+  const offers = new Map(items.map((offer) => [offer.sku, offer]));
+  const page = h("section", { class: "cart" });
+
+  function show(message) {
+    const { lines } = read();
+    const remove = (sku) => {
+      write(lines.filter((line) => line.sku !== sku));
+      show();
+    };
+    const content = lines.length === 0
+      ? [h("p", { class: "notice" }, "Your cart is empty.")]
+      : [
+        h("ul", {}, lines.map((line) => row(line, offers.get(line.sku), remove))),
+        h("p", { class: "sum" }, `Total: ${total(lines, offers)}`),
+        h("button", { class: "buy", onclick: async (event) => show(await checkout(event.target, offers)) }, "Check out"),
+      ];
+    page.replaceChildren(h("h1", {}, "Cart"), h("p", { role: "status" }, message), ...content);
+  }
+  show();
+  return page;
+}
+
+// A product that is no longer for sale has no offer.
+function row({ sku, quantity }, offer, remove) {
+  const { variant } = offer ?? {};
+  const options = variant?.options?.map((name) => variant.attributes[name]).join(", ");
+  return h("li", {},
+    photo(variant?.image, variant?.name ?? sku, "80px"),
+    h("div", {},
+      variant ? h("a", { href: productLink(variant) }, variant.name) : sku,
+      h("p", {}, [options, `Quantity: ${quantity}`, AVAILABILITY[offer?.availability ?? "sold_out"]].filter(Boolean).join(" · "))),
+    offer && price(offer),
+    h("button", { onclick: () => remove(sku) }, "Remove"));
+}
+
+function total(lines, offers) {
+  const sums = new Map();
+  for (const { sku, quantity } of lines.filter((line) => offers.has(line.sku))) {
+    const { amount, currency } = offers.get(sku).price;
+    sums.set(currency, (sums.get(currency) ?? 0) + amount * quantity);
+  }
+  return [...sums].map(([currency, amount]) => money(amount, currency)).join(" + ");
+}
+
+// Returns the message for the shopper.
+async function checkout(button, offers) {
+  button.disabled = true;
+  const response = await fetch("checkout", { method: "POST", body: localStorage.cart }).catch(() => null);
+  if (response?.ok) {
+    write([]);
+    return "Thank you for your order.";
+  }
+  if (response?.status !== 409) return "We could not confirm your order. Please try again; you will not buy it twice.";
+  // The API would repeat its refusal for the same order, even after a delivery.
+  write(read().lines);
+  const names = (await response.json()).unavailable.map((sku) => offers.get(sku)?.variant?.name ?? sku);
+  return `Sorry, we do not have enough of: ${names.join(", ")}.`;
+}
