@@ -88,7 +88,8 @@ impl Word {
     }
 
     fn tier(&self, doc: usize) -> Option<usize> {
-        self.tiers.iter().position(|tier| tier.contains(doc))
+        let is_in = |tier: &Docs| tier.contains(doc);
+        is_in(self.docs()).then(|| self.tiers.iter().position(is_in))?
     }
 }
 
@@ -155,6 +156,7 @@ impl Matches {
             // A SKU or a barcode names one product, so similar ones would only be in the way.
             is_tolerant: query.mode == Mode::Storefront && code.is_clear(),
         };
+        matches.neighbors.retain(|docs| !docs.is_clear());
         matches.docs = matches.with_kept_words(index, visible);
         Ok(matches)
     }
@@ -245,20 +247,22 @@ impl Matches {
     ) -> Option<(Vec<Docs>, impl Fn(Doc<'_>) -> i64)> {
         let kept =
             Some(self.words(false).count()).filter(|_| self.is_tolerant && self.words.len() > 1)?;
-        let sets = self
-            .at_least(index, visible)
-            .into_iter()
-            .take(kept + 1)
-            .skip(1)
-            .rev();
-        let rarities = self.rarities(index);
+        let (mut sets, rarities) = (self.at_least(index, visible), self.rarities(index));
+        // Most products have only one of the words, and the rarest word is often enough.
+        let (with_one, mut docs) = (sets[1].clone(), sets[2].clone());
+        sets = sets.into_iter().take(kept + 1).skip(2).rev().collect();
+        let mut by_rarity = Vec::from_iter(self.words.iter().zip(&rarities));
+        by_rarity.sort_by_key(|(word, rarity)| (word.wanted.is_stop_word, Reverse(**rarity)));
+        for (word, _) in by_rarity {
+            docs.union_with(&(word.docs() & &with_one));
+            sets.push(docs.clone());
+        }
+        sets.iter_mut()
+            .for_each(|docs| docs.difference_with(&self.docs));
         let rank = move |doc: Doc<'_>| {
             i64::from(self.coverage(doc.number, &rarities)) << 36 | self.quality(doc)
         };
-        Some((
-            sets.map(|docs| &docs ^ &(&docs & &self.docs)).collect(),
-            rank,
-        ))
+        Some((sets, rank))
     }
 
     /// Returns the documents that contain at least 0, 1, 2 and so on of the words. Words such as `for` are no match by themselves.

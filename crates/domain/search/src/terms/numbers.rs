@@ -90,6 +90,20 @@ fn mixed(pair: &Pair<'_>) -> Option<&'static str> {
     (is_mixed && matches!(pair.separator, ' ' | '-')).then_some("-")
 }
 
+/// Writes `2 x 4` in a search as `2x4`, so that it does not find every product with a 2 and a 4.
+pub(super) fn join_dimensions(words: &mut Vec<Word>) {
+    let is_dimension = |three: &[Word]| {
+        let has_numbers = three[0].digits_towards(&three[2]) == 2 && is_number(&three[0].text);
+        has_numbers
+            && three[1].text == "x"
+            && three[0].text.len() + three[2].text.len() < MAX_NUMBER
+    };
+    while let Some(at) = words.windows(3).position(is_dimension) {
+        let rest = String::from_iter(words.drain(at + 1..at + 3).map(|word| word.text));
+        words[at].text.push_str(&rest);
+    }
+}
+
 /// Parses a merged number.
 pub(super) fn value(number: &str) -> Option<f64> {
     let (whole, fraction) = number.split_once('-').unwrap_or(("0", number));

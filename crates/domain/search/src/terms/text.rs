@@ -48,6 +48,7 @@ impl Analyzer {
     pub(crate) fn parse(&self, text: &str, corrected: &BTreeMap<String, String>) -> Text {
         let text: String = text.chars().take(MAX_TEXT).collect();
         let mut all = self.split(&text);
+        numbers::join_dimensions(&mut all);
         for word in &mut all {
             if let Some(correction) = corrected.get(&word.text) {
                 (word.text, word.written) = (correction.clone(), None);

@@ -145,7 +145,7 @@ fn transliterate(text: &str) -> Option<String> {
 fn split_folded(text: &str) -> Vec<Word> {
     let mut words: Vec<Word> = Vec::new();
     let (mut gap, mut length) = (Gap::Space, 0);
-    for c in text.chars() {
+    for (at, c) in text.char_indices() {
         let is_mark = gap == Gap::None && !c.is_ascii() && is_combining_mark(c);
         if !c.is_alphanumeric() && !is_mark {
             if let Some(word) = words.last_mut().filter(|_| !c.is_whitespace()) {
@@ -168,8 +168,15 @@ fn split_folded(text: &str) -> Vec<Word> {
                 }
             }
             _ => {
+                // `.5` is `0.5`.
+                let is_point = |before: &str| before.is_empty() || before.ends_with([' ', '(']);
+                let has_point =
+                    c.is_ascii_digit() && text[..at].strip_suffix('.').is_some_and(is_point);
                 words.push(Word {
-                    text: as_katakana(c).to_string(),
+                    text: match has_point {
+                        true => format!("0.{c}"),
+                        false => as_katakana(c).to_string(),
+                    },
                     gap,
                     script,
                     symbol: None,
@@ -177,7 +184,7 @@ fn split_folded(text: &str) -> Vec<Word> {
                     written: None,
                     may_be_two: false,
                 });
-                (gap, length) = (Gap::None, 1);
+                (gap, length) = (Gap::None, if has_point { 3 } else { 1 });
             }
         }
     }

@@ -49,6 +49,7 @@ const SPELLINGS: &[(&str, &[&str], &[&str])] = &[
     ("500 ml", &["500ml"], &["50ml"]),
     ("750ml", &["750 ml", "ml"], &[]),
     ("1.5 l", &["1.5l", "1,5 l"], &["15l", "15"]),
+    (".5 mm", &["0.5 mm", "0,5mm", ".5"], &["5 mm"]),
     ("a set of 4", &[], &["a4"]),
     ("tea mug", &[], &["team"]),
     ("Łódź", &["lodz"], &[]),
@@ -331,7 +332,8 @@ fn neighbors_and_whole_numbers_rank_first() {
         ("hose reels", "NEAR APART"),
         ("valve 1/2", "HALF"),
         ("2x4", "STUD TILE"),
-        ("2 x 4", "STUD POST TILE"),
+        ("2 × 4", "STUD TILE"),
+        ("2 in x 4 in", "STUD POST"),
         ("2x4x8", "STUD"),
         ("12", ""),
     ] {
