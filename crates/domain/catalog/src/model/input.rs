@@ -272,7 +272,7 @@ impl ProductInput {
                 None => reject(
                     errors,
                     "/description_html",
-                    "must have at most 100,000 characters and 10,000 tags",
+                    "must have at most 100,000 characters and 10,000 tags, also after sanitizing",
                 ),
             }
         }

@@ -208,6 +208,14 @@ impl<R: Read + Seek> Sheet<R> {
                 "the file has the column `{twice}` twice: remove one"
             )));
         }
+        // The export starts with a byte order mark, which becomes letters in front of the first header if it is read in another encoding.
+        let first = table.columns.headers.first().map_or("", String::as_str);
+        if columns.first() == Some(&None)
+            && is_column(first.trim_start_matches(|c: char| !c.is_ascii() || c == '?'))
+        {
+            let reason = "the spreadsheet has garbled the letters of this file: open the export again, and choose UTF-8";
+            return Err(ShopFileError::Invalid(reason.to_owned()));
+        }
         let start = table.next_place();
         while table.next_row()?.is_some() {}
         table.seek(start)?;

@@ -36,9 +36,13 @@ async fn import_1000_products(catalog: &Catalog) {
 async fn an_import_updates_the_statistics_of_the_planner() {
     let (subject, database) = databases::postgres().await;
     import_1000_products(&subject.catalog).await;
-    for table in ["stanchion_catalog.products", "stanchion_store.feed"] {
+    // The feed also has the new category.
+    for (table, rows) in [
+        ("stanchion_catalog.products", "1000"),
+        ("stanchion_store.feed", "1001"),
+    ] {
         let known = format!("SELECT reltuples FROM pg_class WHERE oid = '{table}'::regclass");
-        assert_eq!(database.psql(&known).await, "1000", "{table}");
+        assert_eq!(database.psql(&known).await, rows, "{table}");
     }
 }
 

@@ -110,4 +110,20 @@ async fn slow_a_file_that_a_spreadsheet_has_saved_alters_no_product() {
         );
         assert_eq!(succeed(shop().arg("export")).await, before);
     }
+    // Without options, LibreOffice guesses the encoding, and may guess wrong.
+    let mut office = Command::new("soffice");
+    office
+        .current_dir(directory.path())
+        .env("HOME", directory.path());
+    office.args([
+        "--headless",
+        "--convert-to",
+        "csv:Text - txt - csv (StarCalc):44,34,76",
+        "--outdir",
+        "guessed",
+        "products.csv",
+    ]);
+    assert!(run(&mut office).0 && directory.path().join("guessed/products.csv").exists());
+    finish(shop().args(["import", "guessed/products.csv"])).await;
+    assert_eq!(succeed(shop().arg("export")).await, before);
 }

@@ -3,6 +3,7 @@
 //! A spreadsheet runs `=1+1` as a formula, and saves `00123` as `123` and `1/2` as a date. An apostrophe in front keeps such a cell a text.
 //! This is also the defense against CSV injection that OWASP recommends.
 
+use encoding_rs::WINDOWS_1252;
 use serde_json::Value;
 
 /// Separator of the items of a list. Names of categories often contain a comma.
@@ -84,8 +85,12 @@ pub(super) fn damage(cell: &str, stored: &str) -> Option<&'static str> {
     if cell.chars().count() > MAX_CELL && new.len() < old.len() && old.starts_with(&new) {
         return Some("looks cut off by the spreadsheet: remove this column");
     }
-    let is_garbled = losses(cell) > losses(stored) && new == old && !stored.is_ascii();
-    is_garbled.then_some("has lost characters: save the file as UTF-8")
+    let misread = WINDOWS_1252
+        .decode_without_bom_handling(stored.as_bytes())
+        .0;
+    let is_garbled = (losses(cell) > losses(stored) && new == old) || is_same(cell, &misread);
+    (is_garbled && !stored.is_ascii())
+        .then_some("has garbled letters: open and save the file as UTF-8")
 }
 
 /// Writes minor units as a decimal number. Three decimals are protected, because in many countries `1.299` is more than a thousand.
