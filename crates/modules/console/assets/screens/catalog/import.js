@@ -11,7 +11,7 @@ const CHUNK_BYTES = 1 << 20;
 const MAX_SHOWN_ERRORS = 100;
 const NEWLINE = 10;
 const COUNTS = /** @type {const} */ (["created", "updated", "unchanged", "failed"]);
-const FORMATS = { shopify: "Shopify", shopify_inventory: "Shopify inventory", woocommerce: "WooCommerce" };
+const FORMATS = { shopify: "Shopify", shopify_inventory: "Shopify inventory", stanchion: "Stanchion", woocommerce: "WooCommerce" };
 const IMAGE_STATES = /** @type {const} */ (["present", "waiting", "failed", "removed", "kept"]);
 
 /** @typedef {Schemas["ShopFileWarning"]} Warning */
@@ -134,7 +134,7 @@ function renderFindings({ format, products, ignored_columns }, { stock, images }
   return [
     facts({
       Format: FORMATS[format],
-      Products: format === "shopify_inventory" ? undefined : number(products),
+      Products: format === "shopify_inventory" || format === "stanchion" ? undefined : number(products),
       "Stock counts": stock && `${number(stock.applied)} applied, ${number(stock.skipped)} skipped`,
       Images: images && IMAGE_STATES.map((state) => `${number(images[state])} ${state}`).join(", "),
       "Ignored columns": ignored_columns.join(", ") || undefined,

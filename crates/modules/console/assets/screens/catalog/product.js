@@ -107,7 +107,7 @@ function description(html) {
 
 /** @param {Schemas["Variant"][]} variants */
 function variantTable(variants) {
-  /** @param {Product} product */
+  /** @param {Schemas["GroupProduct"]} product */
   const optionsOf = ({ options = [], attributes }) => options.map((name) => attributes[name]).join(" / ");
   /** @type {Columns<Schemas["Variant"]>} */
   const columns = [

@@ -146,7 +146,7 @@ exports.injection = async (user) => {
   await user.api(
     "POST",
     "/v1/products",
-    product("ODD-1", HOSTILE, { description, slug: "odd", options: ["size"], attributes: { size: HOSTILE } }),
+    product("ODD-1", HOSTILE, { description, description_html: description, slug: "odd", options: ["size"], attributes: { size: HOSTILE } }),
   );
   await user.until("/v1/search", ({ total }) => total === 1);
   await user.signIn();
@@ -162,6 +162,12 @@ exports.injection = async (user) => {
   await user.assertNoInjection();
   await user.link("Edit").click();
   assert.equal(await page.getByRole("textbox", { name: "Description" }).inputValue(), description);
+  await user.assertNoInjection();
+
+  // A new text replaces the formatted description, and is shown as it was typed.
+  await page.getByRole("textbox", { name: "Description" }).fill(`Plain ${HOSTILE}`);
+  await page.getByRole("button", { name: "Save" }).click();
+  await user.sees(`Plain ${HOSTILE}`, page.locator("p.lines"));
   await user.assertNoInjection();
 };
 
