@@ -124,6 +124,8 @@ async fn a_stop_does_not_wait_for_queued_documents_of_the_search_index() {
         UPDATE stanchion_catalog_products SET category = 'new';
         INSERT INTO stanchion_store_feed (topic, key, version, kind, at_us)
         SELECT 'product', hex(id), 2, 'updated', updated_at_us FROM stanchion_catalog_products;
+        INSERT INTO stanchion_store_feed (topic, key, version, kind, at_us)
+        SELECT 'category', 'new', 1, 'created', updated_at_us FROM stanchion_catalog_products;
         ALTER TABLE stanchion_catalog_categories RENAME TO gone;
         COMMIT";
     site.connect().execute_batch(change).expect("a change");

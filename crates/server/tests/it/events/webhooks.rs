@@ -204,7 +204,7 @@ async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
 
 async fn a_restored_copy_is_paused_and_then_reports_a_gap(start: impl AsyncFn(&str) -> Shop) {
     let hook = Webhook::start().await;
-    let mut shop = start(&hook.section("shop", "*")).await;
+    let mut shop = start(&hook.section("shop", "product.*")).await;
     let (typo, off) = ("/v1/switches/subscription.shpo", json!({"enabled": false}));
     assert_eq!(shop.call(Method::PUT, typo, &off).await.0, 404);
     shop.set_switch("subscription.shop", false).await;
