@@ -221,7 +221,7 @@ async fn the_alerts_and_panels_on_events_use_only_metrics_that_exist() {
     let broker = Broker::start(BrokerKind::ElasticMq, BrokerOptions::default()).await;
     let url = broker.create("events").await;
     let config = format!(
-        "subscriptions.out.url = '{url}'\n[sources.in]\nurl = '{url}'\nformat = 'json'\nkind = 'copy'\nqueue = 'copies'"
+        "subscriptions.out = {{ url = '{url}', types = ['product.*'] }}\n[sources.in]\nurl = '{url}'\nformat = 'json'\nkind = 'copy'\nqueue = 'copies'"
     );
     let shop = Shop::start(&config, None, broker.variables()).await;
     shop.product("A-1").await;

@@ -55,7 +55,10 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
     let event = all.event("product.created", &id).await;
     assert_eq!(event["specversion"], "1.0");
     assert_eq!(event["data"], json!({"key": id, "version": 1}));
-    let headers = &all.requests()[0].headers;
+    all.event("category.created", "tests").await;
+    // Events about different subjects arrive in any order.
+    let request = all.requests().into_iter().find(|it| it.event == event);
+    let headers = request.expect("a request").headers;
     assert_eq!(headers["content-type"], "application/cloudevents+json");
     assert_eq!(headers["webhook-id"], id_of(&event));
 
