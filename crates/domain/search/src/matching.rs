@@ -75,10 +75,11 @@ impl Word {
             tiers[1].union_with(&in_name);
             tiers[3].union_with(&in_text);
         }
-        let mut all = index.none();
+        let mut better = &Docs::new();
         for tier in &mut tiers {
-            all.union_with(tier);
-            *tier = &all & visible;
+            tier.union_with(better);
+            tier.intersect_with(visible);
+            better = tier;
         }
         Ok(Self { wanted, tiers })
     }
@@ -88,8 +89,9 @@ impl Word {
     }
 
     fn tier(&self, doc: usize) -> Option<usize> {
-        let is_in = |tier: &Docs| tier.contains(doc);
-        is_in(self.docs()).then(|| self.tiers.iter().position(is_in))?
+        // Counting is faster than searching, because it has no branch that the CPU could mispredict.
+        let lacking = self.tiers.iter().map(|it| usize::from(!it.contains(doc)));
+        Some(lacking.sum()).filter(|tier| *tier < TIERS)
     }
 }
 
@@ -182,7 +184,8 @@ impl Matches {
         };
         self.words(false)
             .for_each(|word| docs.intersect_with(word.docs()));
-        &docs | &self.whole
+        docs.union_with(&self.whole);
+        docs
     }
 
     /// Chooses the words that the best products lack, if no product has all words. It drops as few as it can, and keeps the rare ones:
@@ -316,13 +319,16 @@ impl Matches {
     /// Returns a part of `docs` that has at least `groups` groups and is more relevant than all the rest, so that only it must be ranked.
     /// For example, if enough products have all words in their name, those that have one only in the description cannot be on the page.
     pub(crate) fn leaders(&self, index: &Snapshot, docs: &Docs, groups: usize) -> Option<Docs> {
+        let whole = &self.whole & docs;
         let with_all_words = |tier: usize| {
             let mut leaders = docs.clone();
             self.words(false)
                 .for_each(|word| leaders.intersect_with(&word.tiers[tier]));
-            &leaders | &(&self.whole & docs)
+            leaders.union_with(&whole);
+            leaders
         };
-        (0..TIERS)
+        // The last tier has all of `docs`.
+        (0..TIERS - 1)
             .map(with_all_words)
             .find(|leaders| index.groups(leaders) >= groups)
     }

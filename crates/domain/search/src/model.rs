@@ -45,8 +45,8 @@ pub struct Variant {
     pub is_always_available: bool,
     /// Position in its group. The first of several equal variants represents the group.
     pub position: i64,
-    /// Bytes that are returned as [`Hit::item`].
-    pub item: Vec<u8>,
+    /// Text that is returned as [`Hit::item`].
+    pub item: String,
 }
 
 /// One value of an attribute.
@@ -215,7 +215,7 @@ pub struct Hit {
     /// Id of the variant.
     pub id: Uuid,
     /// [`Variant::item`].
-    pub item: Vec<u8>,
+    pub item: String,
     /// Prices of the matching variants of the group that have the currency of this one.
     pub prices: PriceRange,
     /// Highest availability among the matching variants of the group.

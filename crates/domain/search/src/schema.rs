@@ -13,7 +13,7 @@ use crate::model::Variant;
 use crate::terms::{Analyzer, whole};
 
 /// Version of the schema and of the terms. Increase it with each change of either, so that servers build a new index.
-pub(crate) const FORMAT: u32 = 2;
+pub(crate) const FORMAT: u32 = 3;
 
 pub(crate) static FIELDS: LazyLock<Fields> = LazyLock::new(Fields::new);
 
@@ -64,7 +64,8 @@ impl Fields {
             body: builder.add_text_field("body", indexed("whitespace")),
             tags: builder.add_text_field("tags", indexed("raw")),
             values: builder.add_text_field(VALUES, FAST),
-            item: builder.add_bytes_field("item", STORED),
+            // Text is read at once, while tantivy reads a field of bytes one byte at a time.
+            item: builder.add_text_field("item", STORED),
             name_key: builder.add_text_field(NAME_KEY, FAST),
             numbers: NUMBERS.map(|name| builder.add_u64_field(name, FAST)),
             schema: builder.build(),
@@ -184,7 +185,7 @@ fn document(analyzer: &Analyzer, slug: Option<&str>, variant: &Variant) -> Tanti
         document.add_text(fields.tags, Tag::value(&attribute.name, &attribute.value));
     }
     document.add_text(fields.name_key, &variant.name_key);
-    document.add_bytes(fields.item, &variant.item);
+    document.add_text(fields.item, &variant.item);
     let group = hash(&slug.map_or_else(|| Tag::Id.text(&id), |slug| Tag::Slug.text(slug)));
     for (field, number) in fields.numbers.into_iter().zip(numbers(variant, group)) {
         document.add_u64(field, number);

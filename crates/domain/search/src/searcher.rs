@@ -56,8 +56,9 @@ impl Snapshot {
         let selection = self.select(query, visible, matches.docs.clone())?;
         let total = self.count(query, &selection.docs);
         let starts_with_the_best = query.sort == Sort::Relevance && query.after.is_none();
-        let leaders = starts_with_the_best
-            .then(|| matches.leaders(self, &selection.docs, query.offset + query.limit + 1));
+        let wanted = query.offset + query.limit + 1;
+        let leaders = (starts_with_the_best && total > wanted)
+            .then(|| matches.leaders(self, &selection.docs, wanted));
         let candidates = leaders
             .as_ref()
             .and_then(Option::as_ref)

@@ -297,7 +297,7 @@ impl Snapshot {
     }
 
     /// Returns the [items](crate::Variant::item) of those variants that are in the index.
-    pub fn items(&self, ids: &[Uuid]) -> Result<Vec<Vec<u8>>, SearchError> {
+    pub fn items(&self, ids: &[Uuid]) -> Result<Vec<String>, SearchError> {
         let terms: Vec<_> = ids.iter().map(|id| Tag::Id.text(&id_text(*id))).collect();
         let docs = self.with_any(FIELDS.tags, &terms)?;
         let is_alive = |doc: &Doc<'_>| self.statuses.values().any(|it| it.contains(doc.number));
@@ -307,7 +307,7 @@ impl Snapshot {
             .collect()
     }
 
-    pub(crate) fn item(&self, doc: Doc<'_>) -> Result<Vec<u8>, SearchError> {
+    pub(crate) fn item(&self, doc: Doc<'_>) -> Result<String, SearchError> {
         let segment = self.segments.partition_point(|it| it.base <= doc.number) - 1;
         let address = DocAddress::new(segment as u32, (doc.number - doc.segment.base) as u32);
         let stored = self
@@ -315,10 +315,8 @@ impl Snapshot {
             .as_ref()
             .map(|it| it.doc::<TantivyDocument>(address));
         let stored = stored.transpose()?.unwrap_or_default();
-        let item = stored
-            .get_first(FIELDS.item)
-            .and_then(|item| item.as_bytes());
-        Ok(item.unwrap_or_default().to_vec())
+        let item = stored.get_first(FIELDS.item).and_then(|item| item.as_str());
+        Ok(item.unwrap_or_default().to_owned())
     }
 }
 

@@ -49,16 +49,12 @@ pub(crate) fn query(mode: Mode, text: &str) -> Query {
 
 pub(crate) fn items(results: &Results) -> Vec<String> {
     let items = results.hits.iter();
-    items
-        .map(|hit| String::from_utf8(hit.item.clone()).unwrap())
-        .collect()
+    items.map(|hit| hit.item.clone()).collect()
 }
 
 pub(crate) fn similar(results: &Results) -> Vec<String> {
     let items = results.similar.iter();
-    items
-        .map(|hit| String::from_utf8(hit.item.clone()).unwrap())
-        .collect()
+    items.map(|hit| hit.item.clone()).collect()
 }
 
 /// Reads the items of all pages.

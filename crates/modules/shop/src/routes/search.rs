@@ -252,7 +252,7 @@ pub(super) fn item(hit: &Hit) -> Option<Box<RawValue>> {
         availability: LEVELS[usize::from(hit.availability).min(LEVELS.len() - 1)],
     };
     let summary = serde_json::to_string(&summary).ok()?;
-    let stored = str::from_utf8(&hit.item).ok()?.strip_suffix('}')?;
+    let stored = hit.item.strip_suffix('}')?;
     RawValue::from_string([stored, ",", &summary[1..]].concat()).ok()
 }
 

@@ -56,7 +56,7 @@ pub(super) fn slugs(snapshot: &Snapshot, ids: &[Uuid]) -> Result<Vec<(Uuid, Stri
         slug: String,
     }
     let items = snapshot.items(ids)?.into_iter();
-    let grouped = items.filter_map(|item| serde_json::from_slice::<Grouped>(&item).ok());
+    let grouped = items.filter_map(|item| serde_json::from_str::<Grouped>(&item).ok());
     Ok(grouped.map(|it| (it.id, it.slug)).collect())
 }
 
@@ -112,7 +112,7 @@ fn variant(product: &Product, position: i64, shared_image: Option<&Image>) -> Va
         })
     });
     Variant {
-        item: serde_json::to_vec(&item).unwrap_or_default(),
+        item: serde_json::to_string(&item).unwrap_or_default(),
         id: item.id,
         sku: item.sku,
         barcode: product.barcode.clone(),
