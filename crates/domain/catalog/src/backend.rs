@@ -274,6 +274,9 @@ pub trait GroupStore {
         any_status: bool,
     ) -> Result<Vec<(String, String)>, CatalogError>;
 
+    /// Returns the slugs of those products that exist and have one.
+    async fn slugs_of_products(&self, ids: &[Uuid]) -> Result<Vec<(Uuid, String)>, CatalogError>;
+
     /// Lists up to `limit` products without a slug by id, after the id `after`. Large products make the list shorter.
     async fn ungrouped(&self, after: Uuid, limit: u32) -> Result<Vec<Product>, CatalogError>;
 }
@@ -283,7 +286,8 @@ pub trait GroupStore {
 /// All methods return [`CatalogError::Store`] if the database fails.
 #[async_trait]
 pub trait CategoryStore {
-    /// Lists all categories by name, at most [`MAX_CATEGORIES`](crate::MAX_CATEGORIES).
+    /// Lists all categories by name, at most [`MAX_CATEGORIES`](crate::MAX_CATEGORIES). Their `featured` is as stored, for
+    /// [`resolve_featured`](crate::Catalog::resolve_featured).
     async fn categories(&self) -> Result<Vec<Category>, CatalogError>;
 
     /// Lists the ancestors of the category with this name, or else with this slug, from the top level down to the category itself. The list

@@ -15,7 +15,7 @@ use crate::{Catalog, CatalogError, Product, is_slug};
 pub const MAX_VARIANTS: usize = 2_048;
 /// Number of products after which a chunk of a scan ends.
 const CHUNK: u32 = 1_000;
-/// Largest number of renames that are followed. A rename updates the earlier ones, so more than one is rare.
+/// Largest number of renames that are followed. An old slug names a product, so there is a second one only if that product is deleted.
 const MAX_RENAMES: usize = 4;
 /// Fingerprint of the query in the cursors of groups.
 const GROUP_LIST: &[u8; 16] = b"groups by slug  ";

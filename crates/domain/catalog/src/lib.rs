@@ -7,6 +7,7 @@ pub mod conformance;
 mod cursor;
 mod error;
 mod export;
+mod featured;
 mod groups;
 mod import;
 mod migrations;

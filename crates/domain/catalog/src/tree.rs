@@ -254,7 +254,7 @@ impl Catalog {
             let visible: HashSet<&str> = visible.map(|it| it.name.as_str()).collect();
             all.retain(|it| visible.contains(&*it.name));
         }
-        self.update_featured(&mut all, any_status).await?;
+        self.resolve_featured(&mut all, any_status).await?;
         Ok(all)
     }
 
@@ -272,48 +272,12 @@ impl Catalog {
         if let Some(Value::Array(items)) = fields.get_mut("featured")
             && items.len() <= MAX_FEATURED
         {
-            let slugs = Vec::from_iter(items.iter().filter_map(Value::as_str));
-            let present = self.present_slugs(slugs, true).await?;
-            let (mut errors, mut seen) = (Vec::new(), HashSet::new());
-            for (at, item) in items.iter_mut().enumerate() {
-                let pointer = format!("/featured/{at}");
-                match item.as_str().and_then(|slug| present.get(slug)) {
-                    Some(slug) if seen.insert(slug) => *item = slug.clone().into(),
-                    Some(_) => reject(&mut errors, &pointer, "must not repeat an earlier product"),
-                    None => reject(&mut errors, &pointer, "must be the slug of a product"),
-                }
-            }
-            if !errors.is_empty() {
-                return Err(CatalogError::Invalid(errors));
-            }
+            self.pin_featured(items).await?;
         }
         let mut saved = self.put_category(name, edit).await?;
-        self.update_featured(std::slice::from_mut(&mut saved.category), true)
+        self.resolve_featured(std::slice::from_mut(&mut saved.category), true)
             .await?;
         Ok(saved)
-    }
-
-    /// Replaces each featured slug by its present one, and removes those without a product.
-    async fn update_featured(
-        &self,
-        categories: &mut [Category],
-        any_status: bool,
-    ) -> Result<(), CatalogError> {
-        let slugs = Vec::from_iter(
-            categories
-                .iter()
-                .flat_map(|it| &it.featured)
-                .map(String::as_str),
-        );
-        let present = self.present_slugs(slugs, any_status).await?;
-        for category in categories {
-            let (slugs, mut seen) = (
-                category.featured.iter().filter_map(|it| present.get(it)),
-                HashSet::new(),
-            );
-            category.featured = slugs.filter(|it| seen.insert(*it)).cloned().collect();
-        }
-        Ok(())
     }
 }
 

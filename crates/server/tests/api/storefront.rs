@@ -12,6 +12,7 @@ on_both_databases! {
     a_group_has_its_shared_texts_once
     an_old_slug_leads_to_its_product_until_another_takes_it
     featured_products_keep_their_place_and_reveal_no_draft
+    featured_products_survive_swapped_and_shifted_slugs
     only_known_products_can_be_featured
     a_category_is_found_by_its_slug_and_a_hidden_one_is_unknown
     changes_of_categories_reach_only_editors
@@ -243,6 +244,11 @@ async fn an_old_slug_leads_to_its_product_until_another_takes_it(shop: Shop) {
     shop.write(Method::PATCH, &path, json!({"slug": "s0"}))
         .await;
     assert_eq!([found("s0").await, found("лампа").await], ["s0"; 2]);
+    for slug in [Value::Null, "again".into()] {
+        shop.write(Method::PATCH, &path, json!({"slug": slug}))
+            .await;
+    }
+    assert_eq!(found("s0").await, "again");
     shop.write(
         Method::PATCH,
         &path,
@@ -323,6 +329,50 @@ async fn featured_products_keep_their_place_and_reveal_no_draft(shop: Shop) {
     feature(Value::Null).await;
     assert_eq!(shop.slugs("category=home").await, "b d c bee");
     assert_eq!(shop.public("/v1/search?sort=featured").await.0, 400);
+}
+
+async fn featured_products_survive_swapped_and_shifted_slugs(shop: Shop) {
+    for (sku, slug) in [("X", "x"), ("Y1", "y"), ("Y2", "y"), ("N", "newest")] {
+        shop.create(sku, json!({"slug": slug})).await;
+    }
+    let featured = json!({"featured": ["x", "y"]});
+    shop.write(Method::PATCH, "/v1/categories/Home", featured)
+        .await;
+    for (rows, listed, searched) in [
+        ("X,y\nY1,x\nY2,x", "y x", "y x newest"),
+        ("X,x\nY1,z\nY2,z", "x z", "x z newest"),
+        ("X,", "z", "z newest"),
+        ("X,back\nY1,y\nY2,y", "back y", "back y newest"),
+        ("Y1,apart", "back y", "back y newest apart"),
+    ] {
+        shop.import("", &format!("sku,slug\n{rows}")).await;
+        let (_, category) = shop.public("/v1/categories/home").await;
+        assert_eq!(
+            category["featured"],
+            json!(Vec::from_iter(listed.split(' '))),
+            "{rows}"
+        );
+        let (_, page) = shop.public("/v1/search?category=home").await;
+        let slugs = page["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter_map(|it| it["slug"].as_str());
+        assert_eq!(Vec::from_iter(slugs).join(" "), searched, "{rows}");
+    }
+    // The old slug of an active product is now that of a featured draft.
+    shop.create("D", json!({"slug": "z", "status": "draft"}))
+        .await;
+    shop.write(
+        Method::PATCH,
+        "/v1/categories/Home",
+        json!({"featured": ["z"]}),
+    )
+    .await;
+    assert_eq!(
+        shop.public("/v1/categories/home").await.1["featured"],
+        Value::Null
+    );
 }
 
 async fn only_known_products_can_be_featured(shop: Shop) {

@@ -7,7 +7,7 @@ CREATE TABLE stanchion_catalog.categories (
     parent text,
     position bigint NOT NULL,
     description text NOT NULL,
-    -- JSON array of slugs; NULL if it is empty.
+    -- JSON array of strings, each with a slug and the ids of some of its variants; NULL if it is empty.
     featured text,
     created_at timestamptz NOT NULL
 );
@@ -68,31 +68,21 @@ CREATE UNIQUE INDEX products_by_options
     ON stanchion_catalog.products (slug, options_key) WHERE deleted_at IS NULL AND slug IS NOT NULL;
 CREATE INDEX products_ungrouped ON stanchion_catalog.products (id) WHERE deleted_at IS NULL AND slug IS NULL;
 
-CREATE INDEX categories_with_featured ON stanchion_catalog.categories (name) WHERE featured IS NOT NULL;
-
--- The slug to which a product has last moved from another one. It counts only while no product has the old slug.
+-- The product that has last left a slug. It counts only while no product has that slug.
 CREATE TABLE stanchion_catalog.former_slugs (
     slug text COLLATE "C" PRIMARY KEY,
-    new_slug text COLLATE "C" NOT NULL
+    product_id uuid NOT NULL
 );
-CREATE INDEX former_slugs_by_new_slug ON stanchion_catalog.former_slugs (new_slug);
 
--- After the last variant has moved, all references to the old slug follow, because another product can take it. No slug needs escapes in
--- JSON.
-CREATE FUNCTION stanchion_catalog.follow_slug() RETURNS trigger LANGUAGE plpgsql SET enable_seqscan = off AS $$
+CREATE FUNCTION stanchion_catalog.remember_slug() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-    INSERT INTO stanchion_catalog.former_slugs VALUES (old.slug, new.slug) ON CONFLICT (slug) DO UPDATE SET new_slug = new.slug;
-    IF NOT EXISTS (SELECT FROM stanchion_catalog.products WHERE slug = old.slug AND deleted_at IS NULL) THEN
-        UPDATE stanchion_catalog.former_slugs SET new_slug = new.slug WHERE new_slug = old.slug;
-        UPDATE stanchion_catalog.categories SET featured = replace(featured, '"' || old.slug || '"', '"' || new.slug || '"')
-        WHERE featured IS NOT NULL AND strpos(featured, '"' || old.slug || '"') > 0;
-    END IF;
+    INSERT INTO stanchion_catalog.former_slugs VALUES (old.slug, old.id) ON CONFLICT (slug) DO UPDATE SET product_id = old.id;
     RETURN NULL;
 END
 $$;
 
 CREATE TRIGGER slug_changed AFTER UPDATE OF slug ON stanchion_catalog.products
-    FOR EACH ROW WHEN (old.slug <> new.slug) EXECUTE FUNCTION stanchion_catalog.follow_slug();
+    FOR EACH ROW WHEN (old.slug IS NOT NULL AND old.slug IS DISTINCT FROM new.slug) EXECUTE FUNCTION stanchion_catalog.remember_slug();
 
 -- Index of the column `collections` of undeleted products. Products without collections never run the function.
 CREATE TABLE stanchion_catalog.collections (

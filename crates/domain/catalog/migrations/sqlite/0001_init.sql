@@ -72,25 +72,16 @@ CREATE UNIQUE INDEX stanchion_catalog_products_by_options
 CREATE INDEX stanchion_catalog_products_ungrouped
     ON stanchion_catalog_products (id) WHERE deleted_at_us IS NULL AND slug IS NULL;
 
-CREATE INDEX stanchion_catalog_categories_with_featured ON stanchion_catalog_categories (name) WHERE featured IS NOT NULL;
-
--- The slug to which a product has last moved from another one. It counts only while no product has the old slug.
+-- The product that has last left a slug. It counts only while no product has that slug.
 CREATE TABLE stanchion_catalog_former_slugs (
     slug TEXT PRIMARY KEY,
-    new_slug TEXT NOT NULL
+    product_id BLOB NOT NULL CHECK (length(product_id) = 16)
 ) STRICT, WITHOUT ROWID;
-CREATE INDEX stanchion_catalog_former_slugs_by_new_slug ON stanchion_catalog_former_slugs (new_slug);
 
--- After the last variant has moved, all references to the old slug follow, because another product can take it. No slug needs escapes in
--- JSON.
-CREATE TRIGGER stanchion_catalog_slug_changed AFTER UPDATE OF slug ON stanchion_catalog_products WHEN old.slug <> new.slug
+CREATE TRIGGER stanchion_catalog_slug_changed AFTER UPDATE OF slug ON stanchion_catalog_products
+WHEN old.slug IS NOT NULL AND old.slug IS NOT new.slug
 BEGIN
-    INSERT INTO stanchion_catalog_former_slugs VALUES (old.slug, new.slug) ON CONFLICT (slug) DO UPDATE SET new_slug = new.slug;
-    UPDATE stanchion_catalog_former_slugs SET new_slug = new.slug
-    WHERE new_slug = old.slug AND NOT EXISTS (SELECT 1 FROM stanchion_catalog_products WHERE slug = old.slug AND deleted_at_us IS NULL);
-    UPDATE stanchion_catalog_categories SET featured = replace(featured, '"' || old.slug || '"', '"' || new.slug || '"')
-    WHERE featured IS NOT NULL AND instr(featured, '"' || old.slug || '"') > 0
-        AND NOT EXISTS (SELECT 1 FROM stanchion_catalog_products WHERE slug = old.slug AND deleted_at_us IS NULL);
+    INSERT INTO stanchion_catalog_former_slugs VALUES (old.slug, old.id) ON CONFLICT (slug) DO UPDATE SET product_id = old.id;
 END;
 
 -- Index of the column `collections` of undeleted products. The server writes it, because a trigger slows down every insert.

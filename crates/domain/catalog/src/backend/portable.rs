@@ -1,5 +1,6 @@
 //! Reads that are the same in both databases.
 
+use stanchion_kernel::Uuid;
 use stanchion_store::Store;
 use stanchion_store::query::{Query, Row};
 
@@ -7,6 +8,7 @@ use crate::CatalogError;
 use crate::model::CategoryLink;
 
 const SLUG_TARGETS: &str = include_str!("portable/slug_targets.sql");
+const SLUGS_OF_PRODUCTS: &str = include_str!("portable/slugs_of_products.sql");
 const CATEGORY_PATH: &str = include_str!("portable/category_path.sql");
 
 pub(super) async fn slug_targets(
@@ -18,6 +20,25 @@ pub(super) async fn slug_targets(
         .bind(super::to_json(slugs)?)
         .bind(any_status);
     let pair = |row: &Row<'_>| Ok(Option::zip(row.get("slug")?, row.get("target")?));
+    Ok(query
+        .read(store, pair)
+        .await?
+        .into_iter()
+        .flatten()
+        .collect())
+}
+
+pub(super) async fn slugs_of_products(
+    store: &Store,
+    ids: &[Uuid],
+) -> Result<Vec<(Uuid, String)>, CatalogError> {
+    let query = Query::new("product_slugs", SLUGS_OF_PRODUCTS).bind(super::to_json(ids)?);
+    let pair = |row: &Row<'_>| {
+        Ok(Option::zip(
+            row.lossy_text("id")?.parse().ok(),
+            row.get("slug")?,
+        ))
+    };
     Ok(query
         .read(store, pair)
         .await?

@@ -1,6 +1,6 @@
 //! The categories that the index keeps in memory, so that a category page needs no database.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 
 use stanchion_catalog::{Catalog, CatalogError, Category, MAX_CATEGORY_DEPTH};
 use stanchion_search::Featured;
@@ -10,32 +10,30 @@ pub(crate) struct Categories {
     by_name: HashMap<String, (Category, Featured)>,
     /// The name for each slug.
     names: HashMap<String, String>,
-    /// The slugs of all featured products.
-    featured: HashSet<String>,
+    /// Number of featured products that are stored, and of those that exist.
+    stored_featured: usize,
+    found_featured: usize,
 }
 
 impl Categories {
     pub(super) async fn read(catalog: &Catalog) -> Result<Self, CatalogError> {
-        let all = catalog.categories().await?;
-        let slugs = all
-            .iter()
-            .flat_map(|it| &it.featured)
-            .map(String::as_str)
-            .collect();
-        let (present, mut categories) =
-            (catalog.present_slugs(slugs, true).await?, Self::default());
+        let count = |all: &[Category]| all.iter().map(|it| it.featured.len()).sum();
+        let mut all = catalog.categories().await?;
+        let stored_featured = count(&all);
+        catalog.resolve_featured(&mut all, true).await?;
+        let mut categories = Self {
+            stored_featured,
+            found_featured: count(&all),
+            ..Self::default()
+        };
         for mut category in all {
-            // A slug without a product stays, because the product may be created again.
-            let slugs = std::mem::take(&mut category.featured).into_iter();
-            let slugs =
-                Vec::from_iter(slugs.map(|slug| present.get(&slug).cloned().unwrap_or(slug)));
+            let featured = Featured::new(&std::mem::take(&mut category.featured));
             categories
                 .names
                 .insert(category.slug.clone(), category.name.clone());
             categories
                 .by_name
-                .insert(category.name.clone(), (category, Featured::new(&slugs)));
-            categories.featured.extend(slugs);
+                .insert(category.name.clone(), (category, featured));
         }
         Ok(categories)
     }
@@ -65,7 +63,12 @@ impl Categories {
             .collect()
     }
 
-    pub(super) fn is_featured(&self, slug: &str) -> bool {
-        self.featured.contains(slug)
+    /// Whether the featured products may have changed because a product had the slug `old` and now has `new`.
+    pub(super) fn depend_on(&self, old: Option<&String>, new: Option<&String>) -> bool {
+        match old {
+            _ if old == new => false,
+            Some(_) => self.stored_featured > 0,
+            None => self.stored_featured > self.found_featured,
+        }
     }
 }

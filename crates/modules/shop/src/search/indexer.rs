@@ -277,10 +277,10 @@ impl<'a> Indexer<'a> {
         Ok(())
     }
 
-    /// Replaces products and their whole groups. Returns whether one of them has left a featured slug.
+    /// Replaces products and their whole groups. Returns whether the featured products may have changed.
     async fn replace(&mut self, ids: &[Uuid]) -> Result<bool, Failure> {
         let catalog = self.search.products.catalog();
-        let (mut slugs, mut has_left_featured) = (BTreeSet::new(), false);
+        let (mut slugs, mut affects_featured) = (BTreeSet::new(), false);
         for ids in ids.chunks(PRODUCTS).map(<[_]>::to_vec) {
             let mut products = catalog.products(&ids).await?;
             // `track_stock` of a component affects its bundles.
@@ -297,13 +297,12 @@ impl<'a> Indexer<'a> {
                 documents::add(writer, &products)?;
                 documents::slugs(&writer.snapshot(), &ids)
             });
-            for (id, slug) in earlier.await? {
-                has_left_featured |=
-                    grouped.get(&id) != Some(&slug) && self.categories.is_featured(&slug);
-                // The group that a variant has left may show its image.
-                slugs.insert(slug);
-            }
-            slugs.extend(grouped.into_values());
+            let earlier: HashMap<Uuid, String> = earlier.await?.into_iter().collect();
+            let mut ids = earlier.keys().chain(grouped.keys());
+            affects_featured |=
+                ids.any(|id| self.categories.depend_on(earlier.get(id), grouped.get(id)));
+            // The group that a variant has left may show its image.
+            slugs.extend(earlier.into_values().chain(grouped.into_values()));
         }
         for slugs in Vec::from_iter(slugs).chunks(GROUPS).map(<[_]>::to_vec) {
             let names: Vec<&str> = slugs.iter().map(String::as_str).collect();
@@ -316,7 +315,7 @@ impl<'a> Indexer<'a> {
             })
             .await?;
         }
-        Ok(has_left_featured)
+        Ok(affects_featured)
     }
 
     /// Loads the data that the index keeps only in memory. Changes that the feed repeats afterwards lead to the same state.

@@ -13,4 +13,4 @@ UPDATE stanchion_stock_locations SET imported_name = 'Berlin Store' WHERE code =
 INSERT INTO stanchion_stock_opening_balances (sku, location, on_hand, reserved, version, moved_at_us)
 SELECT sku, 'default', on_hand_delta, 0, version, at_us FROM stanchion_stock_stock_movements WHERE sku = 'LAMP' AND version = 1;
 DELETE FROM stanchion_stock_stock_movements WHERE sku = 'LAMP' AND version = 1;
-INSERT INTO stanchion_catalog_former_slugs (slug, new_slug) VALUES ('alte-lampe', 'lampe');
+INSERT INTO stanchion_catalog_former_slugs (slug, product_id) SELECT 'alte-lampe', id FROM stanchion_catalog_products WHERE sku = 'LAMP';

@@ -72,6 +72,10 @@ impl GroupStore for SqliteCatalog {
         portable::slug_targets(&self.store, slugs, any_status).await
     }
 
+    async fn slugs_of_products(&self, ids: &[Uuid]) -> Result<Vec<(Uuid, String)>, CatalogError> {
+        portable::slugs_of_products(&self.store, ids).await
+    }
+
     async fn ungrouped(&self, after: Uuid, limit: u32) -> Result<Vec<Product>, CatalogError> {
         let read = move |connection: &Connection| {
             let mut statement = connection.prepare_cached(UNGROUPED.sqlite(&[]).sql)?;

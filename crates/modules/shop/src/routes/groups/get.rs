@@ -143,8 +143,7 @@ async fn find_related(
         .search(caller, Latest::Optional, query, None)
         .await
         .ok()?;
-    let is_other =
-        |item: &[u8]| serde_json::from_slice(item).is_ok_and(|it: Placed| it.slug != slug);
+    let is_other = |item: &str| serde_json::from_str(item).is_ok_and(|it: Placed| it.slug != slug);
     let others = found.results.hits.iter().filter(|hit| is_other(&hit.item));
     Some(others.take(count).filter_map(item).collect())
 }
