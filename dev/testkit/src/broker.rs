@@ -108,8 +108,18 @@ impl Broker {
         }
     }
 
+    /// Adds to a URL of this broker what a source needs to get all messages: `create=true` for RabbitMQ, and `start=earliest` for Kafka.
+    pub fn for_source(&self, url: &str) -> String {
+        match self.kind {
+            BrokerKind::RabbitMq => format!("{url}&create=true"),
+            BrokerKind::ElasticMq => url.to_owned(),
+            BrokerKind::Kafka if url.contains('?') => format!("{url}&start=earliest"),
+            BrokerKind::Kafka => format!("{url}?start=earliest"),
+        }
+    }
+
     /// Creates a topic with three partitions or a queue, and returns its URL. A name with `.fifo` gives a FIFO queue of SQS. For RabbitMQ
-    /// it creates nothing, because Stanchion's receiver declares a missing queue.
+    /// it creates nothing, because a receiver with the URL from [`Broker::for_source`] declares a missing queue.
     ///
     /// # Panics
     /// If the broker refuses the name.

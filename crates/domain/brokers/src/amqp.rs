@@ -22,6 +22,8 @@ pub(crate) struct Address {
     uri: AMQPUri,
     target: Target,
     ca_file: Option<String>,
+    /// Whether a receiver creates a missing queue.
+    creates_queue: bool,
 }
 
 #[derive(Clone)]
@@ -56,11 +58,15 @@ impl Address {
                 return Err(invalid("each parameter needs exactly one value"));
             }
         }
-        let [queue, exchange, ca_file] =
-            ["queue", "exchange", "ca_file"].map(|key| parameters.remove(key));
+        let [queue, exchange, ca_file, create] =
+            ["queue", "exchange", "ca_file", "create"].map(|key| parameters.remove(key));
         if !parameters.is_empty() || query.contains('#') {
-            return Err(invalid("it allows only `queue`, `exchange` and `ca_file`"));
+            return Err(invalid(
+                "it allows only `queue`, `exchange`, `create` and `ca_file`",
+            ));
         }
+        let creates_queue = create.map_or(Ok(false), |it| it.parse());
+        let creates_queue = creates_queue.map_err(|_| invalid("`create` must be true or false"))?;
         if ca_file.is_some() && uri.scheme == AMQPScheme::AMQP {
             return Err(invalid("`ca_file` needs amqps://"));
         }
@@ -77,24 +83,36 @@ impl Address {
             uri,
             target,
             ca_file,
+            creates_queue,
         })
+    }
+
+    /// Returns the queue of a receiver.
+    pub(crate) fn source_queue(&self) -> Result<&ShortString, BrokerError> {
+        match &self.target {
+            Target::Queue(queue) => Ok(queue),
+            Target::Exchange(_) => Err(BrokerError::Config(
+                "cannot receive from an exchange; bind a queue to it and use `queue=NAME`"
+                    .to_owned(),
+            )),
+        }
     }
 
     pub(crate) async fn receiver(
         &self,
         settings: &Settings,
     ) -> Result<Box<dyn Receiver>, BrokerError> {
-        let Target::Queue(queue) = &self.target else {
-            let message =
-                "cannot receive from an exchange; bind a queue to it and use `queue=NAME`";
-            return Err(BrokerError::Config(message.to_owned()));
-        };
+        let queue = self.source_queue()?;
         Ok(Box::new(
             receiver::Queue::open(self, queue, settings).await?,
         ))
     }
 
     pub(crate) async fn sender(&self, settings: &Settings) -> Result<Box<dyn Sender>, BrokerError> {
+        if self.creates_queue {
+            let message = "the URL is invalid: remove `create`, which is only for sources";
+            return Err(BrokerError::Config(message.to_owned()));
+        }
         Ok(Box::new(sender::Publisher::open(self, settings).await?))
     }
 }

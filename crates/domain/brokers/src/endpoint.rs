@@ -53,6 +53,21 @@ impl Endpoint {
         matches!(self.address, Address::Webhook(_))
     }
 
+    /// Checks that the URL has all that a receiver needs, without connecting.
+    pub fn check_source(&self) -> Result<(), BrokerError> {
+        match &self.address {
+            #[cfg(feature = "amqp")]
+            Address::Amqp(address) => address.source_queue().map(drop),
+            #[cfg(feature = "kafka")]
+            Address::Kafka(address) => address.start().map(drop),
+            #[cfg(feature = "sqs")]
+            Address::Sqs(_) => Ok(()),
+            Address::Webhook(_) => Err(BrokerError::Config(
+                "a source needs the URL of a broker".to_owned(),
+            )),
+        }
+    }
+
     /// Connects, and checks the credentials and the queue or topic. Takes no message.
     pub async fn receiver(&self, settings: &Settings) -> Result<Box<dyn Receiver>, BrokerError> {
         match &self.address {

@@ -12,6 +12,7 @@ use krafka::error::ErrorCode;
 use krafka::{Kafka, KrafkaError};
 use percent_encoding::percent_decode_str;
 
+use self::receiver::Start;
 use crate::{BrokerError, Receiver, Sender, Settings};
 
 /// Limit of one request.
@@ -27,6 +28,7 @@ pub(crate) struct Address {
     servers: String,
     topic: String,
     group: Option<String>,
+    start: Option<Start>,
     security: AuthConfig,
 }
 
@@ -51,14 +53,21 @@ impl Address {
         }
         let mut parameters = HashMap::new();
         for (name, value) in url::form_urlencoded::parse(query.as_bytes()).into_owned() {
-            let is_known = ["tls", "sasl", "group", "ca_file"].contains(&name.as_str());
+            let is_known = ["tls", "sasl", "group", "start", "ca_file"].contains(&name.as_str());
             if !is_known || value.is_empty() || parameters.insert(name, value).is_some() {
                 return Err(invalid(
-                    "use only the parameters tls, sasl, group and ca_file, each once and with a value",
+                    "use only the parameters tls, sasl, group, start and ca_file, each once and with a value",
                 ));
             }
         }
+        let start = match parameters.get("start").map(String::as_str) {
+            None => None,
+            Some("earliest") => Some(Start::Earliest),
+            Some("latest") => Some(Start::Latest(<_>::default())),
+            Some(_) => return Err(invalid("set `start` to earliest or latest")),
+        };
         Ok(Self {
+            start,
             servers: servers.to_owned(),
             topic: topic.to_owned(),
             security: security(login, &parameters)?,
@@ -66,22 +75,30 @@ impl Address {
         })
     }
 
+    /// Returns where a new consumer group starts. It has no default, because either choice can do harm.
+    pub(crate) fn start(&self) -> Result<&Start, BrokerError> {
+        let next_step = "add `start=earliest` to create a job for every record that the topic has kept, or `start=latest` for new records only";
+        self.start.as_ref().ok_or_else(|| invalid(next_step))
+    }
+
     pub(crate) async fn receiver(
         &self,
         settings: &Settings,
     ) -> Result<Box<dyn Receiver>, BrokerError> {
-        let group = self.group.clone();
+        let (group, start) = (self.group.clone(), self.start()?);
         let group = group.unwrap_or_else(|| format!("stanchion-{}", settings.name));
         let connect = async {
             let (kafka, topic) = self.connect(settings).await?;
-            receiver::connect(&kafka, &topic, group).await
+            receiver::connect(&kafka, &topic, group, start).await
         };
         bounded("connect to Kafka", connect).await
     }
 
     pub(crate) async fn sender(&self, settings: &Settings) -> Result<Box<dyn Sender>, BrokerError> {
-        if self.group.is_some() {
-            return Err(invalid("remove `group`, which is only for sources"));
+        if self.group.is_some() || self.start.is_some() {
+            return Err(invalid(
+                "remove `group` and `start`, which are only for sources",
+            ));
         }
         let connect = async {
             let (kafka, topic) = self.connect(settings).await?;

@@ -17,6 +17,8 @@ pub struct Message {
     pub id: Option<String>,
     /// The body, which can be empty.
     pub body: Bytes,
+    /// Whether this is a Kafka record without a value, which marks its key as deleted.
+    pub is_tombstone: bool,
     /// Time of publishing, by the clock of the broker or the producer.
     pub published_at: Option<Timestamp>,
     /// The header or attribute `traceparent`, unchecked.

@@ -50,9 +50,16 @@ impl Queue {
         settings: &Settings,
     ) -> Result<Self, BrokerError> {
         let mut control = Link::open(address, &settings.name).await?;
-        let action = format!("find or create the queue `{name}`");
-        let advice = "create it, or give the user the permissions to configure, write and read";
-        call(&action, advice, declare(&mut control, name)).await?;
+        if address.creates_queue {
+            let action = format!("find or create the queue `{name}`");
+            let advice = "create it, or give the user the permissions to configure, write and read";
+            call(&action, advice, declare(&mut control, name)).await?;
+        } else {
+            // Our arguments would make the declaration of the queue's owner fail.
+            let action = format!("find the queue `{name}`");
+            let advice = "let its owner declare it, or add `create=true` to the URL";
+            call(&action, advice, count(&control.channel, name)).await?;
+        }
         Ok(Self {
             address: address.clone(),
             name: name.clone(),
@@ -225,6 +232,7 @@ fn message(delivery: Delivery) -> Message {
         published_at: micros.map(Timestamp::from_micros),
         traceparent: traceparent.map(ToString::to_string),
         body: delivery.data.into(),
+        is_tombstone: false,
     }
 }
 

@@ -4,8 +4,8 @@
 //! assignment when the topic changes. And it moves an offset beyond the end of a partition to that end, which skips messages.
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -44,6 +44,14 @@ const TAG: &str = "topic_id=";
 
 type Offsets = HashMap<TopicPartition, i64>;
 
+/// Where a group starts that has never committed an offset of the topic.
+#[derive(Clone)]
+pub(crate) enum Start {
+    Earliest,
+    /// The topic's id and its ends at the first connection of this process. Later connections reuse them, so that they skip nothing.
+    Latest(Arc<OnceLock<(String, Offsets)>>),
+}
+
 struct KafkaReceiver {
     consumer: Arc<Consumer>,
     admin: AdminClient,
@@ -52,6 +60,8 @@ struct KafkaReceiver {
     topic_id: String,
     partitions: Vec<TopicPartition>,
     assignment: Arc<Assignment>,
+    /// Offsets at which a new group starts; empty for the earliest ones.
+    start: Offsets,
     /// Offsets that the next `acknowledge` commits.
     received: Offsets,
     committed: Offsets,
@@ -76,6 +86,7 @@ pub(super) async fn connect(
     kafka: &Kafka,
     topic: &TopicDescription,
     group: String,
+    start: &Start,
 ) -> krafka::Result<Box<dyn Receiver>> {
     let assignment = Arc::new(Assignment::default());
     let consumer = kafka
@@ -96,7 +107,7 @@ pub(super) async fn connect(
         .metrics_push(false);
     let partitions = topic.partitions.iter();
     let partitions = partitions.map(|it| TopicPartition::new(&topic.name, it.partition));
-    Ok(Box::new(KafkaReceiver {
+    let mut receiver = KafkaReceiver {
         consumer: Arc::new(consumer.build().await?),
         admin: kafka.admin().default_api_timeout(REQUEST_TIMEOUT),
         group,
@@ -104,11 +115,23 @@ pub(super) async fn connect(
         topic_id: BASE64_URL_SAFE_NO_PAD.encode(topic.topic_id),
         partitions: partitions.collect(),
         assignment,
+        start: Offsets::new(),
         received: Offsets::new(),
         committed: Offsets::new(),
         has_unacknowledged: false,
         stalled_polls: 0,
-    }))
+    };
+    if let Start::Latest(first) = start {
+        // The records of open transactions are still to come.
+        let readable = ListOffsetsOptions::default().read_committed(true);
+        let ends = receiver.offsets(OffsetSpec::Latest, readable).await?;
+        let (topic_id, ends) = first.get_or_init(|| (receiver.topic_id.clone(), ends));
+        // In a topic that was created again, all records are new.
+        if *topic_id == receiver.topic_id {
+            receiver.start.clone_from(ends);
+        }
+    }
+    Ok(Box::new(receiver))
 }
 
 impl KafkaReceiver {
@@ -119,7 +142,13 @@ impl KafkaReceiver {
         let mut records = self.consumer.poll(POLL).await?;
         while self.assignment.is_new.swap(false, Ordering::Relaxed) {
             // Discard the records, because the client may have started at a wrong offset.
-            let mut offsets = self.next_offsets().await?;
+            let (mut offsets, is_new_group) = self.next_offsets().await?;
+            if is_new_group && !self.start.is_empty() {
+                // This includes the partitions of other members. From now on, one without a commit is new, and is read completely.
+                self.committed.clear();
+                self.received.clone_from(&offsets);
+                self.commit().await?;
+            }
             let assigned = self.consumer.lag().await;
             offsets.retain(|partition, _| assigned.contains_key(partition));
             self.consumer.seek_many(&offsets).await?;
@@ -151,6 +180,7 @@ impl KafkaReceiver {
             published_at: (millis >= 0)
                 .then(|| Timestamp::from_micros(millis.saturating_mul(1_000))),
             traceparent: record.header_str("traceparent").map(str::to_owned),
+            is_tombstone: record.value.is_none(),
             body: record.value.unwrap_or_default(),
         }
     }
@@ -213,8 +243,8 @@ impl KafkaReceiver {
     }
 
     /// Returns the offset at which the group continues in each partition. That is the first offset if the committed one is out of
-    /// range or belongs to a deleted topic of the same name.
-    async fn next_offsets(&self) -> krafka::Result<Offsets> {
+    /// range or belongs to a deleted topic of the same name. Also returns whether the group is new, and so has no commit at all.
+    async fn next_offsets(&self) -> krafka::Result<(Offsets, bool)> {
         let all = ListConsumerGroupOffsetsOptions::default().partitions(self.partitions.clone());
         let commits = self.admin.list_consumer_group_offsets(&self.group, all);
         let commits = commits.await?;
@@ -222,17 +252,24 @@ impl KafkaReceiver {
         let offsets = |which| self.offsets(which, ListOffsetsOptions::default());
         let ends = offsets(OffsetSpec::Latest).await?;
         let mut next = offsets(OffsetSpec::Earliest).await?;
+        let (mut wanted, mut is_new_group) = (Offsets::new(), true);
         for (partition, commit) in commits {
             let commit = commit?;
+            is_new_group &= commit.offset.is_none();
             let id = commit.metadata.as_ref().and_then(|it| it.strip_prefix(TAG));
-            if let (Some(offset), Some(next)) = (commit.offset, next.get_mut(&partition))
-                && id.is_none_or(|id| id == self.topic_id)
-                && ends.get(&partition).is_some_and(|end| offset <= *end)
+            let offset = commit
+                .offset
+                .filter(|_| id.is_none_or(|id| id == self.topic_id));
+            wanted.extend(offset.map(|offset| (partition, offset)));
+        }
+        for (partition, offset) in if is_new_group { &self.start } else { &wanted } {
+            if let Some(next) = next.get_mut(partition)
+                && ends.get(partition).is_some_and(|end| offset <= end)
             {
-                *next = offset.max(*next);
+                *next = (*offset).max(*next);
             }
         }
-        Ok(next)
+        Ok((next, is_new_group))
     }
 
     async fn offsets(
@@ -273,7 +310,7 @@ impl Receiver for KafkaReceiver {
     async fn backlog(&mut self) -> Result<u64, BrokerError> {
         bounded("read the backlog from Kafka", async {
             self.check_topic().await?;
-            let next = self.next_offsets().await?;
+            let (next, _) = self.next_offsets().await?;
             let ends = self.offsets(OffsetSpec::Latest, ListOffsetsOptions::default());
             let waiting = ends.await?.values().sum::<i64>() - next.values().sum::<i64>();
             Ok(u64::try_from(waiting).unwrap_or_default())

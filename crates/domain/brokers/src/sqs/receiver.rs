@@ -107,6 +107,7 @@ fn delivery(fields: &Value) -> Option<(String, Message)> {
     let message = Message {
         id: Some(string(&fields["MessageId"])?),
         body: string(&fields["Body"])?.into(),
+        is_tombstone: false,
         published_at: sent_us.map(Timestamp::from_micros),
         traceparent: string(&fields["MessageAttributes"]["traceparent"]["StringValue"]),
     };

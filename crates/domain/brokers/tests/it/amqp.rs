@@ -29,6 +29,7 @@ fn invalid_amqp_urls_are_refused() {
         "=a&queue=b",
         "=a&exchange=b",
         "=a&ca_file=b",
+        "=a&create=yes",
         &long,
     ] {
         let endpoint = Endpoint::parse(&format!("amqp://host?queue{rest}"));
@@ -47,6 +48,7 @@ async fn rabbitmq_loses_nothing_and_reports_every_fault() {
     let own_cases = async {
         tokio::join!(
             an_existing_queue_is_used_as_it_is(broker),
+            a_missing_queue_is_left_to_its_owner(broker),
             missing_things_are_errors(broker),
             unparsable_properties_block_nothing(broker),
             async { assert_eq!(dead_letters_after_failures(broker, 30).await, 0) },
@@ -77,7 +79,12 @@ async fn slow_rabbitmq_checks_the_certificate_and_the_password() {
 async fn an_existing_queue_is_used_as_it_is(broker: &Broker) {
     broker.tool(["eval", ADD_READER]).await;
     let url = |name| broker.url(name).replace("guest:guest", "reader:secret");
-    assert_refused(broker, &url("absent"), "create the queue `absent`").await;
+    assert_refused(
+        broker,
+        &broker.for_source(&url("absent")),
+        "create the queue `absent`",
+    )
+    .await;
     let admin = Admin::connect(broker.port()).await;
     admin.declare("classic", table("x-max-length", 9)).await;
     let queue = Queue::at(broker, "classic", &url("classic"));
@@ -103,12 +110,26 @@ async fn an_existing_queue_is_used_as_it_is(broker: &Broker) {
     assert_fails(results.remove(0), Config, "may write");
 }
 
+async fn a_missing_queue_is_left_to_its_owner(broker: &Broker) {
+    let queue = Queue::at(broker, "owned", &broker.url("owned"));
+    let early = queue.endpoint.receiver(&queue.settings).await;
+    assert_fails(early, Config, "add `create=true`");
+    let owner = Admin::connect(broker.port()).await;
+    owner.declare("owned", table("x-max-priority", 5)).await;
+    let mut receiver = queue.endpoint.receiver(&queue.settings).await.unwrap();
+    take(&mut *receiver, &queue.send("a", 1).await).await;
+    let sender = queue.source.sender(&queue.settings).await;
+    assert_fails(sender, Config, "only for sources");
+}
+
 async fn missing_things_are_errors(broker: &Broker) {
     let url = broker.url("gone");
     assert_refused(broker, &url.replace("/?", "/x?"), "vhost x not found").await;
     assert_refused(broker, &url.replace(":guest", ":x"), "the password").await;
     for kind in ["queue", "exchange"] {
-        let Queue { endpoint, settings } = Queue::at(broker, "gone", &url.replace("queue", kind));
+        let Queue {
+            endpoint, settings, ..
+        } = Queue::at(broker, "gone", &url.replace("queue", kind));
         let text = format!("{kind} `gone`");
         assert_fails(endpoint.sender(&settings).await, Config, &text);
     }
@@ -242,7 +263,8 @@ fn assert_fails<T>(result: Result<T, BrokerError>, kind: fn(String) -> BrokerErr
 }
 
 async fn assert_refused(broker: &Broker, url: &str, text: &str) {
-    let Queue { endpoint, settings } = Queue::at(broker, "refused", url);
+    let settings = Queue::at(broker, "refused", &broker.url("refused")).settings;
+    let endpoint = Endpoint::parse(url).unwrap();
     assert_fails(endpoint.receiver(&settings).await, Config, text);
 }
 

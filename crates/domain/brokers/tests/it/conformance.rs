@@ -88,7 +88,7 @@ async fn silence_ends_every_call(broker: &Broker) {
         within("`receive` fails", nonempty(&mut *polling)),
         within("`acknowledge` fails", holding.acknowledge()),
         within("`backlog` fails", counting.backlog()),
-        within("connecting fails", idle.endpoint.receiver(&idle.settings)),
+        within("connecting fails", idle.source.receiver(&idle.settings)),
         within("`send` fails", sender.send(&lost)),
     );
     let (received, counted, connected) =
@@ -124,6 +124,8 @@ async fn a_restart_loses_nothing(broker: &Broker, meanwhile: impl Future<Output 
 /// A queue or topic, with the settings for its connections.
 pub(crate) struct Queue {
     pub(crate) endpoint: Endpoint,
+    /// The same with the parameters of a source.
+    pub(crate) source: Endpoint,
     pub(crate) settings: Settings,
 }
 
@@ -138,7 +140,12 @@ impl Queue {
             clock: Clock::system(),
         };
         let endpoint = Endpoint::parse(url).expect("the URL is valid");
-        Self { endpoint, settings }
+        let source = Endpoint::parse(&broker.for_source(url)).expect("the URL is valid");
+        Self {
+            endpoint,
+            source,
+            settings,
+        }
     }
 
     pub(crate) async fn create(broker: &Broker, name: &str) -> Self {
@@ -149,7 +156,7 @@ impl Queue {
     }
 
     pub(crate) async fn receiver(&self) -> Box<dyn Receiver> {
-        let receiver = self.endpoint.receiver(&self.settings).await;
+        let receiver = self.source.receiver(&self.settings).await;
         receiver.expect("a receiver connects")
     }
 

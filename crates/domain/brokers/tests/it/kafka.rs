@@ -29,6 +29,7 @@ async fn kafka_conforms() {
         tokio::join!(
             the_java_client_and_ours_understand_each_other(broker),
             a_changed_topic_is_read_completely(broker, admin),
+            latest_skips_only_the_history(broker, admin),
             an_invalid_commit_skips_nothing(broker, kafka, 1_000, ""),
             an_invalid_commit_skips_nothing(broker, kafka, 1, "topic_id=deleted"),
             three_receivers_share_the_partitions(broker),
@@ -51,6 +52,8 @@ async fn the_java_client_and_ours_understand_each_other(broker: &Broker) {
     expected.insert("x".repeat(5_000_000));
     let messages = take(&mut *receiver, &expected).await;
     assert_eq!(messages.len(), 44, "no aborted record arrives");
+    let empty = messages.iter().filter(|it| it.body.is_empty());
+    assert!(empty.eq(messages.iter().filter(|it| it.is_tombstone)));
     let traced = messages.iter().find(|it| it.body == "headers").unwrap();
     assert_eq!(traced.traceparent.as_deref(), Some("00-trace"));
     // The second group never gets a message to acknowledge.
@@ -71,7 +74,7 @@ async fn a_changed_topic_is_read_completely(broker: &Broker, admin: &AdminClient
     let deleted = admin.delete_topics(["changed"], <_>::default());
     deleted.await.unwrap();
     eventually("the topic is missing", DEADLINE, async || {
-        let error = queue.endpoint.receiver(&queue.settings).await.err();
+        let error = queue.source.receiver(&queue.settings).await.err();
         matches!(error, Some(BrokerError::Config(it)) if it.contains("create the topic"))
     })
     .await;
@@ -88,6 +91,33 @@ async fn a_changed_topic_is_read_completely(broker: &Broker, admin: &AdminClient
     fails(&mut *receiver, "new partitions").await;
     receiver = queue.receiver().await;
     take(&mut *receiver, &queue.send("more", 30).await).await;
+}
+
+async fn latest_skips_only_the_history(broker: &Broker, admin: &AdminClient) {
+    let queue = Queue::create(broker, "latest").await;
+    queue.send("history", 30).await;
+    // Each new endpoint stands for a restarted server.
+    let restart = || Endpoint::parse(&format!("{}?start=latest", broker.url("latest"))).unwrap();
+    let connect = async |endpoint: &Endpoint| endpoint.receiver(&queue.settings).await.unwrap();
+    let first = restart();
+    assert_eq!(connect(&first).await.backlog().await, Ok(0));
+    let mut sent = queue.send("before-the-first-poll", 30).await;
+    let mut receiver = connect(&first).await;
+    // The server stops before it has acknowledged anything.
+    next_batch(&mut *receiver).await;
+    receiver.close().await;
+
+    let added = admin.create_partitions([("latest", 6)], <_>::default());
+    added.await.unwrap();
+    eventually("the broker has the partitions", DEADLINE, async || {
+        let topics = admin.describe_topics(["latest"], <_>::default()).await;
+        topics.unwrap()["latest"].as_ref().unwrap().partitions.len() == 6
+    })
+    .await;
+    sent.extend(queue.send("while-stopped", 30).await);
+    let mut receiver = connect(&restart()).await;
+    assert_eq!(receiver.backlog().await, Ok(60));
+    assert_eq!(bodies(&take(&mut *receiver, &sent).await), sent);
 }
 
 async fn an_invalid_commit_skips_nothing(broker: &Broker, kafka: &Kafka, offset: i64, tag: &str) {
@@ -204,7 +234,7 @@ async fn slow_kafka_checks_passwords_and_certificates() {
         let unknown_authority = url.split_once("&ca_file").unwrap().0;
         for url in [&url.replace('@', "secret@"), unknown_authority] {
             let queue = Queue::at(broker, sasl, url);
-            let error = queue.endpoint.receiver(&queue.settings).await.err();
+            let error = queue.source.receiver(&queue.settings).await.err();
             let is_config =
                 matches!(&error, Some(BrokerError::Config(it)) if !it.contains("secret"));
             assert!(is_config, "{error:?}");
@@ -214,7 +244,7 @@ async fn slow_kafka_checks_passwords_and_certificates() {
 
 #[test]
 fn kafka_urls_are_checked_and_never_show_the_password() {
-    let valid = "kafka://me:secret@a:1,[::1]:2/t?sasl=plain&tls=true&group=g";
+    let valid = "kafka://me:secret@a:1,[::1]:2/t?sasl=plain&tls=true&group=g&start=latest";
     assert!(
         !Endpoint::parse(valid)
             .unwrap()
@@ -231,6 +261,7 @@ fn kafka_urls_are_checked_and_never_show_the_password() {
         ("tls=true", "ca_file=ca.pem"),
         ("group=g", "tls=true"),
         ("group", "grup"),
+        ("latest", "now"),
     ] {
         let error = Endpoint::parse(&valid.replacen(right, wrong, 1)).unwrap_err();
         assert!(!error.to_string().contains("secret"), "{error}");

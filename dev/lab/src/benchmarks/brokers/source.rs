@@ -39,8 +39,9 @@ pub(super) async fn measure(
     let messages = bench.messages;
     let broker = Broker::start(kind, BrokerOptions::default()).await;
     let url = broker.create("lab").await;
+    let source_url = broker.for_source(&url);
     let variables = vec![
-        ("STANCHION_SOURCES__LAB__URL", url.as_str()),
+        ("STANCHION_SOURCES__LAB__URL", source_url.as_str()),
         ("STANCHION_SOURCES__LAB__QUEUE", "lab"),
         ("STANCHION_SOURCES__LAB__KINDS", "order.export"),
     ];

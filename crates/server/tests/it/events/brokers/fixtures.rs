@@ -50,6 +50,7 @@ pub(super) fn reports(status: &Value, text: &str) -> bool {
 /// A queue or topic.
 pub(super) struct Queue {
     pub(super) url: String,
+    source_url: String,
     endpoint: Endpoint,
     settings: Settings,
 }
@@ -60,6 +61,7 @@ impl Queue {
         let url = broker.create(name).await;
         let queue = Self {
             endpoint: Endpoint::parse(&url).expect("a URL"),
+            source_url: broker.for_source(&url),
             url,
             // On Kafka, this name shares the consumer group, and so the backlog, with the source.
             settings: Settings {
@@ -76,12 +78,13 @@ impl Queue {
 
     /// Returns the section of a source with the name of this queue, followed by `more`.
     pub(super) fn source(&self, more: &str) -> String {
-        let (name, url) = (&self.settings.name, &self.url);
+        let (name, url) = (&self.settings.name, &self.source_url);
         format!("[sources.{name}]\nurl = '{url}'\nqueue = 'work'\nkinds = ['count']\n{more}\n")
     }
 
     pub(super) async fn receiver(&self) -> Box<dyn Receiver> {
-        let receiver = self.endpoint.receiver(&self.settings).await;
+        let endpoint = Endpoint::parse(&self.source_url).expect("a URL");
+        let receiver = endpoint.receiver(&self.settings).await;
         receiver.expect("a receiver")
     }
 
