@@ -1,11 +1,13 @@
 //! Turns a message into jobs, without I/O.
 
+mod body;
 mod s3;
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use serde::Deserialize;
-use serde_json::value::{RawValue, Value, to_raw_value};
+use serde_json::value::{RawValue, to_raw_value};
 use stanchion_brokers::Message;
 use stanchion_jobs::{
     Job as _, JobId, Kind, NewJob, Priority, QueueName, Traceparent, Unique, UniqueScope,
@@ -17,8 +19,6 @@ use stanchion_shop::images::ImportImage;
 use crate::status::clip;
 use crate::{Format, SettingsError, SourceSection};
 
-/// Size above which a message is not parsed.
-const MAX_MESSAGE_BYTES: usize = 1 << 20;
 /// Age above which a timestamp counts as wrong. It is the longest retention of SQS.
 const MAX_AGE: Duration = Duration::from_hours(14 * 24);
 
@@ -31,6 +31,8 @@ pub struct Decoder {
     pub(crate) priority: Priority,
     /// The allowed kinds. The formats `json` and `s3` have one.
     kinds: Vec<Kind>,
+    /// Path to the id in the format `json`, with dots between the names.
+    id_field: Option<String>,
     inbox: s3::Inbox,
     own_kinds: OwnKinds,
 }
@@ -46,8 +48,7 @@ struct JobMessage<'a> {
     args: Option<&'a RawValue>,
     run_at: Option<Timestamp>,
     delay_seconds: Option<u64>,
-    #[serde(default)]
-    policy: PolicyInput,
+    policy: Option<PolicyInput>,
 }
 
 /// A job, and the id that its message body gives it.
@@ -86,6 +87,9 @@ impl Decoder {
         if section.format == Format::S3 && inbox.is_none() {
             return Err(error("format", "`s3` needs `media.inbox`"));
         }
+        if section.format != Format::Json && section.id_field.is_some() {
+            return Err(error("id_field", "only the format `json` has this key"));
+        }
         let queue =
             QueueName::new(&section.queue).map_err(|why| SettingsError::new("queue", why))?;
         let kind = |name: &String| {
@@ -102,13 +106,14 @@ impl Decoder {
             queue,
             priority: Priority::new(section.priority)
                 .map_err(|why| SettingsError::new("priority", why))?,
+            id_field: section.id_field.clone(),
             inbox: s3::Inbox::new(inbox.unwrap_or_default()),
             own_kinds,
         })
     }
 
-    /// Returns the jobs of a message; none for a notification that announces no file. A second delivery gives the same unique keys,
-    /// unless the message has no id at all.
+    /// Returns the jobs of a message; none for a tombstone, or a notification that announces no file. A second delivery gives the same
+    /// unique keys, unless the message has no id at all.
     ///
     /// # Errors
     /// The reason why the message is invalid.
@@ -118,22 +123,15 @@ impl Decoder {
         ids: &Ids,
         now: Timestamp,
     ) -> Result<Vec<NewJob>, String> {
-        if message.body.len() > MAX_MESSAGE_BYTES {
-            return Err(format!(
-                "the message has more than {MAX_MESSAGE_BYTES} bytes"
-            ));
+        if message.is_tombstone {
+            return Ok(Vec::new());
         }
-        let body = message
-            .body
-            .strip_prefix(b"\xef\xbb\xbf")
-            .unwrap_or(&message.body);
-        // A raw value alone would pass on input that crashes the parsers of workers: deep nesting, `1e999` and unpaired surrogates.
-        let parsed =
-            serde_json::from_slice::<Value>(body).and_then(|_| serde_json::from_slice(body));
-        let body: &RawValue = parsed.map_err(|why| format!("the message is not JSON: {why}"))?;
+        let published = body::without_envelope(message);
+        let message = published.as_ref().unwrap_or(message);
+        let body = body::parse(&message.body)?;
         let decoded = match self.format {
             Format::Job => self.job(body, ids).map(|job| vec![job]),
-            Format::Json => self.plain(body, ids).map(|job| vec![(job, None)]),
+            Format::Json => self.json(body, ids).map(|job| vec![job]),
             Format::S3 => self.imports(body, ids),
         };
         let jobs = decoded.map_err(clip)?.into_iter().enumerate();
@@ -165,11 +163,11 @@ impl Decoder {
                 job.kind, self.source
             ));
         }
-        let id = job.id.map(producer_id).transpose()?;
+        let id = job.id.map(|id| producer_id("id", id)).transpose()?;
         let request = JobRequest {
             run_at: job.run_at,
             delay_seconds: job.delay_seconds,
-            policy: job.policy,
+            policy: job.policy.unwrap_or_default(),
             ..JobRequest::new(
                 job.kind,
                 self.queue.clone(),
@@ -178,6 +176,20 @@ impl Decoder {
         };
         let job = request.into_job(JobId(ids.next()), &self.own_kinds);
         Ok((job.map_err(|why| why.to_string())?, id))
+    }
+
+    fn json(&self, body: &RawValue, ids: &Ids) -> Result<Decoded, String> {
+        let read_id = |path: &str| {
+            let id = path.split('.').try_fold(body, field).ok_or_else(|| {
+                let source = &self.source;
+                format!(
+                    "the message has no field `{path}`, which `sources.{source}.id_field` names"
+                )
+            })?;
+            producer_id(path, id)
+        };
+        let id = self.id_field.as_deref().map(read_id).transpose()?;
+        Ok((self.plain(body, ids)?, id))
     }
 
     fn plain(&self, args: &RawValue, ids: &Ids) -> Result<NewJob, String> {
@@ -236,12 +248,19 @@ impl Decoder {
     }
 }
 
-/// Reads an id. A number keeps all its digits.
-fn producer_id(id: &RawValue) -> Result<String, String> {
+/// Returns a field of a JSON object.
+fn field<'a>(object: &'a RawValue, name: &str) -> Option<&'a RawValue> {
+    let fields = serde_json::from_str::<HashMap<String, &RawValue>>(object.get());
+    fields.ok()?.remove(name)
+}
+
+/// Reads the id in the field `name`. A number keeps all its digits.
+fn producer_id(name: &str, id: &RawValue) -> Result<String, String> {
+    let digits = id.get().trim_start_matches('-');
     match serde_json::from_str::<String>(id.get()) {
         Ok(id) if !id.is_empty() => Ok(id),
-        Err(_) if id.get().bytes().all(|byte| byte.is_ascii_digit()) => Ok(id.get().to_owned()),
-        _ => Err("`id` must be a non-empty string or an integer".to_owned()),
+        Err(_) if digits.bytes().all(|byte| byte.is_ascii_digit()) => Ok(id.get().to_owned()),
+        _ => Err(format!("`{name}` must be a non-empty string or an integer")),
     }
 }
 

@@ -131,9 +131,12 @@ fn source(
     settings: Settings,
     config: &PlanConfig<'_>,
 ) -> Result<Source, SettingsError> {
+    let endpoint = endpoint(section.url.as_ref())?;
+    let checked = endpoint.check_source();
+    checked.map_err(|why| SettingsError::new("url", why))?;
     Ok(Source {
         name: name(&settings)?,
-        endpoint: endpoint(section.url.as_ref())?,
+        endpoint,
         decoder: Decoder::new(
             &settings.name,
             section,
@@ -141,6 +144,7 @@ fn source(
             config.own_kinds.clone(),
         )?,
         max_backlog: section.max_backlog,
+        max_delayed: section.max_delayed,
         settings,
         state: Default::default(),
     })

@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 section! {
     /// `[sources.NAME]`: a queue or topic whose messages become jobs.
     [sources.NAME] SourceSection {
-        /// Queue or topic in the broker, with its credentials. Required.
+        /// Queue or topic in the broker, with its credentials. Required. Kafka needs the parameter `start=earliest` or `start=latest`.
         url: Option<ServerUrl> = None, Url(&["amqp://", "amqps://", "kafka://", "sqs://"]);
         /// Format of the messages: a job as for `POST /v1/jobs`, any JSON as the arguments of `kind`, or an S3 notification.
         format: Format = Format::Job, Choice(&["job", "json", "s3"]);
@@ -23,8 +23,13 @@ section! {
         kinds: Vec<String> = Vec::new(), Strings;
         /// Kind of all jobs of the format `json`.
         kind: Option<String> = None, Text;
-        /// Number of waiting jobs in this queue and priority at which the source leaves further messages in the broker.
+        /// Field that identifies a message of the format `json`, such as `id` or `detail.event_id`. Messages with the same value become
+        /// one job.
+        id_field: Option<String> = None, Text;
+        /// Number of due jobs in this queue and priority at which the source leaves further messages in the broker.
         max_backlog: u32 = 100_000, Integer(1..=10_000_000);
+        /// The same limit for jobs that no worker can start yet: scheduled, retrying and parked ones.
+        max_delayed: u32 = 100_000, Integer(1..=10_000_000);
     }
 }
 

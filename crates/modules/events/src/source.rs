@@ -8,7 +8,6 @@ use futures_util::{FutureExt as _, StreamExt as _, stream};
 use metrics::{counter, gauge};
 use stanchion_brokers::{BrokerError, Endpoint, Message, Receiver, Settings};
 use stanchion_guard::{Name, Switch};
-use stanchion_jobs::backend::QueueDepth;
 use stanchion_jobs::{Backoff, Enqueued, Jitter, NewJob};
 use stanchion_kernel::Timestamp;
 use tokio::time::sleep;
@@ -49,6 +48,7 @@ pub(crate) struct Source {
     pub(crate) settings: Settings,
     pub(crate) decoder: Decoder,
     pub(crate) max_backlog: u32,
+    pub(crate) max_delayed: u32,
     pub(crate) state: Mutex<State>,
 }
 
@@ -171,24 +171,29 @@ impl Source {
 
     /// Returns the number of jobs to take before the queue is counted again. Waits a moment if there is no room.
     ///
-    /// It is at most a tenth of `max_backlog`, because the other servers fill the same queue.
+    /// It is at most a tenth of each limit, because the other servers fill the same queue.
     async fn room(&self, services: &Services, stop: &CancellationToken) -> u64 {
-        let max_count = u64::from(self.max_backlog);
-        let room = match services.jobs.job_store().depth(self.max_backlog).await {
+        let count_to = self.max_backlog.max(self.max_delayed);
+        let room = match services.jobs.job_store().depth(count_to).await {
             Ok(depths) => {
-                let waiting = |depth: &QueueDepth| match (&depth.queue, depth.priority) {
-                    ours if ours == (&self.decoder.queue, self.decoder.priority) => {
-                        depth.unfinished() - depth.in_flight
+                let (mut due, mut delayed) = (0, 0);
+                for depth in depths {
+                    if depth.queue == self.decoder.queue && depth.priority == self.decoder.priority
+                    {
+                        due += depth.backlog;
+                        delayed += depth.scheduled + depth.retrying + depth.parked;
+                    } else if depth.queue.as_str() == EVENTS_QUEUE {
+                        // Invalid messages wait here until they are dead letters.
+                        due += depth.backlog;
                     }
-                    // Invalid messages wait here until they are dead letters.
-                    (queue, _) if queue.as_str() == EVENTS_QUEUE => depth.backlog,
-                    _ => 0,
+                }
+                let room = |max: u32, used| {
+                    let max = u64::from(max);
+                    max.saturating_sub(used).min(max.div_ceil(10))
                 };
-                let waiting: u64 = depths.iter().map(waiting).sum();
-                self.state().is_full = waiting >= max_count;
-                max_count
-                    .saturating_sub(waiting)
-                    .min(max_count.div_ceil(10))
+                let room = room(self.max_backlog, due).min(room(self.max_delayed, delayed));
+                self.state().is_full = room == 0;
+                room
             }
             Err(error) => {
                 self.report(&format!("cannot count the waiting jobs: {error}"));

@@ -20,7 +20,7 @@ pub struct SourceStatus {
     pub queue: String,
     /// Whether the switch `source.NAME` or `sources` is disabled.
     pub paused: bool,
-    /// Whether the source takes no messages, because `max_backlog` jobs are waiting.
+    /// Whether the source takes no messages, because its queue has `max_backlog` due jobs or `max_delayed` delayed ones.
     pub queue_full: bool,
     /// Connection to the broker.
     pub connection: ConnectionState,

@@ -1,8 +1,8 @@
-//! Notifications of S3: sent directly, through SNS or through EventBridge. MinIO and Ceph use the direct form.
+//! Notifications of S3: sent directly or through EventBridge. MinIO and Ceph use the direct form.
 
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
-use stanchion_shop::images::{ImportArgs, ImportFile};
+use stanchion_shop::images::{ImportArgs, ImportFile, is_ignored};
 
 /// Largest number of records in a notification. S3 sends one.
 const MAX_RECORDS: usize = 100;
@@ -39,17 +39,11 @@ impl Inbox {
         }
     }
 
-    /// Returns the files that a notification announces. Test events, deletions, directories and objects outside the prefix are left out.
+    /// Returns the files that a notification announces. Test events, deletions, directories, the files of sync tools and
+    /// objects outside the prefix are left out.
     pub(super) fn new_files(&self, body: &str) -> Result<Vec<NewFile>, String> {
-        let parse = |text| {
-            serde_json::from_str::<Value>(text)
-                .map_err(|why| format!("the notification is not JSON: {why}"))
-        };
-        let outer = parse(body)?;
-        let notification = match (outer["Type"].as_str(), outer["Message"].as_str()) {
-            (Some("Notification"), Some(inner)) => &parse(inner)?,
-            _ => &outer,
-        };
+        let notification = serde_json::from_str::<Value>(body)
+            .map_err(|why| format!("the notification is not JSON: {why}"))?;
         let created = if let Some(records) = notification["Records"].as_array() {
             if records.len() > MAX_RECORDS {
                 return Err(format!(
@@ -99,7 +93,7 @@ impl Inbox {
             .map_err(|_| "the object key is not UTF-8")?;
         let Some(key) = key
             .strip_prefix(&self.prefix)
-            .filter(|key| !key.is_empty() && !key.ends_with('/'))
+            .filter(|key| !key.is_empty() && !key.ends_with('/') && !is_ignored(key))
         else {
             return Ok(None);
         };

@@ -1,4 +1,4 @@
-use serde_json::json;
+use serde_json::{Value, json};
 use stanchion_jobs::RunAt;
 use stanchion_kernel::{Clock, Entropy};
 
@@ -33,6 +33,16 @@ fn decode(
     )
 }
 
+fn sns(inner: &Value) -> Value {
+    let topic = "arn:aws:sns:eu-west-1:123456789012:orders";
+    json!({"Type": "Notification", "MessageId": "m-1", "TopicArn": topic, "Message": inner.to_string()})
+}
+
+fn orders(id_field: Option<&str>) -> Decoder {
+    decoder(json!({"queue": "mail", "format": "json", "kind": "mail", "id_field": id_field}))
+        .unwrap()
+}
+
 fn mail() -> Decoder {
     decoder(json!({"queue": "mail", "kinds": ["mail"], "priority": 1})).unwrap()
 }
@@ -45,6 +55,7 @@ fn no_source_enqueues_internal_jobs_or_jobs_without_a_worker() {
         json!({"queue": "stanchion.events", "kinds": ["mail"]}),
         json!({"queue": "mail", "format": "s3"}),
         json!({"queue": "mail"}),
+        json!({"queue": "mail", "kinds": ["mail"], "id_field": "id"}),
     ] {
         assert!(decoder(section.clone()).is_err(), "{section}");
     }
@@ -114,12 +125,57 @@ fn only_copies_of_a_message_share_a_unique_key() {
 }
 
 #[test]
+fn the_named_field_identifies_a_json_message() {
+    let orders = orders(Some("event.id"));
+    let body = |id: &str| format!(r#"{{"id":1,"event":{{"id":{id}}}}}"#);
+    let job = |broker_id, id| decode(&orders, broker_id, body(id)).map(|mut it| it.remove(0));
+    let key = |broker_id, id| job(broker_id, id).unwrap().unique;
+    assert_eq!(job(None, "7").unwrap().args.as_str(), body("7"));
+    assert_eq!(key(None, "7"), key(Some("a"), r#""7""#));
+    assert_ne!(key(Some("a"), "7"), key(Some("a"), "-7"));
+    assert_ne!(
+        key(None, "100000000000000000001"),
+        key(None, "100000000000000000002")
+    );
+    for id in ["null", r#""""#, "1.5", "{}"] {
+        assert!(job(None, id).unwrap_err().contains("`event.id` must be"));
+    }
+    for body in [r#"{"id":1}"#, r#"{"event":7}"#, "[]"] {
+        let error = decode(&orders, None, body).unwrap_err();
+        assert!(error.contains("`sources.uploads.id_field`"), "{error}");
+    }
+}
+
+#[test]
+fn envelopes_and_prefixes_of_common_producers_are_removed() {
+    // Jackson and Go write the fields that have no value.
+    let job = json!({"id": null, "kind": "mail", "args": 7, "run_at": null, "policy": null});
+    let copies = ["a", "b"].map(|id| decode(&mail(), Some(id), sns(&job)).unwrap().remove(0));
+    assert_eq!(copies[0].args.as_str(), "7");
+    assert_eq!(copies[0].unique, copies[1].unique);
+
+    let orders = orders(None);
+    let args = |body: &str| decode(&orders, None, body).map(|it| it[0].args.as_str().to_owned());
+    let lookalike = r#"{"Type":"Notification","Message":"7"}"#;
+    assert_eq!(args(lookalike).unwrap(), lookalike);
+    assert_eq!(args("\0\0\0\0\x07{\"a\":1}\n").unwrap(), r#"{"a":1}"#);
+    assert!(args("\0\0\0\0\x072").unwrap_err().contains("Avro"));
+
+    let tombstone = Message {
+        is_tombstone: true,
+        ..Message::default()
+    };
+    let ids = Ids::new(Clock::system(), Entropy::system());
+    let decoded = orders.decode(&tombstone, &ids, Timestamp::default());
+    assert_eq!(decoded, Ok(Vec::new()));
+}
+
+#[test]
 fn every_form_of_an_s3_notification_imports_the_same_file() {
     let s3 = decoder(json!({"format": "s3"})).unwrap();
     let object = |bucket, key| json!({"bucket": {"name": bucket}, "object": {"key": key, "sequencer": "0A1B"}});
     let direct = |name, bucket, key| json!({"Records": [{"eventName": name, "eventTime": "t", "s3": object(bucket, key)}]});
     let bridge = |name, key| json!({"source": "aws.s3", "detail-type": name, "time": "t", "detail": object("shop", key)});
-    let sns = |inner: &Value| json!({"Type": "Notification", "Message": inner.to_string()});
     let (put, key) = ("ObjectCreated:Put", "in/TS/M/gr%C3%BCn+%2B1.jpg");
     let minio = direct(
         "s3:ObjectCreated:Copy",
@@ -154,6 +210,8 @@ fn every_form_of_an_s3_notification_imports_the_same_file() {
         direct("ObjectRemoved:Delete", "shop", key),
         direct(put, "shop", "in/TS/"),
         direct(put, "shop", "media/a/b.jpg"),
+        direct(put, "shop", "in/.DS_Store"),
+        direct(put, "shop", "in/TS/._front.jpg"),
         bridge("Object Deleted", key),
     ] {
         for body in [sns(&form), form] {

@@ -21,6 +21,7 @@ async fn rabbitmq_loses_nothing() {
     let own_cases = async {
         tokio::join!(
             operations,
+            cases::delayed_jobs_have_their_own_limit(broker),
             cases::malformed_messages_become_dead_letters(broker)
         );
     };
@@ -37,6 +38,7 @@ async fn sqs_loses_nothing() {
     let own_cases = async {
         tokio::join!(
             cases::a_source_obeys_its_operator(broker, &missing, "create the queue"),
+            cases::delayed_jobs_have_their_own_limit(broker),
             cases::a_test_event_of_s3_makes_no_job(broker)
         );
     };
@@ -48,7 +50,7 @@ async fn sqs_loses_nothing() {
 #[ignore = "needs Kafka"]
 async fn kafka_loses_nothing() {
     let broker = &start(BrokerKind::Kafka).await;
-    let missing = broker.url("missing");
+    let missing = broker.for_source(&broker.url("missing"));
     let own_cases = async {
         cases::a_source_obeys_its_operator(broker, &missing, "create the topic").await;
     };

@@ -43,6 +43,11 @@ async fn a_wrong_setting_is_reported_with_its_section_and_without_secrets() {
             "[sources.a]\nurl = 'amqp://u:secret-path@host?queue=q'",
             "`sources.a.url`: this build lacks the feature `amqp`",
         ),
+        #[cfg(feature = "kafka")]
+        (
+            "[sources.a]\nurl = 'kafka://host:1/topic'",
+            "`sources.a.url`: invalid Kafka URL: add `start=earliest`",
+        ),
         (
             &hook,
             "`subscriptions.shop.secrets`: a webhook needs a secret",

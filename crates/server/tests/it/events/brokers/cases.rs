@@ -9,6 +9,7 @@ use tokio::time::timeout;
 use super::fixtures::{Queue, reports};
 use crate::events::shop::Shop;
 use crate::process::{fail, succeed};
+use crate::server::id_of;
 
 /// Publishes a body that is not UTF-8, which our own sender cannot do.
 const PUBLISH_BINARY: &str = r#"X = rabbit_misc:r(<<"/">>, exchange, <<>>),
@@ -78,6 +79,34 @@ pub(super) async fn a_source_obeys_its_operator(
         assert!(held.expect("a body").contains("<Value>0</Value>"));
     }
     (shop, queue)
+}
+
+pub(super) async fn delayed_jobs_have_their_own_limit(broker: &Broker) {
+    let queue = Queue::create(broker, "later").await;
+    let config = queue.source("max_backlog = 5\nmax_delayed = 8");
+    let shop = Shop::start(&config, None, broker.variables()).await;
+    let delayed = |_| {
+        (
+            None,
+            json!({"kind": "count", "delay_seconds": 86_400}).to_string(),
+        )
+    };
+    queue.send((0..7).map(delayed)).await;
+    shop.jobs("queue=work", 7).await;
+    queue.publish(0..1).await;
+    shop.jobs("queue=work", 8).await;
+    assert_eq!(shop.work().await, [0]);
+
+    queue.send((7..8).map(delayed)).await;
+    shop.source("later", |it| it["queue_full"] == true).await;
+    queue.publish(1..2).await;
+    hold("a full queue takes nothing", Duration::from_secs(1)).await;
+    let waiting = shop.items("/v1/jobs?queue=work&state=waiting").await;
+    assert_eq!(waiting.len(), 8);
+    let cancel = format!("/v1/jobs/{}/cancel", id_of(&waiting[0]));
+    shop.post(&cancel, Value::Null).await;
+    shop.jobs("queue=work", 10).await;
+    assert_eq!(shop.work().await, [1]);
 }
 
 pub(super) async fn a_restored_copy_takes_nothing(mut shop: Shop, queue: &Queue) {

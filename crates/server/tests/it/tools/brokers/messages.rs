@@ -19,7 +19,7 @@ const JSON_FORMAT: &str = "format = 'json'\nkind = 'mail.send'";
 /// Starts a broker, and a server that receives from its queue or topic `orders`.
 async fn start(kind: BrokerKind, format: &str) -> (Broker, Shop) {
     let broker = Broker::start(kind, BrokerOptions::default()).await;
-    let url = broker.create("orders").await;
+    let url = broker.for_source(&broker.create("orders").await);
     let config = format!("[sources.orders]\nurl = '{url}'\nqueue = 'mails'\n{format}");
     let shop = Shop::start(&config, None, broker.variables()).await;
     shop.server.logs(CONNECTED).await;
@@ -31,6 +31,10 @@ async fn produce(shop: &Shop, orders: &[&str], producer: impl Fn(&str) -> Proces
     for order in orders {
         assert!(succeed(producer(order)).await.starts_with("confirmed "));
     }
+    expect_two_orders(shop).await;
+}
+
+async fn expect_two_orders(shop: &Shop) {
     let has_last = |jobs: &Value| jobs.to_string().contains(r#"{"order":"2"}"#);
     let jobs = shop.until("/v1/jobs?queue=mails", has_last).await;
     let jobs = jobs["items"].as_array().expect("a list");
@@ -73,7 +77,8 @@ async fn slow_the_node_producer_creates_jobs_through_sqs() {
 #[tokio::test]
 #[ignore = "needs Kafka"]
 async fn slow_the_java_producer_creates_jobs_through_kafka() {
-    let (broker, shop) = start(BrokerKind::Kafka, JSON_FORMAT).await;
+    let format = format!("{JSON_FORMAT}\nid_field = 'order'");
+    let (broker, shop) = start(BrokerKind::Kafka, &format).await;
     let tools = std::env::var("STANCHION_TOOLS").expect("Kafka was found there");
     let producer = |order: &str| {
         Process::new("java")
@@ -86,7 +91,7 @@ async fn slow_the_java_producer_creates_jobs_through_kafka() {
             .arg(order)
             .env("KAFKA_SERVERS", format!("127.0.0.1:{}", broker.port()))
     };
-    produce(&shop, &["1", "2"], producer).await;
+    produce(&shop, &["1", "1", "2"], producer).await;
 }
 
 /// Returns whether an output is the documented one, in which `…` stands for any text within a line.
@@ -167,4 +172,30 @@ async fn slow_a_file_in_a_bucket_becomes_an_image_through_its_own_notification()
     let imports = shop.get("/v1/jobs?queue=images").await;
     assert_eq!(imports["items"].as_array().map(Vec::len), Some(1));
     assert_eq!(shop.get("/v1/jobs?state=dead").await["items"], json!([]));
+}
+
+/// Publishes to an SNS topic that a queue subscribes to with the default settings. The first order is published twice.
+const PUBLISH: &str = r#"
+import boto3, json
+sns, sqs = boto3.client('sns', 'us-east-1'), boto3.client('sqs', 'us-east-1')
+url, topic = sqs.create_queue(QueueName='orders')['QueueUrl'], sns.create_topic(Name='orders')['TopicArn']
+arn = sqs.get_queue_attributes(QueueUrl=url, AttributeNames=['QueueArn'])['Attributes']['QueueArn']
+sns.subscribe(TopicArn=topic, Protocol='sqs', Endpoint=arn)
+for order in '112':
+    sns.publish(TopicArn=topic, Message=json.dumps({'order': order}))
+print(url.replace('http', 'sqs'), end='')
+"#;
+
+#[tokio::test]
+#[ignore = "needs moto"]
+async fn slow_a_message_from_sns_arrives_without_its_envelope() {
+    let aws = S3::start().await;
+    let publish = Process::new("python3").args(["-c", PUBLISH]);
+    let queue = succeed(publish.envs(aws.settings())).await;
+    let config = format!(
+        "[sources.orders]\nurl = '{queue}?tls=false'\nqueue = 'mails'\n{JSON_FORMAT}\nid_field = 'order'"
+    );
+    let shop = Shop::start(&config, None, aws.settings()).await;
+    shop.wait_for_metric(r#"outcome="duplicate"} 1"#).await;
+    expect_two_orders(&shop).await;
 }
