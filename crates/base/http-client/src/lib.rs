@@ -12,6 +12,7 @@
 
 #[cfg(feature = "object-store")]
 mod connector;
+mod retry_after;
 
 use std::net::IpAddr;
 
@@ -19,6 +20,7 @@ use reqwest::{ClientBuilder, Url};
 
 #[cfg(feature = "object-store")]
 pub use self::connector::Connector;
+pub use self::retry_after::retry_after;
 
 /// Prepares a client for the host of a URL that an operator has chosen. It follows the proxy variables unless the host is local.
 ///

@@ -19,7 +19,8 @@ pub use self::sqlite::unreadable_in_file;
 pub use crate::cursor::{Position, RowKey, SortKey};
 use crate::model::{
     AddedImage, Category, CategoryEdit, CategoryLink, Component, Image, ImageEdit, ImageList,
-    ImageState, NewImage, NewProduct, Product, Rendition, Revision, SavedCategory, Status,
+    ImageState, InboxImage, NewImage, NewProduct, Product, Rendition, Revision, SavedCategory,
+    Status,
 };
 pub use crate::query::CheckedQuery;
 use crate::query::Sort;
@@ -402,6 +403,22 @@ pub trait ImageRecords {
 
     /// Stores [`ImageList::downloaded`] of a product that has a list. The caller has locked the product.
     async fn put_downloaded(&self, tx: &mut Tx, list: &ImageList) -> Result<(), CatalogError>;
+
+    /// Reads all images of a product with their files in the inbox, in any order.
+    async fn inbox_images(
+        &self,
+        tx: Option<&mut Tx>,
+        product: Uuid,
+    ) -> Result<Vec<InboxImage>, CatalogError>;
+
+    /// Stores the positions and origins of images of a product. No other image moves, and the product gets a new version only if a
+    /// position changes.
+    async fn put_inbox_images(
+        &self,
+        tx: &mut Tx,
+        product: Uuid,
+        images: Vec<InboxImage>,
+    ) -> Result<(), CatalogError>;
 }
 
 /// Id of an image, and the hash and the size in bytes of its original.
@@ -437,6 +454,21 @@ fn image_of(product: Product, id: Uuid) -> Result<Image, CatalogError> {
     images
         .find(|image| image.id == id)
         .ok_or(CatalogError::NotFound)
+}
+
+/// Returns one of `images` that has another position in `product`.
+fn moved_image(product: &Product, images: &[InboxImage]) -> Option<Uuid> {
+    let moves = |old: &&Image| {
+        let mut images = images.iter();
+        images.any(|new| new.id == old.id && new.position != old.position)
+    };
+    product.images.iter().find(moves).map(|it| it.id)
+}
+
+/// Returns the column `inbox` of an image.
+fn inbox_column(image: &InboxImage) -> Result<Option<String>, CatalogError> {
+    let has_files = !image.origin.files.is_empty();
+    Ok(has_files.then_some(to_json(&image.origin)?))
 }
 
 /// Applies an edit to `current`. Returns `None` if the edit has no effect.

@@ -7,6 +7,7 @@ pub(crate) mod currency;
 mod document;
 pub(crate) mod html;
 mod image;
+mod inbox;
 pub(crate) mod input;
 mod product;
 
@@ -16,6 +17,7 @@ pub use image::{
     AddedImage, Image, ImageEdit, ImageList, ImagePatch, ImageState, ImportedImages, ListedImage,
     NewImage, Rendition,
 };
+pub use inbox::{InboxImage, InboxOrigin};
 pub use input::{
     ATTRIBUTE_NAME_RULE, Component, FieldError, NewProduct, PriceInput, ProductInput, check_sku,
     is_attribute_name, is_slug, normalize_sku,

@@ -65,6 +65,9 @@ pub enum ShopError {
     /// All slots for downloads from a host are in use. The caller's turn comes after this time.
     #[error("too many images are being downloaded from this host")]
     HostBusy(std::time::Duration),
+    /// The host of a URL has sent `Retry-After`. The caller's turn comes after this time.
+    #[error("the host of the image has asked for a pause with `Retry-After`")]
+    HostPaused(std::time::Duration),
     /// An uploaded file cannot be written to the working directory.
     #[error("cannot write to the directory for uploads: {0}")]
     File(#[from] std::io::Error),

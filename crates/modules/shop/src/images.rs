@@ -11,6 +11,7 @@ mod check;
 mod download;
 mod failure;
 mod import;
+mod inbox;
 mod leftovers;
 mod lists;
 mod memory;
@@ -39,6 +40,7 @@ use lists::DownloadImage;
 use memory::MemoryBudget;
 
 pub use import::{IMPORT_QUEUE, ImportArgs, ImportFile, ImportImage};
+pub use inbox::is_ignored;
 pub use lists::{ImageUrl, ProductImages, StatedImages};
 pub(crate) use lists::{is_same_file, source_of};
 pub use render::{QUEUE, RenderArgs, RenderImage};

@@ -189,6 +189,9 @@ impl From<ShopError> for Problem {
             ShopError::HostBusy(_) => Self::new(ProblemKind::OVERLOADED)
                 .detail(error.to_string())
                 .retry_after(1),
+            ShopError::HostPaused(wait) => Self::new(ProblemKind::UNAVAILABLE)
+                .detail(error.to_string())
+                .retry_after(wait.as_secs_f64().ceil() as u32),
             ShopError::Media(error) => from_media(&error),
             ShopError::File(error) | ShopError::Objects(ObjectsError::File(error)) => {
                 from_file(&error)

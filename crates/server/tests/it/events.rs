@@ -4,6 +4,7 @@
 mod brokers;
 mod downloads;
 mod imports;
+mod inbox;
 mod proxies;
 mod replaced_images;
 mod settings;

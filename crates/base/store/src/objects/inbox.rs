@@ -36,10 +36,22 @@ impl Inbox {
         &self,
         key: &str,
     ) -> Result<BoxStream<'static, Result<Bytes, ObjectsError>>, ObjectsError> {
-        let (store, prefix) = &self.0;
-        // `Path::join` would escape characters such as `#` and `%`.
-        let path = Path::parse(format!("{prefix}/{key}")).map_err(|_| ObjectsError::NotFound)?;
-        let chunks = store.get(&path).await?.into_stream();
+        let chunks = self.0.0.get(&self.path(key)?).await?.into_stream();
         Ok(chunks.map(|chunk| Ok(chunk?)).boxed())
+    }
+
+    /// Returns whether the file with this key exists.
+    pub async fn contains(&self, key: &str) -> Result<bool, ObjectsError> {
+        let found = self.0.0.head(&self.path(key)?).await;
+        match found.map_err(ObjectsError::from) {
+            Err(ObjectsError::NotFound) => Ok(false),
+            found => found.map(|_| true),
+        }
+    }
+
+    fn path(&self, key: &str) -> Result<Path, ObjectsError> {
+        let (_, prefix) = &self.0;
+        // `Path::join` would escape characters such as `#` and `%`.
+        Path::parse(format!("{prefix}/{key}")).map_err(|_| ObjectsError::NotFound)
     }
 }

@@ -565,6 +565,7 @@ async fn tells_missing_files_from_a_missing_root(
     for name in ["a", "<Code>NoSuchBucket</Code>"] {
         let read = inbox.read(name).await.map(drop);
         assert_matches!(read, Err(ObjectsError::NotFound));
+        assert_matches!(inbox.contains(name).await, Ok(false));
     }
 }
 

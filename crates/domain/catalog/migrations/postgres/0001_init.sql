@@ -125,10 +125,12 @@ CREATE TABLE stanchion_catalog.images (
     renditions jsonb NOT NULL CHECK (jsonb_typeof(renditions) = 'array'),
     created_at timestamptz NOT NULL DEFAULT now(),
     alt text,
-    -- Hash of the URL from which a job has downloaded the image; NULL for an upload.
+    -- Hash of the URL from which a job has downloaded the image, or of its file in the inbox; NULL for an upload.
     source text,
     -- Whether the image belongs to the list of its product, so that a later import can remove it.
     is_listed boolean NOT NULL DEFAULT false,
+    -- JSON object with the files in the inbox that have these bytes; NULL for an image from anywhere else.
+    inbox text,
     UNIQUE (product_id, content_hash)
 );
 CREATE INDEX images_by_source ON stanchion_catalog.images (source) WHERE source IS NOT NULL AND state = 'ready';

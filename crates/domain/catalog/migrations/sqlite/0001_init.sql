@@ -106,10 +106,12 @@ CREATE TABLE stanchion_catalog_images (
     renditions TEXT NOT NULL CHECK (json_type(renditions) = 'array'),
     created_at_us INTEGER NOT NULL,
     alt TEXT,
-    -- Hash of the URL from which a job has downloaded the image; NULL for an upload.
+    -- Hash of the URL from which a job has downloaded the image, or of its file in the inbox; NULL for an upload.
     source TEXT,
     -- Whether the image belongs to the list of its product, so that a later import can remove it.
     is_listed INTEGER NOT NULL DEFAULT 0 CHECK (is_listed IN (0, 1)),
+    -- JSON object with the files in the inbox that have these bytes; NULL for an image from anywhere else.
+    inbox TEXT,
     UNIQUE (product, content_hash)
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX stanchion_catalog_images_by_source ON stanchion_catalog_images (source) WHERE source IS NOT NULL AND state = 'ready';

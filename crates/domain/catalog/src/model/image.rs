@@ -116,7 +116,7 @@ pub struct NewImage {
     pub width: i64,
     /// Height of the upright original in pixels, more than 0.
     pub height: i64,
-    /// The [`ListedImage::source`] of a downloaded image; `None` for an upload.
+    /// The [`ListedImage::source`] of a downloaded image, or a hash of a file from the inbox; `None` for an upload.
     pub source: Option<String>,
     /// Whether it belongs to the [`ImageList`] of its product, so that a later import can remove it.
     pub is_listed: bool,
@@ -209,8 +209,18 @@ impl ImageEdit {
         if !errors.is_empty() {
             return Err(CatalogError::Invalid(errors));
         }
+        Ok(Self::unchecked(fields))
+    }
+
+    /// Creates an edit from the fields of a stored image, whose position can be beyond those that clients may choose.
+    pub fn unchecked(fields: ImagePatch) -> Self {
         let has_alt = fields.alt.is_some();
-        Ok(Self { has_alt, fields })
+        Self { has_alt, fields }
+    }
+
+    /// Whether the edit sets the position.
+    pub fn has_position(&self) -> bool {
+        self.fields.position.is_some()
     }
 
     /// Reads and checks a JSON Merge Patch with the fields of [`ImagePatch`].

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::error::Error;
 use std::net::{IpAddr, Ipv4Addr};
-use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, TryStreamExt as _};
@@ -11,12 +11,13 @@ use ipnet::IpNet;
 use reqwest::dns::{Name, Resolve, Resolving};
 use reqwest::header::{ACCEPT, ACCEPT_ENCODING, LOCATION};
 use reqwest::{Client, Response, Url, redirect};
+use stanchion_http_client::retry_after;
 use stanchion_kernel::Uuid;
 use tokio::sync::OnceCell;
 
 use super::memory::Locks;
 use super::{ImageSettings, Images, Upload};
-use crate::ShopError::{self, BadUrl, Download};
+use crate::ShopError::{self, BadUrl, Download, HostPaused};
 
 const MAX_REDIRECTS: usize = 5;
 const SLOTS_PER_HOST: usize = 4;
@@ -26,6 +27,10 @@ const PACE: Duration = Duration::from_millis(50);
 const LOG_INTERVAL: Duration = Duration::from_hours(1);
 /// Largest number of failures that are logged within this time.
 const MAX_LOGGED: usize = 1_000;
+/// Shortest pause, so that `Retry-After: 0` or a date in the past causes no busy loop.
+const MIN_PAUSE: Duration = Duration::from_secs(1);
+/// Largest number of hosts whose pauses are remembered.
+const MAX_PAUSES: usize = 10_000;
 /// Shop CDNs convert other formats, such as HEIC, to one of these.
 const FORMATS: &str = "image/jpeg, image/png, image/webp, image/gif";
 /// The special-purpose ranges of IANA, multicast, the host agent of Azure, and IPv6 outside `2000::/3`.
@@ -38,10 +43,33 @@ const NOT_PUBLIC: &str = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 168.63.
 pub(super) struct Downloads {
     client: OnceCell<Client>,
     hosts: Mutex<Hosts>,
+    /// End of the pause of each host that has sent `Retry-After`.
+    pauses: Mutex<HashMap<String, Duration>>,
     /// Time of the last log line for each host and cause of a failure.
     logged: Mutex<HashMap<(String, String), Duration>>,
     /// Jobs with the same URL run one after another, so that the later ones find the image.
     pub(super) sources: Locks,
+}
+
+impl Downloads {
+    /// Returns the end of a host's pause, if it has one.
+    fn paused_until(&self, host: &str, now: Duration) -> Option<Duration> {
+        self.pauses().get(host).copied().filter(|end| *end > now)
+    }
+
+    /// Stops the requests to a host. A shorter pause from a concurrent request does not end a longer one.
+    fn pause(&self, host: &str, now: Duration, wait: Duration) {
+        let mut pauses = self.pauses();
+        pauses.retain(|_, end| *end > now);
+        if pauses.len() < MAX_PAUSES {
+            let end = pauses.entry(host.to_owned()).or_default();
+            *end = (now + wait).max(*end);
+        }
+    }
+
+    fn pauses(&self) -> MutexGuard<'_, HashMap<String, Duration>> {
+        self.pauses.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 /// For each purpose and host, a counter of its slots in use, and the last turn that was given out.
@@ -99,6 +127,12 @@ impl Images {
         let mut hosts = hosts.unwrap_or_else(PoisonError::into_inner);
         let used = |slot: &Slot| Arc::strong_count(slot) - 1;
         hosts.retain(|_, (slot, turn)| used(slot) > 0 || *turn > now);
+        if let Some(end) = self.downloads.paused_until(host, now) {
+            // The turns begin after the pause, so that the waiting jobs do not all return at once.
+            let (_, turn) = hosts.entry((purpose, Some(host.to_owned()))).or_default();
+            *turn = end.max(*turn + PACE);
+            return Err(HostPaused(turn.saturating_sub(now)));
+        }
         // Without any free slot, all hosts share one sequence of turns.
         let own = hosts.iter().filter(|(key, _)| key.0 == purpose);
         let is_full = own.map(|(_, (slot, _))| used(slot)).sum::<usize>() >= total;
@@ -133,6 +167,7 @@ impl Images {
             ShopError::Media(_) | ShopError::Undecodable(_) => {
                 "the file is not an acceptable image"
             }
+            HostPaused(_) => "paused",
             _ => return,
         };
         let url = Url::parse(url).ok();
@@ -163,6 +198,11 @@ impl Images {
             if address.is_ok_and(|it| !is_allowed(it, &self.settings.allowed_networks)) {
                 return Err(BadUrl(describe(&url, Refused)));
             }
+            // A slot covers neither the target of a redirect nor a pause that began after it was taken.
+            let now = clock.monotonic();
+            if let Some(end) = self.downloads.paused_until(host, now) {
+                return Err(HostPaused(end.saturating_sub(now)));
+            }
             let request = client.get(url.clone()).header(ACCEPT, FORMATS);
             let request = request.header(ACCEPT_ENCODING, "identity");
             let request = request.timeout(deadline.saturating_sub(clock.monotonic()));
@@ -173,7 +213,13 @@ impl Images {
             url = match (status.as_u16(), next) {
                 (200, _) => return Ok(response),
                 (301..=303 | 307 | 308, Some(next)) => next,
-                (408 | 429 | 500.., _) => return Err(Download(reason)),
+                (429 | 503, _) => {
+                    let wait = retry_after(response.headers(), clock.now().to_datetime().into());
+                    let wait = wait.ok_or(Download(reason))?.max(MIN_PAUSE);
+                    self.downloads.pause(host, clock.monotonic(), wait);
+                    return Err(HostPaused(wait));
+                }
+                (408 | 500.., _) => return Err(Download(reason)),
                 _ => return Err(BadUrl(reason)),
             };
         }

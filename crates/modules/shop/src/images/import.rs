@@ -2,20 +2,18 @@
 
 use std::time::Duration;
 
-use futures_util::{StreamExt as _, TryStreamExt as _};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{CatalogError, ImageEdit, ImagePatch, ListQuery, Status};
 use stanchion_jobs::{Backoff, Context, Failure, Jitter, Job, Policy, Weight};
 use stanchion_kernel::Uuid;
-use stanchion_store::objects::ObjectsError;
 
-use super::{Images, Upload};
+use super::{Images, is_ignored};
 use crate::ShopError;
 
 /// Queue of [`ImportImage`].
 pub const IMPORT_QUEUE: &str = "images";
 
-/// Job that passes a file to the same code as an upload. A second run finds the same image and changes nothing.
+/// Job that checks a file like an upload, renders it and adds it to a product. A second run finds the same image and changes nothing.
 #[derive(Clone, Copy, Debug)]
 pub struct ImportImage;
 
@@ -31,7 +29,7 @@ pub struct ImportArgs {
     /// Alternative text of the image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub alt: Option<String>,
-    /// Position of the image; by default it follows the others.
+    /// Position of the image; by default a file of the inbox is sorted by its name, and a download follows the other images.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub position: Option<i64>,
 }
@@ -89,6 +87,9 @@ impl Images {
             alt,
             position,
         } = args;
+        if matches!(&file, ImportFile::Key(key) if is_ignored(key)) {
+            return Ok(());
+        }
         let edit = ImageEdit::new(ImagePatch { alt, position }).map_err(|_| {
             Failure::permanent("`alt` must have at most 1,000 printable characters, and `position` must be from 0 to 1,000,000")
         })?;
@@ -105,16 +106,10 @@ impl Images {
             let reason = format!("no product has the SKU {sku:?} yet");
             return Err(Failure::Error(reason.into()));
         };
-        let key = match file {
-            ImportFile::Key(key) => key,
-            ImportFile::Url(url) => return self.import_url(product.id, &url, edit).await,
-        };
-        let _slot = self.slot("inbox", "").map_err(failure)?;
-        let mut upload = self.read_inbox(product.id, &key).await?;
-        upload.edit = edit;
-        let trace = context.traceparent().cloned();
-        let added = self.add(product.id, &[upload], trace).await;
-        added.map(drop).map_err(failure)
+        match file {
+            ImportFile::Key(key) => self.import_file(product.id, &key, edit, context).await,
+            ImportFile::Url(url) => self.import_url(product.id, &url, edit).await,
+        }
     }
 
     async fn import_url(&self, product: Uuid, url: &str, edit: ImageEdit) -> Result<(), Failure> {
@@ -131,28 +126,12 @@ impl Images {
         let added = self.products.write(add, |()| Some(product));
         added.await.map_err(failure)
     }
-
-    async fn read_inbox(&self, product: Uuid, key: &str) -> Result<Upload, Failure> {
-        let Some(inbox) = &self.settings.inbox else {
-            let reason = "this worker has no `media.inbox`: set it";
-            return Err(Failure::Error(reason.into()));
-        };
-        let file = match inbox.read(key).await {
-            Err(ObjectsError::NotFound) => {
-                let reason = format!("`media.inbox` has no file {key:?}");
-                return Err(Failure::permanent(reason));
-            }
-            file => file?.map_err(ShopError::from).boxed(),
-        };
-        let received = self.receive(ImportImage::KIND, product, file);
-        received.await.map_err(failure)
-    }
 }
 
 /// Decides whether and when a job that adds an image runs again.
 pub(super) fn failure(error: ShopError) -> Failure {
     match error {
-        ShopError::HostBusy(turn) => Failure::Snooze(turn),
+        ShopError::HostBusy(turn) | ShopError::HostPaused(turn) => Failure::Snooze(turn),
         ShopError::BadUrl(_)
         | ShopError::Media(_)
         | ShopError::Undecodable(_)

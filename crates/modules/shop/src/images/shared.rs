@@ -1,5 +1,7 @@
 //! An image that many products share. It is rendered once, before it is added to them.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use stanchion_catalog::{ImageState::Ready, NewImage, Rendition};
 use stanchion_jobs::Failure;
@@ -13,7 +15,7 @@ use super::lists::source_of;
 use super::render::{USUAL_MEMORY_BYTES, published};
 use super::sandbox::{self, ORIGINAL};
 use super::upload::new_image;
-use super::{IMPORT_QUEUE, Images, object_key};
+use super::{IMPORT_QUEUE, Images, Upload, object_key};
 use crate::ShopError;
 
 /// An image without ids whose files are in the object store.
@@ -74,8 +76,13 @@ impl Images {
         let slot = self.slot(IMPORT_QUEUE, url).map_err(failure)?;
         let source = source_of(url);
         let guard = (slot, self.downloads.sources.lock(&source).await);
-        let Some((id, content_hash, bytes)) = self.catalog.image_of_source(&source).await? else {
-            return Ok((guard, None));
+        Ok((guard, self.find_shared(&source).await?))
+    }
+
+    /// Finds a ready image with this source in any product.
+    pub(super) async fn find_shared(&self, source: &str) -> Result<Option<Shared>, Failure> {
+        let Some((id, content_hash, bytes)) = self.catalog.image_of_source(source).await? else {
+            return Ok(None);
         };
         // The backend returns the stored URLs of the renditions, without `media.public_url`.
         let product = (*self.catalog).product_of_image(id).await?.into_iter();
@@ -88,19 +95,35 @@ impl Images {
                 bytes,
                 width: it.width,
                 height: it.height,
-                source: Some(source),
+                source: Some(source.to_owned()),
                 ..NewImage::default()
             },
             renditions: it.renditions,
         });
-        Ok((guard, shared))
+        Ok(shared)
     }
 
-    /// Downloads an image for `product`, renders it in all encodings in the sandbox, and stores it with its renditions.
+    /// Downloads an image for `product`, and stores it with its renditions.
     pub(super) async fn store_url(&self, product: Uuid, url: &str) -> Result<Shared, Failure> {
         let upload = self.download(IMPORT_QUEUE, product, url).await;
         let upload = upload.inspect_err(|error| self.log_failure(url, error));
-        let (upload, mut renditions) = (upload.map_err(failure)?, Vec::new());
+        let upload = upload.map_err(|error| match error {
+            // The other jobs of the host go first. Otherwise one URL that always asks for a pause would keep all of them waiting.
+            ShopError::HostPaused(wait) => {
+                Failure::Snooze(wait + Duration::from_secs(1).max(wait / 10))
+            }
+            error => failure(error),
+        })?;
+        self.store_rendered(&upload, source_of(url)).await
+    }
+
+    /// Renders an image in all encodings in the sandbox, and stores it with its renditions.
+    pub(super) async fn store_rendered(
+        &self,
+        upload: &Upload,
+        source: String,
+    ) -> Result<Shared, Failure> {
+        let mut renditions = Vec::new();
         let (original, directory) = (upload.hash, upload.directory.path());
         let mut files = vec![(object_key(Key::Original(original))?, ORIGINAL.to_owned())];
         for &encoding in &self.settings.encodings {
@@ -127,7 +150,7 @@ impl Images {
             }
         }
         let mut image = new_image(original, upload.bytes, &upload.probed);
-        image.source = Some(source_of(url));
+        image.source = Some(source);
         Ok(Shared { image, renditions })
     }
 

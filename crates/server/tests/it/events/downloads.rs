@@ -43,6 +43,10 @@ async fn origin(address: &str) -> (String, impl Fn() -> usize) {
             (_, Ok(seed @ 0..10)) => image(seed).into_response(),
             (_, Ok(status)) => code(status).into_response(),
             ("to", _) => Redirect::temporary(uri.query().unwrap_or("/to")).into_response(),
+            ("pause", _) => {
+                let seconds = uri.query().unwrap_or_default().to_owned();
+                (code(429), [("retry-after", seconds)]).into_response()
+            }
             ("endless", _) => {
                 Body::from_stream(stream::repeat_with(|| Chunk::Ok(&[0; 999]))).into_response()
             }
@@ -117,6 +121,47 @@ async fn a_download_that_times_out_is_retried() {
     let job = shop.until(&job, |job| job["failures"] != 0).await;
     assert_contains(&job.to_string(), "timed out");
     assert_ne!(job["state"], "dead");
+}
+
+#[tokio::test]
+async fn retry_after_pauses_the_whole_host_and_costs_no_attempt() {
+    let shop = Shop::on_sqlite(ALLOWED).await;
+    let images = format!("/v1/products/{}/images", shop.product("C").await);
+    let (base, requests) = origin("127.0.0.2").await;
+    let (other, _) = origin("127.0.0.3").await;
+    // The pause belongs to the host that has sent it, and not to one that redirects there.
+    for url in [
+        format!("{other}/to?{base}/pause?86400"),
+        format!("{base}/1"),
+        format!("{other}/to?{base}/2"),
+    ] {
+        let job = enqueue(&shop, &url).await;
+        let is_snoozed = |job: &Value| job["attempt"] != 0 && job["state"] == "waiting";
+        let job = shop.until(&job, is_snoozed).await;
+        assert_eq!(job["failures"], 0, "{job}");
+    }
+    let request = shop.request(Method::POST, &images);
+    let response = request.json(&json!({"url": base + "/3"})).send().await;
+    let response = response.expect("a response");
+    assert_eq!(response.status(), 503);
+    let seconds = response.headers()["retry-after"].to_str().expect("text");
+    let seconds: u32 = seconds.parse().expect("a number");
+    assert!((3_000..=3_600).contains(&seconds), "{seconds}");
+    shop.post(&images, json!({"url": other + "/3"})).await;
+    assert_eq!(requests(), 1);
+}
+
+#[tokio::test]
+async fn a_url_that_always_asks_for_a_pause_does_not_starve_its_host() {
+    let shop = Shop::on_sqlite(ALLOWED).await;
+    shop.product("C").await;
+    let (base, requests) = origin("127.0.0.2").await;
+    let refused = enqueue(&shop, &format!("{base}/pause?1")).await;
+    eventually("the host is asked", DEADLINE, async || requests() > 0).await;
+    let job = enqueue(&shop, &format!("{base}/1")).await;
+    shop.until(&job, |job| job["state"] == "completed").await;
+    eventually("it is asked again", DEADLINE, async || requests() > 2).await;
+    assert_eq!(shop.get(&refused).await["failures"], 0);
 }
 
 #[tokio::test]

@@ -8,11 +8,11 @@ use super::PostgresCatalog;
 use super::products::{lock_product, product};
 use crate::CatalogError;
 use crate::backend::{
-    CatalogStore as _, ImageChange, ImageRecords, Original, image_of, image_written,
-    read_image_lists, to_json,
+    CatalogStore as _, ImageChange, ImageRecords, Original, image_of, image_written, inbox_column,
+    moved_image, read_image_lists, to_json,
 };
 use crate::model::{
-    AddedImage, Image, ImageEdit, ImageList, ImageState, NewImage, Product, Rendition,
+    AddedImage, Image, ImageEdit, ImageList, ImageState, InboxImage, NewImage, Product, Rendition,
 };
 
 const PENDING: &str = "SELECT id FROM stanchion_catalog.images
@@ -35,6 +35,12 @@ const LISTS: &str = include_str!("image_lists.sql");
 const PUT_LISTS: &str = include_str!("put_image_lists.sql");
 const PUT_DOWNLOADED: &str =
     "UPDATE stanchion_catalog.image_lists SET downloaded = $2::text::json WHERE product_id = $1";
+const INBOX: &str =
+    "SELECT id, content_hash, position, inbox FROM stanchion_catalog.images WHERE product_id = $1";
+const PUT_INBOX: &str =
+    "UPDATE stanchion_catalog.images AS i SET position = new.position, inbox = new.inbox
+    FROM unnest($2::uuid[], $3::bigint[], $4::text[]) AS new (id, position, inbox)
+    WHERE i.product_id = $1 AND i.id = new.id";
 const TOUCH: &str = include_str!("touch.sql");
 
 #[async_trait]
@@ -229,6 +235,45 @@ impl ImageRecords for PostgresCatalog {
         });
         put.await.map(drop)
     }
+
+    async fn inbox_images(
+        &self,
+        tx: Option<&mut Tx>,
+        product: Uuid,
+    ) -> Result<Vec<InboxImage>, CatalogError> {
+        let read = self.write(tx, "image_inbox", product, |connection, product| {
+            let read = sqlx::query_as(INBOX).bind(product);
+            Box::pin(async move { Ok(read.fetch_all(connection).await?) })
+        });
+        Ok(read.await?.into_iter().map(InboxImage::from_row).collect())
+    }
+
+    async fn put_inbox_images(
+        &self,
+        tx: &mut Tx,
+        product: Uuid,
+        images: Vec<InboxImage>,
+    ) -> Result<(), CatalogError> {
+        let rows = (product, images);
+        let put = self.write(Some(tx), "image_inbox_put", rows, |connection, rows| {
+            Box::pin(async move {
+                let (owner, images) = rows;
+                let moved = moved_image(&lock_product(connection, *owner).await?, images);
+                let origins: Result<Vec<_>, _> = images.iter().map(inbox_column).collect();
+                let put = sqlx::query(PUT_INBOX)
+                    .bind(owner)
+                    .bind(Vec::from_iter(images.iter().map(|it| it.id)))
+                    .bind(Vec::from_iter(images.iter().map(|it| it.position)))
+                    .bind(origins?);
+                put.execute(&mut *connection).await?;
+                if let Some(image) = moved {
+                    touch(connection, *owner, (image, ImageChange::Edited)).await?;
+                }
+                Ok(())
+            })
+        });
+        put.await
+    }
 }
 
 /// Marks the images of a product that is being deleted.
@@ -301,6 +346,8 @@ mod tests {
             (FORGET, "images_unsettled"),
             (LISTS, "products_by_sku"),
             (PUT_DOWNLOADED, "image_lists_pkey"),
+            (INBOX, "images_product_id_"),
+            (PUT_INBOX, "images_p"),
             (TOUCH, "products_pkey"),
             (ORPHAN, "images_product_id_"),
         ];

@@ -8,10 +8,11 @@ use super::products::{existing, product};
 use super::{SqliteCatalog, one};
 use crate::CatalogError;
 use crate::backend::{
-    ImageChange, ImageRecords, Original, image_of, image_written, read_image_lists, to_json,
+    ImageChange, ImageRecords, Original, image_of, image_written, inbox_column, moved_image,
+    read_image_lists, to_json,
 };
 use crate::model::{
-    AddedImage, Image, ImageEdit, ImageList, ImageState, NewImage, Product, Rendition,
+    AddedImage, Image, ImageEdit, ImageList, ImageState, InboxImage, NewImage, Product, Rendition,
 };
 
 const PENDING: &str = "SELECT id FROM stanchion_catalog_images
@@ -34,6 +35,11 @@ const LISTS: &str = include_str!("image_lists.sql");
 const PUT_LISTS: &str = include_str!("put_image_lists.sql");
 const PUT_DOWNLOADED: &str =
     "UPDATE stanchion_catalog_image_lists SET downloaded = ?2 WHERE product_id = ?1";
+pub(super) const INBOX: &str =
+    "SELECT id, content_hash, position, inbox FROM stanchion_catalog_images
+    WHERE product = (SELECT number FROM stanchion_catalog_products WHERE id = ?1)";
+const PUT_INBOX: &str =
+    "UPDATE stanchion_catalog_images SET position = ?2, inbox = ?3 WHERE id = ?1";
 const TOUCH: &str = include_str!("touch.sql");
 
 #[async_trait]
@@ -214,6 +220,45 @@ impl ImageRecords for SqliteCatalog {
             Ok(connection.prepare_cached(PUT_DOWNLOADED)?.execute(row)?)
         });
         put.await.map(drop)
+    }
+
+    async fn inbox_images(
+        &self,
+        tx: Option<&mut Tx>,
+        product: Uuid,
+    ) -> Result<Vec<InboxImage>, CatalogError> {
+        let read = move |connection: &Connection| {
+            let mut statement = connection.prepare_cached(INBOX)?;
+            let images = statement.query_and_then([product.as_bytes()], |row| {
+                let (id, origin) = (Uuid::from_bytes(row.get(0)?), row.get(3).ok());
+                Ok(InboxImage::from_row((id, row.get(1)?, row.get(2)?, origin)))
+            })?;
+            images.collect()
+        };
+        match tx {
+            None => self.sqlite.read("image_inbox", read).await,
+            tx => self.write(tx, "image_inbox", move |it, _| read(it)).await,
+        }
+    }
+
+    async fn put_inbox_images(
+        &self,
+        tx: &mut Tx,
+        product: Uuid,
+        images: Vec<InboxImage>,
+    ) -> Result<(), CatalogError> {
+        let put = self.write(Some(tx), "image_inbox_put", move |connection, now| {
+            let moved = moved_image(&existing(connection, product)?, &images);
+            for image in &images {
+                let row = (image.id.as_bytes(), image.position, inbox_column(image)?);
+                connection.prepare_cached(PUT_INBOX)?.execute(row)?;
+            }
+            if let Some(image) = moved {
+                touch(connection, now, product, (image, ImageChange::Edited))?;
+            }
+            Ok(())
+        });
+        put.await
     }
 }
 

@@ -144,6 +144,8 @@ mod tests {
         assert!(plan.contains("products_by_sku (sku=?)"), "{plan}");
         let of_source = file.plan(super::super::images::OF_SOURCE);
         assert!(of_source.contains("images_by_source"), "{of_source}");
+        let inbox = file.plan(super::super::images::INBOX);
+        assert!(!inbox.contains("SCAN"), "{inbox}");
         for sort in Sort::ALL {
             for list in [&LIST, &IN_CATEGORY] {
                 let plan = file.plan(list.sqlite(&[sort.feature(), "sku"]).sql);

@@ -1,0 +1,208 @@
+//! The inbox as a folder: files are added, overwritten, renamed and removed.
+
+use std::fs;
+use std::path::PathBuf;
+
+use futures_util::future::join_all;
+use reqwest::Method;
+use serde_json::{Value, json};
+use stanchion_media::demo::product_image;
+use stanchion_testkit::{assert_contains, eventually};
+
+use super::shop::Shop;
+use crate::process::DEADLINE;
+use crate::server::id_of;
+
+/// With the long timeouts, a busy machine repeats no job.
+const CONFIG: &str = "media.inbox = 'file:inbox'
+media.webp = false
+media.max_per_product = 5
+media.render_timeout_ms = 600000
+media.upload_timeout_ms = 600000
+media.directory = 'work'
+jobs.concurrency = 8
+jobs.lease_ms = 60000";
+
+/// The directory of one product in the inbox.
+struct Folder<'a> {
+    shop: &'a Shop,
+    sku: &'a str,
+    product: String,
+}
+
+impl<'a> Folder<'a> {
+    async fn new(shop: &'a Shop, sku: &'a str) -> Self {
+        let product = format!("/v1/products/{}", shop.product(sku).await);
+        let folder = Self { shop, sku, product };
+        fs::create_dir(folder.path("")).expect("a directory");
+        folder
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        let inbox = self.shop.directory.path().join("inbox");
+        inbox.join(self.sku).join(name)
+    }
+
+    /// Replaces a file in one step, as a bucket does.
+    fn write(&self, name: &str, bytes: &[u8]) {
+        fs::write(self.path(".new"), bytes).expect("a file");
+        fs::rename(self.path(".new"), self.path(name)).expect("a file");
+    }
+
+    /// Enqueues the import of a file, and returns the id of the job.
+    async fn enqueue(&self, name: &str, mut args: Value) -> String {
+        (args["sku"], args["key"]) = (json!(self.sku), json!(format!("{}/{name}", self.sku)));
+        let job = json!({"kind": "image.import", "queue": "images", "args": args});
+        id_of(&self.shop.post("/v1/jobs", job).await).to_owned()
+    }
+
+    async fn import(&self, name: &str, args: Value) {
+        let job = self.enqueue(name, args).await;
+        self.shop.job_in_state(&job, "completed").await;
+    }
+
+    /// Writes and imports the photo with this number.
+    async fn put(&self, name: &str, number: u8) {
+        self.write(name, &photo(number));
+        self.import(name, json!({})).await;
+    }
+
+    async fn images(&self) -> Vec<Value> {
+        let images = self.shop.get(&self.product).await["images"].take();
+        serde_json::from_value(images).expect("images")
+    }
+
+    /// Waits until the gallery has the photos with these numbers, all of them ready.
+    async fn shows(&self, numbers: &[u8]) {
+        let shown = async || {
+            let images = self.images().await;
+            assert!(images.iter().all(|it| it["state"] == "ready"), "{images:?}");
+            let widths = images.iter().map(|it| it["width"].as_u64());
+            widths.eq(numbers.iter().map(|it| Some(u64::from(*it))))
+        };
+        eventually(&format!("{} shows {numbers:?}", self.sku), DEADLINE, shown).await;
+    }
+
+    async fn edit(&self, index: usize, fields: Value) {
+        let path = format!("/v1/images/{}", id_of(&self.images().await[index]));
+        self.shop.ok(Method::PATCH, &path, fields).await;
+    }
+}
+
+/// Returns a GIF whose width is its number. Its only frame has one pixel.
+fn photo(number: u8) -> Vec<u8> {
+    let rest = b"\0\x01\0\x80\0\0\0\0\0\xff\xff\xff,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
+    [&b"GIF89a"[..], &[number], rest].concat()
+}
+
+#[tokio::test]
+async fn the_inbox_behaves_like_a_folder_on_sqlite() {
+    behaves_like_a_folder(&Shop::on_sqlite(CONFIG).await).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_inbox_behaves_like_a_folder_on_postgres() {
+    behaves_like_a_folder(&Shop::on_postgres(CONFIG).await).await;
+}
+
+async fn behaves_like_a_folder(shop: &Shop) {
+    tokio::join!(
+        files_are_sorted_and_replaced(Folder::new(shop, "A").await),
+        copies_and_renamed_files_share_an_image(Folder::new(shop, "B").await),
+        a_chosen_order_stays(Folder::new(shop, "C").await),
+    );
+    the_newest_content_wins(Folder::new(shop, "D").await).await;
+}
+
+async fn files_are_sorted_and_replaced(folder: Folder<'_>) {
+    let put = async |number| folder.put(&format!("{number}.gif"), number).await;
+    join_all([10, 3, 1, 9, 2].map(put)).await;
+    folder.shows(&[1, 2, 3, 9, 10]).await;
+
+    // The gallery is full.
+    folder.edit(1, json!({"alt": "Back"})).await;
+    folder.shows(&[1, 2, 3, 9, 10]).await;
+    folder.put("2.gif", 22).await;
+    folder.shows(&[1, 22, 3, 9, 10]).await;
+    let before = folder.shop.get(&folder.product).await;
+    assert_eq!(before["images"][1]["alt"], "Back");
+
+    folder.import("2.gif", json!({})).await;
+    folder.write(".DS_Store", b"Bud1");
+    folder.import(".DS_Store", json!({})).await;
+    folder.write("1.gif", b"These lines are not an image.");
+    fs::remove_file(folder.path("3.gif")).expect("a file");
+    folder.write("4.gif", &photo(4));
+    for (name, reason) in [
+        ("1.gif", "not a JPEG"),
+        ("3.gif", "has no file"),
+        ("4.gif", "5 images"),
+    ] {
+        let job = folder.enqueue(name, json!({})).await;
+        let dead = folder.shop.job_in_state(&job, "dead").await;
+        assert_contains(&dead["message"].to_string(), reason);
+    }
+    assert_eq!(folder.shop.get(&folder.product).await, before);
+
+    // A deleted image leaves a gap, which is no choice of an order.
+    let first = format!("/v1/images/{}", id_of(&before["images"][0]));
+    folder.shop.delete(&first).await;
+    folder.put("1.gif", 1).await;
+    folder.shows(&[1, 22, 3, 9, 10]).await;
+}
+
+async fn copies_and_renamed_files_share_an_image(folder: Folder<'_>) {
+    for (name, number) in [("a.gif", 1), ("b.gif", 2), ("c.gif", 1)] {
+        folder.put(name, number).await;
+    }
+    folder.shows(&[1, 2]).await;
+    folder.put("a.gif", 3).await;
+    folder.shows(&[3, 2, 1]).await;
+
+    let before = folder.images().await;
+    fs::rename(folder.path("a.gif"), folder.path("d.gif")).expect("a file");
+    folder.import("d.gif", json!({})).await;
+    folder.shows(&[2, 1, 3]).await;
+    assert_eq!(folder.images().await[2]["id"], before[0]["id"]);
+    folder.put("d.gif", 4).await;
+    folder.shows(&[2, 1, 4]).await;
+
+    // Two files exchange their names.
+    tokio::join!(folder.put("b.gif", 4), folder.put("d.gif", 2));
+    folder.shows(&[4, 1, 2]).await;
+}
+
+async fn a_chosen_order_stays(folder: Folder<'_>) {
+    folder.put("3.gif", 3).await;
+    folder.write("cover.gif", &photo(9));
+    folder.import("cover.gif", json!({"position": 0})).await;
+    folder.put("2.gif", 2).await;
+    folder.put("cover.gif", 8).await;
+    folder.shows(&[8, 2, 3]).await;
+
+    folder.edit(2, json!({"position": 1})).await;
+    folder.put("1.gif", 1).await;
+    folder.put("0.gif", 10).await;
+    folder.put("2.gif", 22).await;
+    folder.shows(&[8, 3, 22, 10, 1]).await;
+}
+
+/// The job that has read the old content needs much longer than the one for the new content.
+async fn the_newest_content_wins(folder: Folder<'_>) {
+    let large = product_image(1).expect("an image");
+    folder.write("front", &large);
+    let slow = folder.enqueue("front", json!({})).await;
+    let job = format!("/v1/jobs/{slow}");
+    let has_read = async || {
+        let uploads = fs::read_dir(folder.shop.directory.path().join("work"));
+        let mut uploads = uploads.expect("a directory").flatten();
+        uploads.any(|it| it.path().join("original").exists())
+            || folder.shop.get(&job).await["state"] == "completed"
+    };
+    eventually("the job has opened the file", DEADLINE, has_read).await;
+    folder.put("front", 7).await;
+    let slow = folder.shop.job_in_state(&slow, "completed").await;
+    assert_eq!(slow["failures"], 0);
+    folder.shows(&[7]).await;
+}
