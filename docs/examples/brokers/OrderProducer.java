@@ -5,13 +5,13 @@
 // It needs Java 17 and org.apache.kafka:kafka-clients. Stanchion needs this source:
 //
 //   [sources.orders]
-//   url = "kafka://127.0.0.1:9092/orders"
+//   url = "kafka://127.0.0.1:9092/orders?start=earliest"
 //   format = "json"
 //   kind = "mail.send"
 //   queue = "mails"
+//   id_field = "order"
 //
-// Stanchion recognizes a record by its offset, so a second run creates a second job. To prevent that, use the format `job` with an `id`,
-// as sqs_producer.mjs does.
+// With `id_field`, a second run for the same order creates no second job. Without it, Stanchion recognizes a record only by its offset.
 
 import java.util.Map;
 import org.apache.kafka.clients.producer.KafkaProducer;
