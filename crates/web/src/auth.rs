@@ -24,6 +24,7 @@ use guesses::Guesses;
 use token::Tokens;
 
 pub use crate::caller::{Caller, Identity};
+pub use crate::queue_set::{InvalidQueues, QueueSet};
 pub use crate::scope::{Scope, ScopeSet, UnknownScope};
 pub use access::Access;
 pub use api_key::{ApiKey, NotAKey};
@@ -198,6 +199,7 @@ impl Authenticator {
         Ok(record.map(|record| Caller {
             identity: Identity::Key(record.id),
             scopes: ScopeSet::known(record.scopes.iter().map(String::as_str)),
+            queues: record.queues.clone(),
             record: Some(record),
             ..Caller::anonymous(client)
         }))
@@ -215,6 +217,7 @@ impl Authenticator {
         Ok(subject.map(|subject| Caller {
             identity: Identity::Token(subject.name),
             scopes: subject.scopes,
+            queues: subject.queues,
             ..Caller::anonymous(client)
         }))
     }

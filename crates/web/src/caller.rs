@@ -10,6 +10,8 @@ use stanchion_guard::ClientId;
 use stanchion_kernel::Uuid;
 
 use crate::keys::{KeyCreator, KeyRecord};
+use crate::problem::{Problem, ProblemKind};
+use crate::queue_set::QueueSet;
 use crate::scope::ScopeSet;
 
 /// Sender of a request.
@@ -19,6 +21,8 @@ pub struct Caller {
     pub identity: Identity,
     /// Scopes of the credentials.
     pub scopes: ScopeSet,
+    /// Queues of the credentials.
+    pub queues: QueueSet,
     /// Client address, as reported by trusted proxies.
     pub client: IpAddr,
     /// The API key of the credentials.
@@ -56,6 +60,7 @@ impl Caller {
         Self {
             identity: Identity::Anonymous,
             scopes: ScopeSet::default(),
+            queues: QueueSet::default(),
             client,
             record: None,
             id: ClientId::default(),
@@ -71,6 +76,21 @@ impl Caller {
                 self.record.as_ref().map_or("", |key| &key.name)
             }
         }
+    }
+
+    /// Checks that the credentials include a queue that the request names.
+    ///
+    /// # Errors
+    /// `forbidden`, with the name in `queue`.
+    pub fn require_queue(&self, queue: &str) -> Result<(), Problem> {
+        if self.queues.allows(queue) {
+            return Ok(());
+        }
+        Err(Problem::new(ProblemKind::FORBIDDEN)
+            .detail(format!(
+                "the credentials do not include the queue `{queue}`"
+            ))
+            .with("queue", queue.to_owned()))
     }
 
     /// The caller as the creator of an API key.

@@ -13,6 +13,7 @@ use stanchion_store::feed::{Change, Consumer, Follower, Kind, Page, Start, appen
 use stanchion_store::{Migration, Migrations, Store, StoreError};
 use subtle::ConstantTimeEq as _;
 
+use crate::queue_set::QueueSet;
 use crate::scope::Scope;
 use cache::Cache;
 
@@ -66,6 +67,8 @@ pub struct KeyRecord {
     pub hash: [u8; 32],
     /// Scopes.
     pub scopes: Vec<String>,
+    /// Queues that the scopes apply to.
+    pub queues: QueueSet,
     /// Time of creation.
     pub created_at: Timestamp,
     /// Time of expiry; `None` for no expiry.
@@ -101,6 +104,8 @@ pub struct NewKey {
     pub name: String,
     /// Scopes.
     pub scopes: Vec<String>,
+    /// Queues that the scopes apply to.
+    pub queues: QueueSet,
     /// Lifetime; `None` for no expiry. A key expires no later than the key that created it.
     pub expires_in: Option<Duration>,
     /// Creator; `None` for the command line.

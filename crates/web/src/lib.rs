@@ -24,6 +24,7 @@ mod listener;
 mod middleware;
 mod module;
 pub mod problem;
+mod queue_set;
 pub mod response_body;
 mod route;
 mod routers;

@@ -21,9 +21,11 @@ pub enum Scope {
     StockWrite,
     /// Read the state of the queues.
     JobsRead,
-    /// Enqueue, claim and complete jobs.
+    /// Enqueue jobs and create schedules, and read and cancel your own.
+    JobsEnqueue,
+    /// Claim and complete jobs.
     JobsWork,
-    /// Read, cancel and requeue jobs.
+    /// Read, cancel, retry and discard the jobs of all producers.
     JobsAdmin,
     /// Check rate limits.
     LimitsCheck,
@@ -48,12 +50,13 @@ pub struct UnknownScope(pub String);
 
 impl Scope {
     /// All scopes.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::CatalogRead,
         Self::CatalogWrite,
         Self::StockRead,
         Self::StockWrite,
         Self::JobsRead,
+        Self::JobsEnqueue,
         Self::JobsWork,
         Self::JobsAdmin,
         Self::LimitsCheck,
@@ -73,6 +76,7 @@ impl Scope {
             Self::StockRead => "stock:read",
             Self::StockWrite => "stock:write",
             Self::JobsRead => "jobs:read",
+            Self::JobsEnqueue => "jobs:enqueue",
             Self::JobsWork => "jobs:work",
             Self::JobsAdmin => "jobs:admin",
             Self::LimitsCheck => "limits:check",

@@ -22,9 +22,9 @@ use stanchion_store::{Backend, Migration, Migrations, Store, StoreConfig, StoreE
 pub use crate::rescue::RescueRules;
 pub(crate) use ending::is_rejection;
 pub use job_store::{
-    Cancelled, Filter, JobStore, MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, Requeue,
-    Requeued, RescueScope, Rescued, Retention, RunningAttempt, Sample, ScheduleRow, Selection,
-    SkipReason, TOPIC, Throughput,
+    Cancelled, Changed, Filter, JobStore, MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, Range,
+    Requeue, RescueScope, Rescued, Retention, RunningAttempt, Sample, Scan, ScheduleRow,
+    SkipReason, Summary, TOPIC, Throughput,
 };
 pub use queue::{Claim, Heartbeat, Holder, LeaseStatus, QueueDepth, Quota, Verdict};
 pub use sqlite::cancel_offline;

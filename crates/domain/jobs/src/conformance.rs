@@ -2,6 +2,7 @@
 
 mod cancels;
 mod claims;
+mod cleanup;
 mod dead_letters;
 mod enqueues;
 mod lists;
@@ -105,6 +106,11 @@ macro_rules! conformance_cases {
             dead_letters::a_dead_letter_with_a_taken_unique_key_is_skipped,
             dead_letters::requeued_poison_runs_alone,
             dead_letters::old_history_is_deleted_in_limited_batches,
+            cleanup::a_discarded_job_keeps_only_a_remembered_key,
+            cleanup::unfinished_jobs_are_cancelled_in_steps,
+            cleanup::steps_pass_jobs_that_stay_dead,
+            cleanup::a_filter_retries_only_waiting_jobs_that_have_failed,
+            cleanup::a_step_examines_a_bounded_number_of_jobs,
             lists::pages_contain_every_job_once,
             lists::filters_are_exact,
             lists::retrying_jobs_are_counted_separately_and_can_run_now,

@@ -68,6 +68,9 @@ pub enum Invalid {
     /// Too many jobs for one call.
     #[error("one call can enqueue at most 10000 jobs")]
     Bulk,
+    /// A filter does not fit its action.
+    #[error("invalid filter: {0}")]
+    Filter(String),
     /// A worker with handlers has no queue.
     #[error("a worker needs at least one queue")]
     NoQueue,

@@ -1,20 +1,19 @@
 use std::sync::Arc;
-use std::time::Duration;
 
 use stanchion_kernel::Ids;
 use stanchion_store::Transaction;
 
-use crate::backend::{JobStore, Requeue, Requeued, Selection};
+use crate::backend::JobStore;
 use crate::error::{Invalid, JobsError};
 use crate::model::{Args, Enqueued, JobId, JobRow, Kind, NewJob, QueueName, Unique};
 use crate::work::Job;
 
 /// Maximum number of jobs that one call enqueues.
 pub const MAX_BULK: usize = 10_000;
-/// Highest limit for one call that lists or requeues jobs.
+/// Highest limit for one call that lists or changes jobs.
 pub const MAX_PAGE: u32 = 1000;
 
-/// Client for enqueuing jobs. Cheap to clone. To list, cancel or requeue jobs, use its [`JobStore`].
+/// Client for enqueuing jobs. Cheap to clone. To list jobs, use its [`JobStore`].
 #[derive(Clone, Debug)]
 pub struct Jobs {
     job_store: Arc<dyn JobStore>,
@@ -91,45 +90,16 @@ impl Jobs {
     pub async fn get(&self, id: JobId) -> Result<JobRow, JobsError> {
         self.job_store.job(id).await?.ok_or(JobsError::NoJob(id))
     }
-
-    /// Requeues dead letters at a rate of at most `per_second`, starting immediately. If the future is dropped, the rest stay
-    /// dead letters.
-    ///
-    /// # Errors
-    /// Errors of the database. Dead letters that were requeued before the error stay requeued.
-    pub async fn requeue_paced(
-        &self,
-        ids: &[JobId],
-        edit: Option<&Args>,
-        per_second: u32,
-    ) -> Result<Requeued, JobsError> {
-        let batch = per_second.clamp(1, MAX_PAGE);
-        let mut all = Requeued::default();
-        let mut pause = Duration::ZERO;
-        for ids in ids.chunks(batch as usize) {
-            tokio::time::sleep(pause).await;
-            pause = Duration::from_secs(1);
-            let requeue = Requeue {
-                selection: Selection::Ids(ids.to_vec()),
-                edit: edit.cloned(),
-                dry_run: false,
-            };
-            let requeued = self.job_store.requeue(requeue, batch).await?;
-            all.jobs.extend(requeued.jobs);
-            all.left.extend(requeued.left);
-        }
-        Ok(all)
-    }
 }
 
 /// Creates a job with the settings of its kind.
 pub(crate) fn new_job<J: Job>(id: JobId, args: &J::Args) -> Result<NewJob, Invalid> {
-    let kind = Kind::new(J::KIND)?;
+    let (kind, queue) = (Kind::new(J::KIND)?, QueueName::new(J::queue())?);
     let unique = J::unique(args).map(|(key, scope)| Unique {
-        key: Unique::key(&kind, &key),
+        key: Unique::key(&queue, &kind, &key),
         scope,
     });
-    let job = NewJob::new(id, kind, QueueName::new(J::queue())?, Args::of(args)?);
+    let job = NewJob::new(id, kind, queue, Args::of(args)?);
     Ok(NewJob {
         input: J::input(args).unwrap_or(job.input),
         priority: J::priority(),

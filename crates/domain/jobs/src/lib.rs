@@ -4,6 +4,7 @@ pub mod autoscale;
 pub mod backend;
 mod builder;
 mod claims;
+pub mod cleanup;
 #[cfg(feature = "conformance")]
 pub mod conformance;
 mod context;

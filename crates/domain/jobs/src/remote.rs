@@ -25,7 +25,7 @@ use crate::model::{
 use crate::observe;
 use crate::states::State;
 use queue_state::QueueState;
-use reports::{Parts, Renewal, Reports};
+use reports::{Parts, Reach, Renewal, Reports};
 
 /// Maximum number of jobs for one request.
 pub const MAX_CLAIM: u32 = 100;
@@ -114,7 +114,7 @@ impl From<Fence> for Completion {
 /// Shares, retries and poison work as in a [`Runner`](crate::Runner). Expired leases are found by runners, so at least one must
 /// run; it needs no handlers.
 #[derive(Clone, Debug)]
-pub struct RemoteWorkers(Arc<Inner>);
+pub struct RemoteWorkers(Arc<Inner>, Reach);
 
 #[derive(Debug)]
 struct Inner {
@@ -144,15 +144,25 @@ impl RemoteWorkers {
             entropy: entropy.clone(),
         };
         let ids = Ids::new(clock.clone(), entropy);
-        Self(Arc::new(Inner {
-            job_store,
-            reports: Reports::new(parts, config.lease),
-            queues: Mutex::default(),
-            config,
-            stop,
-            ids,
-            clock,
-        }))
+        Self(
+            Arc::new(Inner {
+                job_store,
+                reports: Reports::new(parts, config.lease),
+                queues: Mutex::default(),
+                config,
+                stop,
+                ids,
+                clock,
+            }),
+            Reach::default(),
+        )
+    }
+
+    /// Returns the service for a worker that may report on the jobs of these queues only; `None` is all. Other jobs do not exist for
+    /// it, even if it knows their fences. The host checks the queue of a claim.
+    #[must_use]
+    pub fn within(&self, queues: Option<Vec<QueueName>>) -> Self {
+        Self(Arc::clone(&self.0), Reach(queues.map(Arc::from)))
     }
 
     /// Returns the default lease.
@@ -194,7 +204,7 @@ impl RemoteWorkers {
         lease: Option<Duration>,
     ) -> Result<LeaseStatus, JobsError> {
         let heartbeat = Heartbeat { fence, progress };
-        match self.0.reports.renew(heartbeat, lease).await? {
+        match self.0.reports.renew(heartbeat, lease, &self.1).await? {
             Renewal::Status(LeaseStatus::Lost) => Err(self.lost(fence).await),
             Renewal::Status(status) => Ok(status),
             Renewal::TimedOut => {
@@ -213,7 +223,7 @@ impl RemoteWorkers {
         let fences: Vec<Fence> = jobs.iter().map(|job| job.fence).collect();
         let end = |job: Completion| (job.fence, AttemptEnd::Returned(Ok(job.result)));
         let ends = jobs.into_iter().map(end).collect();
-        let verdicts = self.0.reports.end(ends).await;
+        let verdicts = self.0.reports.end(ends, &self.1).await;
         let mut results = Vec::with_capacity(fences.len());
         for (fence, verdict) in fences.into_iter().zip(verdicts) {
             results.push(match verdict {
@@ -369,6 +379,7 @@ impl RemoteWorkers {
 
     async fn row(&self, fence: Fence) -> Result<JobRow, JobsError> {
         let row = self.0.job_store.job(fence.job).await?;
+        let row = row.filter(|row| self.1.includes(&row.queue));
         row.ok_or(JobsError::NoJob(fence.job))
     }
 
@@ -391,7 +402,7 @@ impl RemoteWorkers {
     }
 
     async fn end(&self, fence: Fence, end: AttemptEnd) -> Result<Verdict, JobsError> {
-        let mut results = self.0.reports.end(vec![(fence, end)]).await;
+        let mut results = self.0.reports.end(vec![(fence, end)], &self.1).await;
         Ok(results.pop().unwrap_or(Ok(Verdict::Lost))?)
     }
 }

@@ -15,9 +15,9 @@ pub enum State {
     Parked,
     /// The job is done.
     Completed,
-    /// The job was given up. It is a dead letter, which can be requeued.
+    /// The job was given up. It is a dead letter, which can be requeued or discarded.
     Dead,
-    /// The job was cancelled on request.
+    /// The job was cancelled on request, or is a discarded dead letter.
     Cancelled,
 }
 
@@ -49,6 +49,8 @@ pub enum Event {
     Stop,
     /// A dead letter returns to the queue.
     Requeue,
+    /// A dead letter is given up for good.
+    Discard,
 }
 
 /// All transitions.
@@ -66,6 +68,7 @@ pub const TRANSITIONS: &[(State, Event, State)] = &[
     (State::Parked, Event::Unpark, State::Waiting),
     (State::Parked, Event::Cancel, State::Cancelled),
     (State::Dead, Event::Requeue, State::Waiting),
+    (State::Dead, Event::Discard, State::Cancelled),
 ];
 
 impl State {
@@ -130,6 +133,7 @@ impl Event {
             Self::Cancel => "cancel",
             Self::Stop => "stop",
             Self::Requeue => "requeue",
+            Self::Discard => "discard",
         }
     }
 }

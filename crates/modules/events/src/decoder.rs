@@ -241,8 +241,10 @@ impl Decoder {
                 .update(&(part.len() as u64).to_le_bytes())
                 .update(part);
         }
+        // The source's queue can change between two deliveries of a message, so it must not be part of the key.
+        let queue = QueueName::new(crate::handlers::EVENTS_QUEUE).expect("a valid name");
         Unique {
-            key: Unique::key(&job.kind, hasher.finalize().as_bytes()),
+            key: Unique::key(&queue, &job.kind, hasher.finalize().as_bytes()),
             scope: UniqueScope::Remembered,
         }
     }

@@ -4,17 +4,18 @@ use std::sync::Arc;
 
 use stanchion_guard::{Mitigations, Switch};
 use stanchion_jobs::remote::{RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{Jobs, LinkTrace, PausedQueues};
+use stanchion_jobs::{JobId, JobRow, Jobs, LinkTrace, PausedQueues, QueueName};
 use stanchion_web::auth::{Caller, Scope};
-use stanchion_web::{Host, WaitSlots};
+use stanchion_web::{Host, Problem, ProblemKind, WaitSlots};
 use tokio::sync::Semaphore;
 
 use crate::intake::OwnKinds;
+use crate::problems::to_problem;
 use crate::schedules::Schedules;
 use crate::settings::JobsSection;
 use crate::worker_demand::WorkerDemand;
 
-/// Largest number of requests that requeue dead letters at the same time.
+/// Largest number of requests that retry several jobs at the same time.
 const MAX_REQUEUES: usize = 4;
 
 /// The job queue with its routes and workers.
@@ -30,7 +31,7 @@ pub struct JobsApi {
     pub(crate) schedules: Schedules,
     /// One slot for each claim that may wait.
     pub(crate) waiting: WaitSlots,
-    /// One permit for each request that is requeuing dead letters.
+    /// One permit for each request that is retrying several jobs.
     pub(crate) requeues: Arc<Semaphore>,
 }
 
@@ -73,6 +74,27 @@ impl JobsApi {
     pub fn settings(&self) -> &JobsSection {
         &self.settings
     }
+
+    /// Finds a job that the caller may see. Those of other queues or producers look as if they did not exist.
+    pub(crate) async fn job_of(&self, caller: &Caller, id: JobId) -> Result<JobRow, Problem> {
+        let row = self.jobs.get(id).await.map_err(to_problem)?;
+        let is_own = only_producer(caller).is_none_or(|own| Some(own) == row.producer);
+        let is_visible = is_own && caller.queues.allows(row.queue.as_str());
+        is_visible
+            .then_some(row)
+            .ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))
+    }
+
+    /// Returns the service that accepts the caller's heartbeats and results.
+    pub(crate) fn reports_of(&self, caller: &Caller) -> RemoteWorkers {
+        self.remote_workers.within(only_queues(caller))
+    }
+}
+
+/// Returns the queues to which the caller is limited; `None` if it may use all.
+pub(crate) fn only_queues(caller: &Caller) -> Option<Vec<QueueName>> {
+    let names = caller.queues.names()?.iter();
+    Some(names.filter_map(|name| name.parse().ok()).collect())
 }
 
 /// Returns the producer whose jobs and schedules the caller may see; `None` for an administrator, who sees all.

@@ -41,7 +41,7 @@ impl OwnKind {
         }
     }
 
-    /// Declares a kind that sources may enqueue, and callers that have this scope in addition to `jobs:work`.
+    /// Declares a kind that sources may enqueue, and callers that have this scope in addition to `jobs:enqueue`.
     pub fn public<J: Job>(scope: Scope) -> Self {
         let public = PublicKind {
             scope,
@@ -106,6 +106,11 @@ impl OwnKinds {
                 scope,
             }),
         }
+    }
+
+    /// Returns the name and the queue of each kind.
+    pub fn names(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        self.0.iter().map(|own| (own.name, own.queue))
     }
 
     /// Whether only the workers of this binary claim from this queue.

@@ -23,7 +23,7 @@ pub(crate) struct JobInput {
     kind: String,
     /// Name of the queue.
     #[schema(pattern = "^[a-z][a-z0-9._-]{0,63}$", example = "mail")]
-    queue: String,
+    pub(crate) queue: String,
     /// Arguments for the worker: any JSON value of at most 64 KiB. Put larger data into an object store, and send its key.
     #[serde(default)]
     #[schema(value_type = serde_json::Value)]
@@ -48,11 +48,11 @@ pub(crate) struct JobInput {
     policy: PolicyInput,
 }
 
-/// Unique key. While a job is in scope, a second job with the same kind and key is not enqueued.
+/// Unique key. While a job is in scope, a second job with the same queue, kind and key is not enqueued.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct UniqueInput {
-    /// Key that is unique among the jobs of this kind.
+    /// Key that is unique among the jobs of this kind in this queue.
     #[schema(min_length = 1, max_length = 1024, example = "customer-4711")]
     key: String,
     /// States in which the job prevents duplicates; default `unfinished`.
@@ -91,7 +91,7 @@ impl JobInput {
             .map(Priority::new)
             .transpose()
             .map_err(to_problem)?;
-        let unique = self.unique.map(|unique| unique_key(&kind, &unique));
+        let unique = self.unique.map(|unique| unique_key(&queue, &kind, &unique));
         let request = JobRequest {
             run_at: self.run_at,
             delay_seconds: self.delay_seconds,
@@ -106,13 +106,13 @@ impl JobInput {
     }
 }
 
-fn unique_key(kind: &Kind, input: &UniqueInput) -> Result<Unique, Problem> {
+fn unique_key(queue: &QueueName, kind: &Kind, input: &UniqueInput) -> Result<Unique, Problem> {
     if !(1..=MAX_UNIQUE_BYTES).contains(&input.key.len()) {
         let message = format!("must have 1 to {MAX_UNIQUE_BYTES} bytes");
         return Err(Problem::invalid("/unique/key", message));
     }
     Ok(Unique {
-        key: Unique::key(kind, input.key.as_bytes()),
+        key: Unique::key(queue, kind, input.key.as_bytes()),
         scope: match input.scope {
             ScopeName::Unstarted => UniqueScope::Unstarted,
             ScopeName::Unfinished => UniqueScope::Unfinished,

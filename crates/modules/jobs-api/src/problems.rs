@@ -15,7 +15,7 @@ problem_kinds! {
     LEASE_LOST = "lease-lost", CONFLICT, "Lease expired";
     /// A finished job cannot be cancelled.
     JOB_ENDED = "job-ended", CONFLICT, "Job already finished";
-    /// Only dead letters can be requeued.
+    /// Only dead letters can be requeued or discarded.
     NOT_A_DEAD_LETTER = "not-a-dead-letter", CONFLICT, "Job is not a dead letter";
     /// Another job has the same unique key; `job` is its id.
     DUPLICATE_JOB = "duplicate-job", CONFLICT, "Duplicate job";
@@ -51,6 +51,8 @@ problem_sets! {
     DeleteScheduleProblems = [ProblemKind::NOT_FOUND, JobProblem::SCHEDULE_CONFLICT];
     /// Problems of cancelling a job.
     CancelProblems = [ProblemKind::NOT_FOUND, JobProblem::JOB_ENDED];
+    /// Problems of discarding a dead letter.
+    DiscardProblems = [ProblemKind::NOT_FOUND, JobProblem::NOT_A_DEAD_LETTER];
     /// Problems of requeuing a dead letter.
     RetryProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, JobProblem::NOT_A_DEAD_LETTER, JobProblem::DUPLICATE_JOB,

@@ -1,6 +1,5 @@
-//! The routes of jobs, queues, schedules and dead letters.
+//! The routes of jobs, queues and schedules.
 
-mod dead_letters;
 mod jobs;
 mod queues;
 mod schedules;
@@ -9,21 +8,22 @@ use std::sync::Arc;
 
 use stanchion_guard::Class::{Bulk, Reads, Sales, Writes};
 use stanchion_web::auth::Access::{self, Either, Key};
-use stanchion_web::auth::Scope::{JobsAdmin, JobsRead, JobsWork};
+use stanchion_web::auth::Scope::{JobsAdmin, JobsEnqueue, JobsRead, JobsWork};
 use stanchion_web::{Route, RouteKind};
 use utoipa_axum::routes;
 
 use crate::JobsApi;
 
+const ENQUEUE: Access = Key(JobsEnqueue);
 const WORK: Access = Key(JobsWork);
 const ADMIN: Access = Key(JobsAdmin);
 /// Producers see their own resources, and administrators all.
-const OWN: Access = Either(JobsWork, JobsAdmin);
+const OWN: Access = Either(JobsEnqueue, JobsAdmin);
 
 pub(crate) fn all() -> Vec<Route<Arc<JobsApi>>> {
     vec![
-        Route::new(routes!(jobs::enqueue::enqueue_job), WORK, Writes),
-        Route::new(routes!(jobs::enqueue_many::enqueue_jobs), WORK, Bulk),
+        Route::new(routes!(jobs::enqueue::enqueue_job), ENQUEUE, Writes),
+        Route::new(routes!(jobs::enqueue_many::enqueue_jobs), ENQUEUE, Bulk),
         Route::new(routes!(queues::claim::claim_jobs), WORK, Writes).kind(RouteKind::LongPoll),
         // Reports are as important as sales, because a rejected report wastes finished work.
         Route::new(routes!(jobs::heartbeat::extend_job_lease), WORK, Sales),
@@ -35,15 +35,14 @@ pub(crate) fn all() -> Vec<Route<Arc<JobsApi>>> {
             .compressed(),
         Route::new(routes!(jobs::get::get_job), OWN, Reads).compressed(),
         Route::new(routes!(schedules::list_schedules), OWN, Bulk).compressed(),
-        Route::new(routes!(schedules::put_schedule), WORK, Writes),
+        Route::new(routes!(schedules::put_schedule), ENQUEUE, Writes),
         Route::new(routes!(schedules::delete_schedule), OWN, Writes),
         Route::new(routes!(jobs::list::list_jobs), ADMIN, Bulk).compressed(),
-        Route::new(routes!(jobs::cancel::cancel_job), ADMIN, Bulk),
+        Route::new(routes!(jobs::cancel::cancel_job), OWN, Writes),
         Route::new(routes!(jobs::retry::requeue_job), ADMIN, Bulk),
-        Route::new(
-            routes!(dead_letters::requeue::requeue_dead_letters),
-            ADMIN,
-            Bulk,
-        ),
+        Route::new(routes!(jobs::discard::discard_job), ADMIN, Bulk),
+        Route::new(routes!(jobs::cleanup::retry_jobs), ADMIN, Bulk),
+        Route::new(routes!(jobs::cleanup::cancel_jobs), ADMIN, Bulk),
+        Route::new(routes!(jobs::cleanup::discard_jobs), ADMIN, Bulk),
     ]
 }

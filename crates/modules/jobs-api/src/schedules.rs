@@ -36,7 +36,7 @@ pub(crate) struct ScheduleDefinition {
     #[schema(example = "Europe/Berlin")]
     time_zone: String,
     /// Job to enqueue, as for `POST /v1/jobs` but without `run_at`.
-    job: JobInput,
+    pub(crate) job: JobInput,
 }
 
 fn utc() -> String {

@@ -20,8 +20,8 @@ stanchion_kernel::section! {
         lease_ms: u64 = millis(worker().lease), Integer(1_000..=600_000);
         /// Interval at which each server looks for expired leases.
         scan_ms: u64 = millis(worker().scan), Integer(100..=60_000);
-        /// Interval at which an idle worker looks for jobs when no notification arrives. A delayed job starts at most this
-        /// late.
+        /// Interval at which an idle worker or a waiting claim looks for jobs when no notification arrives. A delayed job, or one
+        /// from the SQL function, starts at most this late.
         poll_ms: u64 = millis(worker().poll), Integer(10..=10_000);
         /// Maximum number of concurrent jobs of a worker.
         concurrency: usize = worker().concurrency, Integer(1..=10_000);
@@ -127,6 +127,7 @@ impl JobsSection {
     pub(crate) fn remote_config(&self) -> RemoteConfig {
         RemoteConfig {
             lease: Duration::from_millis(self.lease_ms),
+            poll: Duration::from_millis(self.poll_ms),
             longest_wait: Duration::from_millis(self.claim_wait_ms),
             aging: Duration::from_secs(self.aging_seconds),
             rules: self.rescue_rules(),

@@ -25,8 +25,8 @@ const MAX_TARGETS: usize = 256;
 /// Settings that the number of workers depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Target {
-    /// Queue that the workers process; `None` for all queues.
-    pub(crate) queue: Option<QueueName>,
+    /// Queues that the workers process; `None` for all queues.
+    pub(crate) queues: Option<Vec<QueueName>>,
     /// Time in which a backlog is processed.
     pub(crate) drain: Duration,
 }
@@ -149,8 +149,8 @@ impl Averages {
 }
 
 fn load(loads: &QueueLoads, target: &Target) -> Load {
-    match &target.queue {
-        Some(queue) => loads.of(std::slice::from_ref(queue)),
+    match &target.queues {
+        Some(queues) => loads.of(queues),
         None => loads.all(),
     }
 }
@@ -165,7 +165,7 @@ mod tests {
 
     fn target(queue: Option<&str>) -> Target {
         Target {
-            queue: queue.map(|name| QueueName::new(name).unwrap()),
+            queues: queue.map(|name| vec![QueueName::new(name).unwrap()]),
             drain: 10 * SECOND,
         }
     }
@@ -237,7 +237,7 @@ mod tests {
         let mut averages = Averages::new(loads(SECOND, &[]));
         for drain in 0..2 * MAX_TARGETS as u64 {
             averages.concurrent_jobs(Target {
-                queue: None,
+                queues: None,
                 drain: Duration::from_secs(drain),
             });
         }

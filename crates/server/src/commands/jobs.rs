@@ -1,11 +1,13 @@
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::{ArgGroup, Args as Flags, Subcommand};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
-use stanchion_jobs::backend::{Cancelled, Filter, Requeue, Requeued, Selection, SkipReason};
+use stanchion_jobs::backend::{Cancelled, Changed, Filter, Requeue, SkipReason};
+use stanchion_jobs::cleanup::{self, Selection};
 use stanchion_jobs::{
     Args, InputHash, JobId, JobRow, Jobs, Kind, MAX_PAGE, QueueName, Reason, Traceparent,
 };
@@ -13,7 +15,7 @@ use stanchion_jobs::{
 use super::{Session, print, print_json, printable, table};
 use crate::database;
 
-/// List and cancel jobs, and requeue dead letters
+/// List, cancel and requeue jobs, and discard dead letters
 #[derive(Debug, Flags)]
 #[command(after_help = "Example: stanchion jobs list --state dead --queue renditions")]
 pub(crate) struct Arguments {
@@ -29,9 +31,6 @@ enum Action {
     /// List jobs, newest first
     #[command(after_help = "Example: stanchion jobs list --state dead --queue renditions")]
     List {
-        /// State: waiting, running, parked, completed, dead or cancelled
-        #[arg(long, value_parser = parse_state)]
-        state: Option<stanchion_jobs::State>,
         #[command(flatten)]
         filter: FilterFlags,
         /// Maximum number of jobs
@@ -44,50 +43,70 @@ enum Action {
         /// Id of the job
         id: JobId,
     },
-    /// Cancel a job
-    #[command(after_help = "Example: stanchion jobs cancel 01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57")]
-    Cancel {
-        /// Id of the job
-        id: JobId,
-    },
-    /// Run one job now, or requeue all dead letters that match the filters, oldest first
+    /// Cancel one job, or the unfinished jobs of a queue that match the filters
+    #[command(
+        after_help = "Example: stanchion jobs cancel --queue mail --kind newsletter --dry-run",
+        group = ArgGroup::new("selection").required(true).args(["id", "queue"]),
+    )]
+    Cancel(SelectionFlags),
+    /// Run one job now, or requeue the dead letters that match the filters; `--state waiting` takes jobs that wait for a retry
     #[command(
         after_help = "Example: stanchion jobs requeue --queue renditions --reason crash --dry-run",
-        group = ArgGroup::new("selection").required(true).multiple(true)
-            .args(["id", "queue", "kind", "reason", "input", "all"]),
+        group = any_selection(),
     )]
-    Requeue(RequeueFlags),
+    Requeue {
+        #[command(flatten)]
+        selection: SelectionFlags,
+        /// Requeue all dead letters
+        #[arg(long, conflicts_with = "id")]
+        all: bool,
+        /// Changes to the arguments of dead letters, a JSON Merge Patch
+        #[arg(long, value_name = "JSON", value_parser = parse_edit)]
+        edit: Option<Args>,
+        /// Maximum number of jobs requeued in a second
+        #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_PAGE)))]
+        per_second: u32,
+    },
+    /// Discard one dead letter, or those that match the filters; they become cancelled jobs
+    #[command(
+        after_help = "Example: stanchion jobs discard --queue mail --reason permanent --dry-run",
+        group = any_selection(),
+    )]
+    Discard {
+        #[command(flatten)]
+        selection: SelectionFlags,
+        /// Discard all dead letters
+        #[arg(long, conflicts_with = "id")]
+        all: bool,
+    },
+}
+
+/// Requires an id, a filter or `--all`, so that a forgotten argument does not select all jobs.
+fn any_selection() -> ArgGroup {
+    let group = ArgGroup::new("selection").required(true).multiple(true);
+    group.args(["id", "state", "queue", "kind", "reason", "input", "all"])
 }
 
 #[derive(Debug, Flags)]
-struct RequeueFlags {
-    /// Id of a dead letter, or of a scheduled or retrying job that should run now
-    #[arg(conflicts_with_all = ["queue", "kind", "reason", "input", "all", "dry_run"])]
+struct SelectionFlags {
+    /// Id of a job
+    #[arg(conflicts_with_all = ["state", "queue", "kind", "reason", "input", "dry_run", "limit"])]
     id: Option<JobId>,
     #[command(flatten)]
     filter: FilterFlags,
-    /// Hash of the input, as `jobs get` prints it
-    #[arg(long)]
-    input: Option<InputHash>,
-    /// Requeue all dead letters
-    #[arg(long)]
-    all: bool,
-    /// Changes to the arguments, a JSON Merge Patch
-    #[arg(long, value_name = "JSON", value_parser = parse_edit)]
-    edit: Option<Args>,
-    /// Print the dead letters without a change
+    /// Print the selected jobs without a change
     #[arg(long)]
     dry_run: bool,
-    /// Maximum number of dead letters
-    #[arg(long, default_value_t = MAX_PAGE, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_PAGE)))]
-    limit: u32,
-    /// Maximum number of dead letters requeued in a second
-    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_PAGE)))]
-    per_second: u32,
+    /// Maximum number of jobs, the oldest first; without it all that match
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
+    limit: Option<u32>,
 }
 
 #[derive(Debug, Flags)]
 struct FilterFlags {
+    /// State: waiting, running, parked, completed, dead or cancelled
+    #[arg(long, value_parser = parse_state)]
+    state: Option<stanchion_jobs::State>,
     /// Name of the queue
     #[arg(long)]
     queue: Option<QueueName>,
@@ -97,6 +116,9 @@ struct FilterFlags {
     /// Reason for which a job has ended, as in error, timeout, poison
     #[arg(long, value_parser = parse_reason)]
     reason: Option<Reason>,
+    /// Hash of the input, as `jobs get` prints it
+    #[arg(long)]
+    input: Option<InputHash>,
 }
 
 impl FilterFlags {
@@ -105,7 +127,9 @@ impl FilterFlags {
             queue: self.queue,
             kind: self.kind,
             reason: self.reason,
-            ..Filter::default()
+            state: self.state,
+            input: self.input,
+            within: None,
         }
     }
 }
@@ -115,22 +139,27 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let jobs = Jobs::new(stanchion_jobs::open(&store), session.ids.clone());
     let json = arguments.json;
     match arguments.action {
-        Action::List {
-            state,
-            filter,
-            limit,
-        } => {
-            let filter = Filter {
-                state,
-                ..filter.filter()
-            };
-            list(&jobs, &filter, limit, json).await?;
-        }
+        Action::List { filter, limit } => list(&jobs, &filter.filter(), limit, json).await?,
         Action::Get { id } => print_job(&jobs.get(id).await?, json)?,
-        Action::Cancel { id } => cancel(&jobs, id, json).await?,
-        Action::Requeue(flags) => match flags.id {
-            Some(id) => requeue_one(&jobs, id, flags.edit, json).await?,
-            None => requeue(&jobs, flags, json).await?,
+        Action::Cancel(selection) => match selection.id {
+            Some(id) => cancel(&jobs, id, json).await?,
+            None => change_all(&jobs, cleanup::Action::Cancel, selection, MAX_PAGE, json).await?,
+        },
+        Action::Requeue {
+            selection,
+            edit,
+            per_second,
+            ..
+        } => match selection.id {
+            Some(id) => requeue_one(&jobs, id, edit, json).await?,
+            None => {
+                let retry = cleanup::Action::Retry(edit);
+                change_all(&jobs, retry, selection, per_second, json).await?;
+            }
+        },
+        Action::Discard { selection, .. } => match selection.id {
+            Some(id) => discard(&jobs, id, json).await?,
+            None => change_all(&jobs, cleanup::Action::Discard, selection, MAX_PAGE, json).await?,
         },
     }
     Ok(ExitCode::SUCCESS)
@@ -171,6 +200,9 @@ fn print_job(row: &JobRow, json: bool) -> anyhow::Result<()> {
         "  failures  {} of {}",
         row.failures, row.policy.max_attempts
     ))?;
+    if let Some(producer) = &row.producer {
+        print(format_args!("  producer  {}", printable(producer)))?;
+    }
     if let Some(parent) = &row.traceparent {
         print(format_args!("  trace     {}", parent.as_str()))?;
     }
@@ -198,11 +230,11 @@ async fn requeue_one(jobs: &Jobs, id: JobId, edit: Option<Args>, json: bool) -> 
         return print_job(&jobs.get(id).await?, json);
     }
     let requeue = Requeue {
-        selection: Selection::Ids(vec![id]),
+        ids: vec![id],
         edit,
         dry_run: false,
     };
-    let requeued = jobs.job_store().requeue(requeue, 1).await?;
+    let requeued = jobs.job_store().requeue(requeue).await?;
     if let Some((_, reason)) = requeued.left.first() {
         bail!("cannot requeue job {id}: {}", describe(reason));
     }
@@ -235,42 +267,69 @@ async fn cancel(jobs: &Jobs, id: JobId, json: bool) -> anyhow::Result<()> {
     })?)
 }
 
-async fn requeue(jobs: &Jobs, flags: RequeueFlags, json: bool) -> anyhow::Result<()> {
-    let plan = Requeue {
-        selection: Selection::Filter(Filter {
-            input: flags.input,
-            ..flags.filter.filter()
-        }),
-        edit: flags.edit.clone(),
-        dry_run: true,
-    };
-    let planned = jobs.job_store().requeue(plan, flags.limit).await?;
-    let done = if flags.dry_run {
-        planned
-    } else {
-        let paced = jobs.requeue_paced(&planned.jobs, flags.edit.as_ref(), flags.per_second);
-        let mut done = paced.await?;
-        done.left.extend(planned.left);
-        done
-    };
-    if json {
-        return print_json(&summary(&done, flags.dry_run));
+async fn discard(jobs: &Jobs, id: JobId, json: bool) -> anyhow::Result<()> {
+    jobs.job_store().discard(vec![id]).await?;
+    let row = jobs.get(id).await?;
+    match row.state {
+        stanchion_jobs::State::Cancelled => print_job(&row, json),
+        stanchion_jobs::State::Dead => bail!("cannot discard job {id}: it is locked; try again"),
+        state => bail!(
+            "cannot discard job {id}: it is {}, not a dead letter",
+            state.as_str()
+        ),
     }
-    for id in &done.jobs {
-        print(id)?;
-    }
-    for (id, reason) in &done.left {
-        print(format_args!("{id} was not requeued: {}", describe(reason)))?;
-    }
-    let verb = if flags.dry_run {
-        "would be requeued"
-    } else {
-        "requeued"
-    };
-    Ok(print(format_args!("{} {verb}", done.jobs.len()))?)
 }
 
-fn summary(done: &Requeued, dry_run: bool) -> Value {
+/// Changes the jobs that match the filters, step by step. Without `json`, it prints them after each step.
+async fn change_all(
+    jobs: &Jobs,
+    action: cleanup::Action,
+    flags: SelectionFlags,
+    per_second: u32,
+    json: bool,
+) -> anyhow::Result<()> {
+    let (verb, pause) = match action {
+        cleanup::Action::Retry(_) => ("requeued", Duration::from_secs(1)),
+        cleanup::Action::Cancel => ("cancelled", Duration::ZERO),
+        cleanup::Action::Discard => ("discarded", Duration::ZERO),
+    };
+    let mut selection = Selection {
+        filter: flags.filter.filter(),
+        ..Selection::default()
+    };
+    action.check(&selection.filter)?;
+    let (mut all, mut remaining) = (Changed::default(), flags.limit.unwrap_or(u32::MAX));
+    while remaining > 0 {
+        let plan = jobs.plan(&action, &selection, remaining).await?;
+        let mut done = Changed::default();
+        if flags.dry_run {
+            done.jobs.extend(plan.jobs.iter().map(|job| job.id));
+        } else if !plan.jobs.is_empty() {
+            if !all.jobs.is_empty() {
+                tokio::time::sleep(pause).await;
+            }
+            done = jobs.apply(&action, &plan.jobs, per_second).await?;
+        }
+        done.left.extend(plan.left);
+        if !json {
+            done.jobs.iter().try_for_each(print)?;
+            for (id, reason) in &done.left {
+                print(format_args!("{id} was not {verb}: {}", describe(reason)))?;
+            }
+        }
+        remaining = plan.next.map_or(0, |_| remaining - done.jobs.len() as u32);
+        selection.after = plan.next;
+        all.jobs.extend(done.jobs);
+        all.left.extend(done.left);
+    }
+    if json {
+        return print_json(&summary(&all, flags.dry_run));
+    }
+    let would = if flags.dry_run { "would be " } else { "" };
+    Ok(print(format_args!("{} {would}{verb}", all.jobs.len()))?)
+}
+
+fn summary(done: &Changed, dry_run: bool) -> Value {
     let left = done.left.iter();
     let left: Vec<_> = left
         .map(|(id, reason)| json!({ "id": id, "why": describe(reason) }))
@@ -282,6 +341,8 @@ fn describe(reason: &SkipReason) -> String {
     match reason {
         SkipReason::Duplicate(of) => format!("job {of} has the same unique key"),
         SkipReason::ArgsTooLarge => "its changed arguments are too large".to_owned(),
+        SkipReason::NoMatch => "it is missing or in another state".to_owned(),
+        SkipReason::Busy => "it is locked, or has changed its state meanwhile".to_owned(),
     }
 }
 
@@ -318,6 +379,7 @@ fn view(row: &JobRow) -> anyhow::Result<JobView> {
         "lost_leases": row.lost_leases,
         "cancel_requested": row.cancel_requested,
         "traceparent": row.traceparent.as_ref().map(Traceparent::as_str),
+        "producer": row.producer,
         "worker": row.worker,
         "created_at": row.created_at,
         "run_at": row.run_at,

@@ -1,12 +1,12 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{bail, ensure};
+use anyhow::{Context as _, bail, ensure};
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
 use stanchion_store::Store;
-use stanchion_web::auth::{ApiKey, Scope};
+use stanchion_web::auth::{ApiKey, QueueSet, Scope};
 use stanchion_web::keys::{KeyRecord, Keys, NewKey};
 
 use super::{Session, print, print_json, table};
@@ -38,6 +38,9 @@ enum Action {
         /// Scopes of the key, separated by commas
         #[arg(long, value_delimiter = ',', required = true)]
         scopes: Vec<Scope>,
+        /// Queues to which the key is limited, separated by commas; without it the key can use all queues
+        #[arg(long, value_delimiter = ',')]
+        queues: Option<Vec<String>>,
         /// Lifetime, as in 90s, 15m, 12h or 30d; without it the key does not expire
         #[arg(long, value_parser = parse_lifetime)]
         expires: Option<Duration>,
@@ -78,12 +81,15 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         Action::Create {
             name,
             scopes,
+            queues,
             expires,
         } => {
             let scopes = scopes.iter().map(Scope::to_string).collect();
+            let queues = queues.as_deref().map(QueueSet::new).transpose();
             let new = NewKey {
                 name,
                 scopes,
+                queues: queues.context("invalid `--queues`")?.unwrap_or_default(),
                 expires_in: expires,
                 created_by: None,
             };
@@ -192,6 +198,7 @@ fn view(record: &KeyRecord) -> Value {
         "id": record.id,
         "name": record.name,
         "scopes": record.scopes,
+        "queues": record.queues.names(),
         "created_at": record.created_at,
         "expires_at": record.expires_at,
         "revoked_at": record.revoked_at,
@@ -207,10 +214,12 @@ fn row(record: &KeyRecord) -> [String; 4] {
     };
     let creator = record.created_by.as_ref();
     let creator = creator.map_or_else(String::new, |creator| format!("  created by {creator}"));
+    let queues = record.queues.names();
+    let queues = queues.map_or_else(String::new, |names| format!(" in {}", names.join(",")));
     [
         record.id.to_string(),
         record.name.clone(),
-        record.scopes.join(","),
+        record.scopes.join(",") + &queues,
         state + &creator,
     ]
 }

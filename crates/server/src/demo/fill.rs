@@ -14,7 +14,7 @@ use stanchion_shop::{Products, Sales, ShopError};
 use stanchion_stock::{
     Adjust, Configure, DEFAULT_LOCATION, Location, Refusal, Stock, StockError, Transfer,
 };
-use stanchion_web::auth::{ApiKey, Scope};
+use stanchion_web::auth::{ApiKey, QueueSet, Scope};
 use stanchion_web::keys::{Keys, NewKey};
 
 use crate::demo;
@@ -298,6 +298,7 @@ async fn new_key(keys: &Keys, scopes: Vec<String>) -> anyhow::Result<ApiKey> {
     let new = NewKey {
         name: "demo admin".to_owned(),
         scopes,
+        queues: QueueSet::default(),
         expires_in: None,
         created_by: None,
     };

@@ -12,7 +12,7 @@ use axum::http::header::{AUTHORIZATION, CONTENT_TYPE};
 use bytes::Bytes;
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
-use stanchion_web::auth::{ApiKey, Scope};
+use stanchion_web::auth::{ApiKey, QueueSet, Scope};
 use stanchion_web::keys::NewKey;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
@@ -51,14 +51,20 @@ pub(super) struct Shop {
 
 /// Creates a key. Its secret never leaves the process.
 pub(super) async fn new_key(drills: &Drills, name: &str, life: Duration) -> anyhow::Result<ApiKey> {
-    let scopes = [Scope::CatalogRead, Scope::StockWrite, Scope::JobsWork]
-        .map(|scope| scope.to_string())
-        .into();
+    let scopes = [
+        Scope::CatalogRead,
+        Scope::StockWrite,
+        Scope::JobsEnqueue,
+        Scope::JobsWork,
+    ]
+    .map(|scope| scope.to_string())
+    .into();
     let made = drills
         .keys
         .create(NewKey {
             name: name.to_owned(),
             scopes,
+            queues: QueueSet::default(),
             expires_in: Some(life),
             created_by: None,
         })

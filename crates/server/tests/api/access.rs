@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use reqwest::{Method, StatusCode};
 use stanchion_kernel::Uuid;
 use stanchion_testkit::eventually;
-use stanchion_web::auth::{Access, ApiKey, Scope, ScopeSet};
+use stanchion_web::auth::{Access, ApiKey, QueueSet, Scope, ScopeSet};
 use stanchion_web::keys::NewKey;
 
 use crate::world::{Fetch as _, Options, SOON, World, problem};
@@ -130,7 +130,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
         assert!(!refused, "{name} rejects a key with the scope");
     }
-    assert_eq!(checked, 89, "check the access of the new route");
+    assert_eq!(checked, 92, "check the access of the new route");
 }
 
 #[tokio::test]
@@ -235,6 +235,7 @@ async fn an_expired_key_is_refused() {
     let new = NewKey {
         name: "short".to_owned(),
         scopes: vec!["catalog:read".to_owned()],
+        queues: QueueSet::default(),
         expires_in: Some(std::time::Duration::from_millis(1)),
         created_by: None,
     };

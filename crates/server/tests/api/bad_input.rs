@@ -93,7 +93,7 @@ async fn an_unsupported_media_type_is_rejected() {
 #[tokio::test]
 async fn a_compressed_body_is_rejected_by_every_route() {
     let world = World::start().await;
-    let scopes = [Scope::CatalogWrite, Scope::JobsWork, Scope::StockWrite];
+    let scopes = [Scope::CatalogWrite, Scope::JobsEnqueue, Scope::StockWrite];
     let key = world.key(&scopes).await;
     let id = "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11";
     for (method, path, media_type) in [

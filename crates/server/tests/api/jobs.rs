@@ -6,5 +6,7 @@ mod client;
 mod dead_letters;
 mod problems;
 mod producers;
+mod sql;
 mod suspected;
+mod teams;
 mod work;

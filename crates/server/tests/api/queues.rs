@@ -41,7 +41,7 @@ async fn the_keda_trigger_of_the_handbook_reads_the_number_of_workers() {
         let response = world.get_as(&key, path).read_json().await;
         response[field("valueLocation")].as_f64().unwrap()
     };
-    let producer = world.key(&[Scope::JobsWork]).await;
+    let producer = world.key(&[Scope::JobsEnqueue]).await;
     let job = |n: u32| json!({"kind": "greet", "queue": "mail", "args": {"name": n}});
     let jobs: Vec<Value> = (0..60).map(job).collect();
     let request = world.post_as(&producer, "/v1/jobs/bulk");

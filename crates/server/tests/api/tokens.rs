@@ -182,6 +182,7 @@ async fn a_token_with_a_wrong_claim_is_refused() {
         ("exp", Value::Null),
         ("exp", json!("never")),
         ("nbf", json!(now() + 60)),
+        ("queues", json!(7)),
         ("sub", Value::Null),
         ("sub", json!("")),
         ("sub", json!("a\0b")),
@@ -198,6 +199,41 @@ async fn a_token_with_a_wrong_claim_is_refused() {
     ] {
         let token = signer.sign(&changed(name, value.clone()));
         assert_eq!(status(&world, &token).await, 200, "{name} = {value}");
+    }
+}
+
+#[tokio::test]
+async fn a_token_is_limited_to_the_queues_of_its_claim() {
+    let signer = Signer::ed("d");
+    let (world, _directory) = with_keys(&[signer.jwk()]).await;
+    let token = |queues: &Value| {
+        let mut claims = changed("scope", json!("jobs:enqueue"));
+        claims["queues"] = queues.clone();
+        signer.sign(&claims)
+    };
+    let job = |queue| json!({"kind": "greet", "queue": queue});
+    for (queues, status) in [
+        (json!(["sms", "mail"]), 201),
+        (json!("sms mail"), 201),
+        (json!(["sms"]), 403),
+        (json!([]), 403),
+        (json!(""), 403),
+        (json!("*"), 403),
+        (Value::Null, 401),
+    ] {
+        let request = world.post_as(&token(&queues), "/v1/jobs");
+        assert_eq!(
+            request.json(&job("mail")).status().await,
+            status,
+            "{queues}"
+        );
+    }
+    // The same subject owns this schedule, but not with every token.
+    for (queue, status) in [("mail", 200), ("sms", 409)] {
+        let request = world.request(reqwest::Method::PUT, "/v1/schedules/daily");
+        let request = request.bearer_auth(token(&json!(queue)));
+        let body = json!({"cron": "@daily", "job": job(queue)});
+        assert_eq!(request.json(&body).status().await, status);
     }
 }
 

@@ -22,7 +22,7 @@ use stanchion_shop::{CacheSection, CatalogCache};
 use stanchion_stock::Stock;
 use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{Database, Postgres, SqliteFile, TempDir, eventually, http_builder};
-use stanchion_web::auth::{ApiKey, Scope};
+use stanchion_web::auth::{ApiKey, QueueSet, Scope};
 use stanchion_web::keys::{Keys, NewKey};
 use stanchion_web::{
     AuthConfig, Drained, Draining, Guard, Host, HttpConfig, Listener, RouteInfo, RouteLimit,
@@ -160,6 +160,7 @@ impl World {
         let new = NewKey {
             name: "test".to_owned(),
             scopes: scopes.iter().map(ToString::to_string).collect(),
+            queues: QueueSet::default(),
             expires_in: None,
             created_by: None,
         };

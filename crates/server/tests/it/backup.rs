@@ -18,8 +18,7 @@ use crate::process::{Arguments as _, DEADLINE, fail, finish, new_key, stanchion,
 use crate::server::{Fetch as _, Server, id_of, status};
 use crate::site::Site;
 
-const SCOPES: &str =
-    "catalog:read,catalog:write,stock:read,stock:write,jobs:admin,jobs:work,limits:admin,ops";
+const SCOPES: &str = "catalog:read,catalog:write,stock:read,stock:write,jobs:admin,jobs:enqueue,jobs:work,limits:admin,ops";
 
 const SHOP: &str = "sqlite:shop.db";
 

@@ -34,7 +34,11 @@ impl JobsClient {
     /// Starts the server with a changed configuration.
     pub(crate) async fn open_with(change: impl FnOnce(Process) -> Process) -> Self {
         let directory = directory_with_database().await;
-        let key = new_key(stanchion(directory.path()), "jobs:work,jobs:admin").await;
+        let key = new_key(
+            stanchion(directory.path()),
+            "jobs:enqueue,jobs:work,jobs:admin",
+        )
+        .await;
         let process = serve(directory.path()).env("STANCHION_JOBS__SCAN_MS", "100");
         let mut server = Server::start(change(process)).await;
         server.key = key;
@@ -201,4 +205,66 @@ async fn commands_show_a_retrying_job_exactly_and_run_it_now() {
     assert_contains(&requeued, number);
     assert_eq!(client.claim(600).await["id"], job["id"]);
     client.server.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_command_line_discards_and_cancels_more_jobs_than_one_step() {
+    let client = JobsClient::open().await;
+    let mut dead = Vec::new();
+    for _ in 0..3 {
+        dead.push(client.enqueue("greet", json!({})).await);
+        let failure = json!({"reason": "permanent"});
+        client
+            .report(&client.claim(600).await, "fail", failure)
+            .await;
+    }
+    for _ in 0..2 {
+        let jobs = vec![json!({"kind": "letter", "queue": "mail"}); 600];
+        client.post("/v1/jobs/bulk", json!({"jobs": jobs})).await;
+    }
+    for (arguments, expected) in [
+        (&["discard", &dead[0]][..], "cancelled"),
+        (&["discard", "--all", "--dry-run"], "2 would be discarded"),
+        (&["discard", "--reason", "permanent"], "2 discarded"),
+        (
+            &["cancel", "--queue", "mail", "--limit", "5"],
+            "\n5 cancelled",
+        ),
+        (
+            &["cancel", "--queue", "mail", "--kind", "letter"],
+            "1195 cancelled",
+        ),
+    ] {
+        assert_contains(&succeed(client.command(arguments)).await, expected);
+    }
+    let waiting = client.enqueue("greet", json!({})).await;
+    for (arguments, expected) in [
+        (&["discard", &waiting][..], "not a dead letter"),
+        (&["discard", "--state", "waiting"], "must be dead"),
+    ] {
+        assert_contains(&fail(client.command(arguments)).await, expected);
+    }
+    client.server.stop().await;
+}
+
+#[tokio::test]
+async fn the_command_line_limits_a_key_to_queues() {
+    let directory = directory_with_database().await;
+    let key = |arguments: &[&str]| stanchion(directory.path()).arg("key").args(arguments);
+    let create = |queues| {
+        key(&[
+            "create",
+            "--name",
+            "a",
+            "--scopes",
+            "jobs:work",
+            "--queues",
+            queues,
+        ])
+    };
+    succeed(create("sms,mail")).await;
+    assert_contains(&succeed(key(&["list"])).await, "jobs:work in mail,sms");
+    for queues in ["", "mail.*"] {
+        assert_contains(&fail(create(queues)).await, "--queues");
+    }
 }

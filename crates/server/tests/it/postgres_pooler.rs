@@ -51,8 +51,7 @@ async fn two_connections_of_a_pooler_serve_32_clients() {
     let migrate =
         on(stanchion(directory.path())).env("STANCHION_DATABASE__DIRECT_URL", database.url());
     succeed(migrate.arg("migrate")).await;
-    let scopes =
-        "catalog:write,stock:read,stock:write,jobs:work,jobs:admin,limits:check,limits:admin";
+    let scopes = "catalog:write,stock:read,stock:write,jobs:enqueue,jobs:work,jobs:admin,limits:check,limits:admin";
     let key = new_key(on(stanchion(directory.path())), scopes).await;
     let mut server = Server::start(on(serve(directory.path()))).await;
     server.key = key;

@@ -50,7 +50,7 @@ impl Target {
             ("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0"),
         ]);
         let mut server = Server::start(process).await;
-        let scopes = "catalog:write,stock:write,jobs:work,telemetry:write";
+        let scopes = "catalog:write,stock:write,jobs:enqueue,jobs:work,telemetry:write";
         server.key = new_key(site.command(&[]), scopes).await;
         let keys = [server.key.clone(), new_key(site.command(&[]), scopes).await];
         let mut target = Self {

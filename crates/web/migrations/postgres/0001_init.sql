@@ -4,6 +4,8 @@ CREATE TABLE stanchion_web.keys (
     name text NOT NULL CHECK (length(name) BETWEEN 1 AND 100),
     hash bytea NOT NULL CHECK (length(hash) = 32),
     scopes text[] NOT NULL,
+    -- Names of the queues to which the key is limited, separated by spaces. NULL allows all queues.
+    queues text,
     created_at timestamptz NOT NULL DEFAULT now(),
     expires_at timestamptz,
     revoked_at timestamptz,

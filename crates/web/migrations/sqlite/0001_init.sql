@@ -4,6 +4,8 @@ CREATE TABLE stanchion_web_keys (
     name TEXT NOT NULL CHECK (length(name) BETWEEN 1 AND 100),
     hash BLOB NOT NULL CHECK (length(hash) = 32),
     scopes TEXT NOT NULL,
+    -- Names of the queues to which the key is limited, separated by spaces. NULL allows all queues.
+    queues TEXT,
     created_at_us INTEGER NOT NULL,
     expires_at_us INTEGER,
     revoked_at_us INTEGER,

@@ -4,10 +4,11 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Deserializer};
 use stanchion_kernel::{Clock, Timestamp};
 
-use super::ScopeSet;
 use super::jwk_set::{Algorithm, decode};
 use super::jwks::{Jwks, JwksError, KeyPending};
+use super::{QueueSet, ScopeSet};
 use crate::config::AuthConfig;
+use crate::json::not_null;
 
 /// Maximum length of a subject in bytes. It is part of database keys.
 const MAX_SUBJECT: usize = 255;
@@ -27,6 +28,7 @@ pub(crate) struct Tokens {
 pub(crate) struct Subject {
     pub(crate) name: Arc<str>,
     pub(crate) scopes: ScopeSet,
+    pub(crate) queues: QueueSet,
 }
 
 #[derive(Deserialize)]
@@ -69,6 +71,9 @@ struct Claims {
     scope: Option<String>,
     /// Non-standard name of `scope`, used by some issuers.
     scp: Option<OneOrMany>,
+    /// Queues to which the token is limited. A value of another type makes the token invalid instead of unlimited.
+    #[serde(default, deserialize_with = "not_null")]
+    queues: Option<OneOrMany>,
 }
 
 #[derive(Deserialize)]
@@ -130,6 +135,7 @@ impl Tokens {
         let is_signed = key.is_some_and(|key| key.verifies(token.message, &token.signature));
         Ok(is_signed.then(|| Subject {
             scopes: claims.scopes(),
+            queues: claims.queues(),
             name: claims.sub.into(),
         }))
     }
@@ -181,6 +187,15 @@ impl Claims {
         // `iat` is in whole seconds.
         let latest = self.iat.map_or(0.0, |iat| (iat + 1.0) * 1e6);
         Timestamp::from_micros(latest as i64).min(now)
+    }
+
+    fn queues(&self) -> QueueSet {
+        self.queues
+            .as_ref()
+            .map_or_else(QueueSet::default, |queues| {
+                let lists = queues.as_slice().iter();
+                QueueSet::only(lists.flat_map(|names| names.split_whitespace()))
+            })
     }
 
     fn scopes(&self) -> ScopeSet {

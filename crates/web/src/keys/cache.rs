@@ -201,6 +201,7 @@ mod tests {
             name: "till".to_owned(),
             hash: [0; 32],
             scopes: Vec::new(),
+            queues: crate::auth::QueueSet::default(),
             created_at: Timestamp::default(),
             expires_at: None,
             revoked_at: None,

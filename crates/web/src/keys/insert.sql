@@ -6,7 +6,7 @@ WITH creator AS (
 ), ends AS (
     SELECT now() + $5 AS expires_at UNION ALL SELECT expires_at FROM creator
 )
-INSERT INTO stanchion_web.keys (id, name, hash, scopes, created_at, expires_at, creator_key, creator_subject)
-SELECT $1, $2, $3, $4, now(), (SELECT min(expires_at) FROM ends), $6, $7
+INSERT INTO stanchion_web.keys (id, name, hash, scopes, queues, created_at, expires_at, creator_key, creator_subject)
+SELECT $1, $2, $3, $4, $8, now(), (SELECT min(expires_at) FROM ends), $6, $7
 WHERE $6 IS NULL OR EXISTS (SELECT 1 FROM creator)
-RETURNING id, name, hash, scopes, created_at, expires_at, revoked_at, creator_key, creator_subject
+RETURNING id, name, hash, scopes, queues, created_at, expires_at, revoked_at, creator_key, creator_subject

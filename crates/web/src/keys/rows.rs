@@ -5,13 +5,14 @@ use stanchion_store::query::{Query, Row};
 use stanchion_store::{Reserved, Store, StoreError, Tx, TxKind};
 
 use super::{KeyCreator, KeyRecord, NewKey};
+use crate::queue_set::QueueSet;
 
 /// Finds a valid key and its remaining lifetime.
 pub(super) async fn find_live(
     store: &Store,
     id: Uuid,
 ) -> Result<Option<(KeyRecord, Option<Duration>)>, StoreError> {
-    let sql = "SELECT id, name, hash, scopes, created_at, expires_at, revoked_at, creator_key, creator_subject, now() AS read_at
+    let sql = "SELECT id, name, hash, scopes, queues, created_at, expires_at, revoked_at, creator_key, creator_subject, now() AS read_at
         FROM stanchion_web.keys WHERE id = $1 AND revoked_at IS NULL AND coalesce(expires_at > now(), true)";
     let find = Query::new("key_find", sql).bind(id);
     let found = find.reserved(Reserved::Keys).read(store, |row| {
@@ -41,7 +42,8 @@ pub(super) async fn insert(
         .bind_words(&new.scopes)
         .bind_duration(new.expires_in)
         .bind(creator)
-        .bind(subject);
+        .bind(subject)
+        .bind(new.queues.names().map(|names| names.join(" ")));
     Ok(insert.run_in(tx, record).await?.pop())
 }
 
@@ -50,7 +52,7 @@ pub(super) async fn list(
     before: Uuid,
     limit: u32,
 ) -> Result<Vec<KeyRecord>, StoreError> {
-    let sql = "SELECT id, name, hash, scopes, created_at, expires_at, revoked_at, creator_key, creator_subject
+    let sql = "SELECT id, name, hash, scopes, queues, created_at, expires_at, revoked_at, creator_key, creator_subject
         FROM stanchion_web.keys WHERE id < $1 ORDER BY id DESC LIMIT $2";
     let list = Query::new("key_list", sql).bind(before);
     list.bind(i64::from(limit)).read(store, record).await
@@ -105,12 +107,16 @@ pub(super) async fn revoke(
 fn record(row: &Row<'_>) -> Result<KeyRecord, StoreError> {
     let creator_key = row.get::<Option<_>>("creator_key")?;
     let creator_subject = row.get::<Option<_>>("creator_subject")?;
+    let queues = row.get::<Option<String>>("queues")?;
     Ok(KeyRecord {
         id: row.get("id")?,
         // One damaged name must not fail the list of all keys.
         name: row.lossy_text("name")?,
         hash: row.get("hash")?,
         scopes: row.words("scopes")?,
+        queues: queues.map_or_else(QueueSet::default, |names| {
+            QueueSet::only(names.split_whitespace())
+        }),
         created_at: row.time("created_at")?,
         expires_at: row.optional_time("expires_at")?,
         revoked_at: row.optional_time("revoked_at")?,

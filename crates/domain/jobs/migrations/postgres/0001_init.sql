@@ -154,7 +154,7 @@ CREATE INDEX history_by_state ON stanchion_jobs.history (state, id) WHERE state 
 -- The condition on the priority is always true. It reserves the index for counts, because other statements need another order.
 CREATE INDEX history_dead ON stanchion_jobs.history (queue, priority) WHERE state = 'dead' AND priority >= 0;
 
--- Who is the only one of what. The key is the hash of the kind and of what makes the job the only one of it.
+-- Who is the only one of what. The key is the hash of the queue, the kind and the unique key of the job.
 CREATE TABLE stanchion_jobs.uniques (
     key stanchion_jobs.hash PRIMARY KEY,
     job uuid NOT NULL
@@ -229,3 +229,118 @@ BEGIN
     );
 END
 $$;
+
+-- Whether `enqueue` refuses a queue or a kind. A host with jobs of its own replaces this function in its migrations.
+CREATE FUNCTION stanchion_jobs.is_reserved(queue text, kind text) RETURNS boolean LANGUAGE sql STABLE AS 'SELECT false';
+
+-- Enqueues a job in the caller's transaction, with the rules and defaults of `NewJob`. NULL selects the default of a parameter.
+-- It has the rights of its owner, so that its callers need none on the tables. It takes no lock except that of its own unique key.
+CREATE FUNCTION stanchion_jobs.enqueue(
+    kind text, queue text, args jsonb DEFAULT NULL, priority bigint DEFAULT NULL, run_at timestamptz DEFAULT NULL,
+    delay_seconds bigint DEFAULT NULL, unique_key text DEFAULT NULL, unique_scope text DEFAULT NULL, max_attempts bigint DEFAULT NULL,
+    max_lost_leases bigint DEFAULT NULL, timeout_seconds bigint DEFAULT NULL, backoff_base_ms bigint DEFAULT NULL,
+    backoff_cap_ms bigint DEFAULT NULL, jitter text DEFAULT NULL, traceparent text DEFAULT NULL, OUT id uuid, OUT duplicate boolean
+) LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+DECLARE
+    name_pattern CONSTANT text := '^[a-z][a-z0-9._-]{0,63}$';
+    scopes CONSTANT text[] := '{unstarted,unfinished,unfinished_or_dead,remembered}';
+    created CONSTANT timestamptz := clock_timestamp();
+    created_us CONSTANT bigint := extract(epoch FROM created) * 1000000;
+    cap_ms CONSTANT bigint := coalesce(backoff_cap_ms, 3600000);
+    base_ms CONSTANT bigint := coalesce(backoff_base_ms, least(1000, cap_ms));
+    key_bytes CONSTANT bytea := convert_to(unique_key, 'UTF8');
+    args_text text := coalesce(args::text, 'null');
+    key_hash bytea;
+    holder uuid;
+    problem text;
+BEGIN
+    -- Removes the spaces outside of strings. They are at most a third of the text, so a much larger one cannot fit.
+    IF octet_length(args_text) <= 2 * 65536 THEN
+        args_text := regexp_replace(args_text, E'("(?:[^"\\\\]|\\\\.)*")| ', E'\\1', 'g');
+    END IF;
+    problem := nullif(concat_ws('; ',
+        CASE WHEN (kind ~ name_pattern) IS NOT TRUE THEN 'kind must match ' || name_pattern END,
+        CASE WHEN (queue ~ name_pattern) IS NOT TRUE THEN 'queue must match ' || name_pattern END,
+        CASE WHEN octet_length(convert_to(args_text, 'UTF8')) > 65536 THEN 'args must have at most 65536 bytes' END,
+        CASE WHEN args @? 'strict $.**{126} ? (@.type() == "array" || @.type() == "object")' THEN 'args must have at most 126 levels' END,
+        CASE WHEN priority NOT BETWEEN 0 AND 9 THEN 'priority must be from 0 to 9' END,
+        CASE WHEN run_at < '1970-01-01Z' OR run_at >= '3000-01-01Z' THEN 'run_at must be between the years 1970 and 2999' END,
+        CASE WHEN delay_seconds NOT BETWEEN 0 AND 316224000 THEN 'delay_seconds must be from 0 to 316224000' END,
+        CASE WHEN num_nonnulls(run_at, delay_seconds) = 2 THEN 'delay_seconds must not be combined with run_at' END,
+        CASE WHEN length(key_bytes) NOT BETWEEN 1 AND 1024 THEN 'unique_key must have 1 to 1024 bytes' END,
+        CASE WHEN unique_scope <> ALL (scopes) THEN 'unique_scope must be one of ' || array_to_string(scopes, ', ') END,
+        CASE WHEN unique_scope IS NOT NULL AND unique_key IS NULL THEN 'unique_scope requires unique_key' END,
+        CASE WHEN max_attempts NOT BETWEEN 1 AND 1000 THEN 'max_attempts must be from 1 to 1000' END,
+        CASE WHEN max_lost_leases NOT BETWEEN 1 AND 1000 THEN 'max_lost_leases must be from 1 to 1000' END,
+        CASE WHEN timeout_seconds NOT BETWEEN 1 AND 86400 THEN 'timeout_seconds must be from 1 to 86400' END,
+        CASE WHEN cap_ms NOT BETWEEN 0 AND 2592000000 THEN 'backoff_cap_ms must be from 0 to 2592000000' END,
+        CASE WHEN backoff_base_ms NOT BETWEEN 0 AND cap_ms THEN 'backoff_base_ms must be from 0 to backoff_cap_ms' END,
+        CASE WHEN jitter NOT IN ('full', 'equal', 'none') THEN 'jitter must be one of full, equal, none' END
+    ), '');
+    IF problem IS NOT NULL THEN
+        RAISE invalid_parameter_value USING MESSAGE = 'cannot enqueue the job: ' || problem;
+    END IF;
+    IF stanchion_jobs.is_reserved(queue, kind) THEN
+        RAISE insufficient_privilege USING MESSAGE = format(
+            'cannot enqueue the job: the queue "%s" or the kind "%s" is reserved for the server', queue, kind
+        );
+    END IF;
+
+    -- A UUIDv7 with the fraction of the millisecond in its next 12 bits (RFC 9562 §6.2, method 3).
+    id := encode(
+        int8send(((created_us / 1000) << 16) | (7 << 12) | (created_us % 1000 * 4096 / 1000)) || substr(uuid_send(gen_random_uuid()), 9),
+        'hex'
+    );
+    duplicate := false;
+    key_hash := sha256(convert_to(queue || ' ' || kind || ' ', 'UTF8') || key_bytes);
+    -- The owner of a taken key can free it before we have read its id.
+    FOR attempt IN 1..5 LOOP
+        EXIT WHEN key_hash IS NULL;
+        INSERT INTO stanchion_jobs.uniques (key, job) VALUES (key_hash, id) ON CONFLICT (key) DO NOTHING;
+        EXIT WHEN FOUND;
+        SELECT u.job INTO holder FROM stanchion_jobs.uniques AS u WHERE u.key = key_hash;
+        IF FOUND THEN
+            id := holder;
+            duplicate := true;
+            RETURN;
+        ELSIF attempt = 5 THEN
+            RAISE serialization_failure USING MESSAGE = 'cannot enqueue the job: its unique key was taken and freed repeatedly';
+        END IF;
+    END LOOP;
+
+    INSERT INTO stanchion_jobs.jobs (
+        id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us, backoff_cap_us, jitter,
+        traceparent, unique_key, unique_scope, producer, created_at, run_at
+    ) VALUES (
+        id, queue, kind, coalesce(priority, 4), 'waiting', args_text, sha256(uuid_send(id)), coalesce(max_attempts, 10),
+        coalesce(max_lost_leases, 5), coalesce(timeout_seconds, 300) * 1000000, base_ms * 1000, cap_ms * 1000, coalesce(jitter, 'full'),
+        -- As for the HTTP header, an invalid trace context is no error.
+        substring(traceparent FROM '^00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$'),
+        key_hash, CASE WHEN key_hash IS NOT NULL THEN array_position(scopes, coalesce(unique_scope, 'unfinished')) - 1 END,
+        -- `current_user` is the owner of this function. The setting is the role of a `SET ROLE`.
+        'role:' || coalesce(nullif(current_setting('role'), 'none'), session_user),
+        created, greatest(created, run_at, created + delay_seconds * interval '1 second')
+    );
+END
+$$;
+
+-- Claims resume where the last one ended, so they would not see a job whose transaction stayed open while newer jobs were claimed.
+-- This trigger runs at the commit, and moves such a job to the present. Short transactions do not need the extra write.
+CREATE FUNCTION stanchion_jobs.due_at_commit() RETURNS trigger
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+DECLARE
+    committed CONSTANT timestamptz := clock_timestamp();
+BEGIN
+    IF committed > transaction_timestamp() + interval '20 milliseconds' AND NEW.run_at < committed THEN
+        UPDATE stanchion_jobs.jobs SET created_at = CASE WHEN run_at = created_at THEN committed ELSE created_at END, run_at = committed
+        WHERE id = NEW.id;
+    END IF;
+    RETURN NULL;
+END
+$$;
+-- The condition on the time excludes the jobs that a requeue or a restore inserts.
+CREATE CONSTRAINT TRIGGER due_at_commit AFTER INSERT ON stanchion_jobs.jobs DEFERRABLE INITIALLY DEFERRED
+FOR EACH ROW WHEN (NEW.created_at > statement_timestamp() AND starts_with(NEW.producer, 'role:'))
+EXECUTE FUNCTION stanchion_jobs.due_at_commit();
+
+REVOKE ALL ON FUNCTION stanchion_jobs.enqueue, stanchion_jobs.due_at_commit FROM PUBLIC;

@@ -109,7 +109,7 @@ CREATE INDEX stanchion_jobs_history_by_state ON stanchion_jobs_history (state, i
 -- The condition on the priority is always true. It reserves the index for counts, because other statements need another order.
 CREATE INDEX stanchion_jobs_history_dead ON stanchion_jobs_history (queue, priority) WHERE state = 'dead' AND priority >= 0;
 
--- Who is the only one of what. The key is the hash of the kind and of what makes the job the only one of it.
+-- Who is the only one of what. The key is the hash of the queue, the kind and the unique key of the job.
 CREATE TABLE stanchion_jobs_uniques (
     key BLOB PRIMARY KEY CHECK (length(key) = 32),
     job BLOB NOT NULL CHECK (length(job) = 16)

@@ -198,6 +198,17 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Cancels a job. If a worker holds it, the worker is notified with its next heartbeat.
     async fn cancel(&self, id: JobId) -> Result<Cancelled, StoreError>;
 
+    /// Cancels jobs as [`JobStore::cancel`] does, and returns those that are cancelled now or whose workers will be notified. Jobs that
+    /// have ended, or that another transaction has locked, are skipped.
+    async fn cancel_all(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError>;
+
+    /// Turns dead letters into cancelled jobs that end now, and returns them. They keep their reason and message, and their unique key if
+    /// its scope is [`Remembered`](crate::UniqueScope::Remembered). Other jobs, and locked ones, are skipped.
+    async fn discard(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError>;
+
+    /// Lists dead letters or unfinished jobs without their contents, the oldest first.
+    async fn summaries(&self, scan: Scan) -> Result<Vec<Summary>, StoreError>;
+
     /// Finds a job, whether it has ended or not.
     async fn job(&self, id: JobId) -> Result<Option<JobRow>, StoreError>;
 
@@ -225,9 +236,9 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Number of jobs that each worker holds.
     async fn holders(&self) -> Result<Vec<(Worker, u64)>, StoreError>;
 
-    /// Requeues up to `limit` dead letters, the oldest first. Their failures and lost leases are reset; ids, attempts and traces
+    /// Requeues dead letters, the oldest first. Their failures and lost leases are reset; ids, attempts and traces
     /// stay. Poison stays suspected. A dead letter is skipped if another job has its unique key.
-    async fn requeue(&self, requeue: Requeue, limit: u32) -> Result<Requeued, StoreError>;
+    async fn requeue(&self, requeue: Requeue) -> Result<Changed, StoreError>;
 
     /// Deletes up to `limit` ended jobs that are older than their retention, and returns their number. Also deletes suspected
     /// inputs without a crash within [`Retention::suspected`].
@@ -354,6 +365,45 @@ pub struct Filter {
     pub reason: Option<Reason>,
     /// Hash of the input.
     pub input: Option<InputHash>,
+    /// Queues that the caller may see.
+    pub within: Option<Vec<QueueName>>,
+}
+
+/// Request for [`JobStore::summaries`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Scan {
+    /// Whether to read dead letters instead of unfinished jobs.
+    pub dead: bool,
+    /// The jobs to read.
+    pub range: Range,
+}
+
+/// Part of the jobs that a [`Scan`] reads.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Range {
+    /// The jobs with these ids.
+    Ids(Vec<JobId>),
+    /// Up to this number of jobs after an id, or from the start.
+    After(Option<JobId>, u32),
+}
+
+/// The fields by which a job is selected.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Summary {
+    /// Id of the job.
+    pub id: JobId,
+    /// Name of the queue.
+    pub queue: QueueName,
+    /// Kind of the job.
+    pub kind: Kind,
+    /// Current state.
+    pub state: State,
+    /// Hash of the input.
+    pub input: InputHash,
+    /// Number of failed attempts.
+    pub failures: u32,
+    /// Reason of a dead letter.
+    pub reason: Option<Reason>,
 }
 
 /// A page of jobs.
@@ -374,7 +424,7 @@ pub struct Throughput {
     pub served: u64,
     /// Total duration of their last attempts.
     pub ran: Duration,
-    /// Cancelled jobs.
+    /// Jobs that were cancelled while they were due. Delayed jobs and discarded dead letters were no load, so they do not count.
     pub cancelled: u64,
 }
 
@@ -400,39 +450,34 @@ pub struct Sample {
 /// Request to requeue dead letters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Requeue {
-    /// The dead letters.
-    pub selection: Selection,
+    /// The dead letters. Ids of other jobs are ignored.
+    pub ids: Vec<JobId>,
     /// Change of their arguments, as an RFC 7396 merge patch.
     pub edit: Option<Args>,
     /// Whether to return the result without requeueing.
     pub dry_run: bool,
 }
 
-/// Selection of dead letters.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Selection {
-    /// Dead letters with these ids. Ids of other jobs are ignored.
-    Ids(Vec<JobId>),
-    /// Dead letters that match the filter. Its state is ignored.
-    Filter(Filter),
-}
-
-/// Result of a requeue.
+/// Result of a change to several jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Requeued {
-    /// Requeued jobs.
+pub struct Changed {
+    /// Changed jobs.
     pub jobs: Vec<JobId>,
-    /// Skipped dead letters.
+    /// Skipped jobs.
     pub left: Vec<(JobId, SkipReason)>,
 }
 
-/// Reason why a requeue skips a dead letter.
+/// Reason why a job is skipped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SkipReason {
     /// This job has the same unique key.
     Duplicate(JobId),
     /// The new arguments would be too large.
     ArgsTooLarge,
+    /// No selectable job has this id, or the action does not apply to its state.
+    NoMatch,
+    /// The job is locked, or has changed its state since it was selected.
+    Busy,
 }
 
 /// Retention of ended jobs, by the database's clock.

@@ -1,4 +1,6 @@
-use super::{Filter, Page};
+use std::collections::BTreeSet;
+
+use super::{Filter, Page, Range, Scan};
 use crate::model::{JobId, JobRow};
 use crate::states::State;
 
@@ -49,12 +51,21 @@ impl Search {
             ("state", filter.state.is_some()),
             ("done", filter.state == Some(State::Completed)),
             ("queue", filter.queue.is_some()),
+            ("within", filter.within.is_some()),
             ("kind", filter.kind.is_some()),
             ("reason", filter.reason.is_some()),
             ("input", filter.input.is_some()),
         ];
         let wanted = wanted.into_iter().filter(|(_, wanted)| *wanted);
         wanted.map(|(name, _)| name).collect()
+    }
+}
+
+impl Scan {
+    /// Returns the features of the statement.
+    pub(crate) fn features(&self) -> Vec<&'static str> {
+        let ids = matches!(self.range, Range::Ids(_)).then_some("ids");
+        self.dead.then_some("dead").into_iter().chain(ids).collect()
     }
 }
 
@@ -67,4 +78,9 @@ pub(crate) fn paged(mut jobs: Vec<JobRow>, limit: u32) -> Page {
     jobs.truncate(limit);
     let next = jobs.last().map(|job| job.id).filter(|_| more);
     Page { jobs, next }
+}
+
+/// Returns the ids in ascending order, each of them once.
+pub(crate) fn sorted(ids: &[JobId]) -> BTreeSet<JobId> {
+    ids.iter().copied().collect()
 }

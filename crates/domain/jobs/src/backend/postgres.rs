@@ -20,9 +20,9 @@ use stanchion_store::{Connection, Listener, Postgres, Store, StoreError, Transac
 
 use super::ending::needs_hint;
 use super::{
-    Cancelled, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, MAX_SCHEDULES,
-    MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, Requeued, RescueRules, RescueScope,
-    Rescued, Retention, RunningAttempt, Sample, ScheduleRow, Throughput, Verdict, row,
+    Cancelled, Changed, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, MAX_SCHEDULES,
+    MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, RescueRules, RescueScope, Rescued,
+    Retention, RunningAttempt, Sample, Scan, ScheduleRow, Summary, Throughput, Verdict, row,
 };
 use crate::error::JobsError;
 use crate::model::{
@@ -346,6 +346,27 @@ impl JobStore for PostgresJobs {
         .await
     }
 
+    async fn cancel_all(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError> {
+        self.write("jobs_cancel", async |mut connection| {
+            settle::cancel_all(&mut connection, &ids).await
+        })
+        .await
+    }
+
+    async fn discard(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError> {
+        self.write("jobs_discard", async |mut connection| {
+            settle::discard(&mut connection, &ids).await
+        })
+        .await
+    }
+
+    async fn summaries(&self, scan: Scan) -> Result<Vec<Summary>, StoreError> {
+        self.read("jobs_summaries", async |mut connection| {
+            read::summaries(&mut connection, &scan).await
+        })
+        .await
+    }
+
     async fn job(&self, id: JobId) -> Result<Option<JobRow>, StoreError> {
         self.read("jobs_job", async |mut connection| {
             read::job(&mut connection, id).await
@@ -391,10 +412,10 @@ impl JobStore for PostgresJobs {
         .await
     }
 
-    async fn requeue(&self, requeue: Requeue, limit: u32) -> Result<Requeued, StoreError> {
+    async fn requeue(&self, requeue: Requeue) -> Result<Changed, StoreError> {
         let run = async {
             let mut tx = self.postgres.begin().await?;
-            let requeued = requeue::requeue(&mut tx, &requeue, limit).await?;
+            let requeued = requeue::requeue(&mut tx, &requeue).await?;
             self.postgres.commit(tx).await?;
             Ok(requeued)
         };

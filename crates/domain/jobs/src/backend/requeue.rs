@@ -2,7 +2,7 @@ use std::collections::HashMap;
 
 use stanchion_store::StoreError;
 
-use super::{Requeue, Requeued, SkipReason};
+use super::{Changed, Requeue, SkipReason};
 use crate::error::{Invalid, corrupt};
 use crate::model::{Args, InputHash, JobId, Kind};
 
@@ -30,8 +30,8 @@ pub(crate) struct RequeuedLetter {
 pub(crate) fn plan(
     letters: Vec<DeadLetter>,
     requeue: &Requeue,
-) -> Result<(Vec<RequeuedLetter>, Requeued), StoreError> {
-    let (mut requeues, mut requeued) = (Vec::new(), Requeued::default());
+) -> Result<(Vec<RequeuedLetter>, Changed), StoreError> {
+    let (mut requeues, mut requeued) = (Vec::new(), Changed::default());
     let mut owners: HashMap<Vec<u8>, JobId> = HashMap::new();
     for letter in letters {
         let key = letter.unique_key.clone();

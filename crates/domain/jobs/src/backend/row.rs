@@ -10,7 +10,7 @@ use stanchion_store::{StoreError, StoredTime};
 
 use super::ending::Ending;
 use super::jitter;
-use super::job_store::{Rescued, RunningAttempt, Sample, ScheduleRow, Throughput};
+use super::job_store::{Rescued, RunningAttempt, Sample, ScheduleRow, Summary, Throughput};
 use super::requeue::DeadLetter;
 use crate::error::corrupt;
 use crate::model::{
@@ -223,6 +223,19 @@ pub(super) fn job(row: &impl Row) -> Result<JobRow, StoreError> {
             .next::<Option<_>>()?
             .map(Args::stored)
             .map(JobResult),
+    })
+}
+
+pub(super) fn summary(row: &impl Row) -> Result<Summary, StoreError> {
+    let mut columns = Columns::of(row);
+    Ok(Summary {
+        id: JobId(columns.id()?),
+        queue: columns.queue()?,
+        kind: columns.kind()?,
+        state: state(columns.text()?)?,
+        input: columns.input()?,
+        failures: columns.count()?,
+        reason: columns.reason()?,
     })
 }
 

@@ -19,9 +19,9 @@ use stanchion_store::{Listener, Sqlite, Store, StoreError, Transaction};
 
 use super::ending::needs_hint;
 use super::{
-    Cancelled, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, MAX_SCHEDULES,
-    MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, Requeued, RescueRules, RescueScope,
-    Rescued, Retention, RunningAttempt, Sample, ScheduleRow, Throughput, Verdict, row,
+    Cancelled, Changed, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, MAX_SCHEDULES,
+    MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, RescueRules, RescueScope, Rescued,
+    Retention, RunningAttempt, Sample, Scan, ScheduleRow, Summary, Throughput, Verdict, row,
 };
 use crate::error::JobsError;
 use crate::model::{
@@ -266,6 +266,21 @@ impl JobStore for SqliteJobs {
         .await
     }
 
+    async fn cancel_all(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError> {
+        let cancel = move |connection: &Connection, now| settle::cancel_all(connection, now, &ids);
+        self.write("jobs_cancel", cancel).await
+    }
+
+    async fn discard(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError> {
+        let discard = move |connection: &Connection, now| history::discard(connection, now, &ids);
+        self.write("jobs_discard", discard).await
+    }
+
+    async fn summaries(&self, scan: Scan) -> Result<Vec<Summary>, StoreError> {
+        let read = move |connection: &Connection| read::summaries(connection, &scan);
+        self.sqlite.read("jobs_summaries", read).await
+    }
+
     async fn job(&self, id: JobId) -> Result<Option<JobRow>, StoreError> {
         let read = move |connection: &Connection| read::job(connection, id);
         self.sqlite.read("jobs_job", read).await
@@ -302,10 +317,10 @@ impl JobStore for SqliteJobs {
         self.sqlite.read("jobs_holders", read).await
     }
 
-    async fn requeue(&self, requeue: Requeue, limit: u32) -> Result<Requeued, StoreError> {
+    async fn requeue(&self, requeue: Requeue) -> Result<Changed, StoreError> {
         let is_dry = requeue.dry_run;
         let requeue =
-            move |connection: &Connection, now| history::requeue(connection, now, &requeue, limit);
+            move |connection: &Connection, now| history::requeue(connection, now, &requeue);
         let requeued = self.write("jobs_requeue", requeue).await?;
         self.hint_if(!is_dry && !requeued.jobs.is_empty());
         Ok(requeued)

@@ -2,26 +2,22 @@ use std::time::Duration;
 
 use stanchion_store::feed::{Kind, Start};
 
+use super::cleanup::{by_filter, by_id};
 use super::enqueues::unique;
 use super::{LONG, SHORT, Subject, kind, queue};
-use crate::backend::{Filter, Requeue, Requeued, Retention, Selection, SkipReason, TOPIC};
+use crate::backend::{Changed, Filter, Requeue, Retention, SkipReason, TOPIC};
+use crate::cleanup::{Action, Selection};
 use crate::model::{Args, InputHash, JobId, MAX_ARGS_BYTES, NewJob, Outcome, Reason};
 use crate::states::State;
 
 impl Subject {
-    pub(super) async fn requeue(&self, selection: Selection, limit: u32) -> Requeued {
-        let requeue = Requeue {
-            selection,
-            edit: None,
-            dry_run: false,
-        };
-        let requeued = self.backend.requeue(requeue, limit).await;
-        requeued.expect("a result")
+    pub(super) async fn requeue(&self, selection: Selection, limit: u32) -> Changed {
+        self.step(&Action::Retry(None), &selection, limit).await.0
     }
 }
 
 fn of_reason(reason: Reason) -> Selection {
-    Selection::Filter(Filter {
+    by_filter(Filter {
         reason: Some(reason),
         ..Filter::default()
     })
@@ -41,17 +37,17 @@ pub(super) async fn dead_letters_are_requeued_by_filter_within_a_limit(subject: 
     let rest = subject.requeue(of_reason(Reason::Error), 2).await;
     assert_eq!(rest.jobs, errors[2..]);
     let nothing = subject.requeue(of_reason(Reason::Error), 2).await;
-    assert_eq!(nothing, Requeued::default());
+    assert_eq!(nothing, Changed::default());
     let elsewhere = Filter {
         queue: Some(queue("elsewhere")),
         ..Filter::default()
     };
-    let nothing = subject.requeue(Selection::Filter(elsewhere), 9).await;
-    assert_eq!(nothing, Requeued::default());
+    let nothing = subject.requeue(by_filter(elsewhere), 9).await;
+    assert_eq!(nothing, Changed::default());
     assert_eq!(subject.state(panicked).await, State::Dead);
     assert_eq!(subject.state(done).await, State::Completed);
-    let by_id = Selection::Ids(vec![panicked, done, subject.id()]);
-    assert_eq!(subject.requeue(by_id, 9).await.jobs, [panicked]);
+    let named = by_id(&[panicked, done, subject.id()]);
+    assert_eq!(subject.requeue(named, 9).await.jobs, [panicked]);
 }
 
 pub(super) async fn a_requeued_job_has_its_attempts_and_new_arguments(subject: Subject) {
@@ -63,11 +59,11 @@ pub(super) async fn a_requeued_job_has_its_attempts_and_new_arguments(subject: S
     let id = subject.dead_letter(job, Reason::Timeout).await;
     let edit = Args::parse(r#"{"size": 2, "name": null}"#).expect("JSON");
     let requeue = Requeue {
-        selection: Selection::Ids(vec![id]),
+        ids: vec![id],
         edit: Some(edit),
         dry_run: false,
     };
-    let requeued = subject.backend.requeue(requeue, 9).await.expect("a result");
+    let requeued = subject.backend.requeue(requeue).await.expect("a result");
     assert_eq!(requeued.jobs, [id]);
     let job = subject.job(id).await;
     let expected = Args::parse(r#"{"size":2}"#).expect("JSON");
@@ -85,11 +81,11 @@ pub(super) async fn a_requeued_job_has_its_attempts_and_new_arguments(subject: S
     let long = "x".repeat(MAX_ARGS_BYTES - 10);
     let too_large = format!(r#"{{"a": "{long}"}}"#);
     let requeue = Requeue {
-        selection: Selection::Ids(vec![id]),
+        ids: vec![id],
         edit: Args::parse(&too_large).ok(),
         dry_run: false,
     };
-    let left = subject.backend.requeue(requeue, 9).await.expect("a result");
+    let left = subject.backend.requeue(requeue).await.expect("a result");
     assert_eq!(left.left, [(id, SkipReason::ArgsTooLarge)]);
     assert_eq!(subject.state(id).await, State::Dead);
 }
@@ -98,11 +94,11 @@ pub(super) async fn a_dry_run_changes_nothing(subject: Subject) {
     let id = subject.dead_work("a", Reason::Error).await;
     let before = subject.job(id).await;
     let requeue = Requeue {
-        selection: Selection::Filter(Filter::default()),
+        ids: vec![id],
         edit: None,
         dry_run: true,
     };
-    let requeued = subject.backend.requeue(requeue, 9).await;
+    let requeued = subject.backend.requeue(requeue).await;
     assert_eq!(requeued.expect("a result").jobs, [id]);
     assert_eq!(subject.job(id).await, before);
     assert!(subject.claim(9, LONG).await.is_empty());
@@ -115,7 +111,7 @@ pub(super) async fn a_dead_letter_with_a_taken_unique_key_is_skipped(subject: Su
     let second = subject
         .dead_letter(unique(&subject, "a"), Reason::Error)
         .await;
-    let all = || Selection::Filter(Filter::default());
+    let all = || by_filter(Filter::default());
     let requeued = subject.requeue(all(), 9).await;
     assert_eq!(requeued.jobs, [first]);
     assert_eq!(requeued.left, [(second, SkipReason::Duplicate(first))]);

@@ -125,8 +125,8 @@ pub(super) fn unique(subject: &Subject, args: &str) -> NewJob {
     scoped(subject, args, UniqueScope::Unfinished)
 }
 
-fn scoped(subject: &Subject, args: &str, scope: UniqueScope) -> NewJob {
-    let key = Unique::key(&kind("work"), args.as_bytes());
+pub(super) fn scoped(subject: &Subject, args: &str, scope: UniqueScope) -> NewJob {
+    let key = Unique::key(&super::queue("main"), &kind("work"), args.as_bytes());
     NewJob {
         unique: Some(Unique { key, scope }),
         ..subject.work(args)

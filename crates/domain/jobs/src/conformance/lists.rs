@@ -66,7 +66,14 @@ pub(super) async fn filters_are_exact(subject: Subject) {
         input: Some(input),
         ..Filter::default()
     };
+    let within = |names: &[&str]| Filter {
+        within: Some(names.iter().map(|name| queue(name)).collect()),
+        ..Filter::default()
+    };
     let expected = [
+        (within(&["elsewhere", "mainly"]), vec![waiting]),
+        (within(&["else", "main"]), vec![running, done, letter]),
+        (within(&[]), vec![]),
         (in_state(State::Waiting), vec![waiting]),
         (in_state(State::Running), vec![running]),
         (in_state(State::Parked), vec![]),

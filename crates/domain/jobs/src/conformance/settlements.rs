@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use super::{LONG, SHORT, Subject, dead, kind, queue, retry};
-use crate::backend::{Cancelled, LeaseStatus, RunningAttempt, Selection, Verdict};
+use crate::backend::{Cancelled, LeaseStatus, RunningAttempt, Verdict};
 use crate::model::{Fence, LeaseId, MAX_ATTEMPTS_KEPT, NewJob, Outcome, Reason, Settlement};
 use crate::states::State;
 
@@ -90,7 +90,7 @@ pub(super) async fn a_completed_job_is_never_reopened(subject: Subject) {
     assert_eq!(verdict, Verdict::Lost);
     let cancelled = subject.backend.cancel(id).await.expect("a result");
     assert_eq!(cancelled, Cancelled::Ended(State::Completed));
-    let requeued = subject.requeue(Selection::Ids(vec![id]), 10).await;
+    let requeued = subject.requeue(super::cleanup::by_id(&[id]), 10).await;
     assert_eq!(requeued.jobs, []);
     assert!(subject.claim(9, LONG).await.is_empty());
     assert!(subject.claim_suspected(LONG).await.is_none());
@@ -134,7 +134,7 @@ pub(super) async fn attempt_numbers_only_increase(subject: Subject) {
         leases.insert(claimed.fence.lease);
         subject.end(claimed.fence, outcome).await;
     }
-    subject.requeue(Selection::Ids(vec![id]), 10).await;
+    subject.requeue(super::cleanup::by_id(&[id]), 10).await;
     attempts.push(subject.claim_one().await.fence.attempt);
     assert_eq!(attempts, [1, 2, 3, 4, 5]);
     assert_eq!(leases.len(), 4, "every claim has a lease of its own");

@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use sha2::{Digest as _, Sha256};
 use stanchion_kernel::Timestamp;
 
 use super::{
@@ -100,20 +101,27 @@ pub enum RunAt {
     At(Timestamp),
 }
 
-/// Unique key of a job. A second job with the same kind and key is not enqueued while the first is in scope.
+/// Unique key of a job. A second job with the same queue, kind and key is not enqueued while the first is in scope.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unique {
-    /// Hash of kind and key, from [`Unique::key`].
+    /// Hash of queue, kind and key, from [`Unique::key`].
     pub key: [u8; 32],
     /// States in which the first job blocks duplicates.
     pub scope: UniqueScope,
 }
 
 impl Unique {
-    /// Hashes a kind with a key.
+    /// Hashes a key with its queue and kind, so that a producer cannot block or detect the jobs of another queue.
+    ///
+    /// The SQL function `stanchion_jobs.enqueue` computes the same hash, and PostgreSQL has SHA-256 built in.
     #[must_use]
-    pub fn key(kind: &Kind, key: &[u8]) -> [u8; 32] {
-        kind.hash_with(key)
+    pub fn key(queue: &QueueName, kind: &Kind, key: &[u8]) -> [u8; 32] {
+        let mut hasher = Sha256::new();
+        // Names contain no space, so it marks their ends.
+        for part in [queue.as_str(), " ", kind.as_str(), " "] {
+            hasher.update(part);
+        }
+        hasher.chain_update(key).finalize().into()
     }
 }
 

@@ -12,7 +12,7 @@ use crate::backend::{
     Heartbeat, JobStore, LeaseStatus, RescueRules, RunningAttempt, Verdict, is_rejection,
 };
 use crate::ending::{AttemptEnd, Decision};
-use crate::model::{Fence, Settlement};
+use crate::model::{Fence, QueueName, Settlement};
 use crate::observe;
 
 /// Number of reports from which on a batch is full.
@@ -25,11 +25,21 @@ const LOCKED_PAUSES_MS: [u64; 7] = [10, 20, 40, 80, 160, 320, 640];
 #[derive(Debug)]
 pub(super) struct Reports {
     ends: Batcher<Report, Settled>,
-    heartbeats: Batcher<(Heartbeat, Option<Duration>), Result<Renewal, StoreError>>,
+    heartbeats: Batcher<(Heartbeat, Option<Duration>, Reach), Result<Renewal, StoreError>>,
+}
+
+/// Queues on whose jobs a worker may report; `None` for all.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Reach(pub(super) Option<Arc<[QueueName]>>);
+
+impl Reach {
+    pub(super) fn includes(&self, queue: &QueueName) -> bool {
+        self.0.as_ref().is_none_or(|all| all.contains(queue))
+    }
 }
 
 /// End of an attempt. It is shared, because that of a locked job joins several batches.
-type Report = Arc<(Fence, AttemptEnd)>;
+type Report = Arc<(Fence, AttemptEnd, Reach)>;
 /// Result of a report in one batch; `None` if its job is locked.
 type Settled = Result<Option<Verdict>, StoreError>;
 
@@ -66,10 +76,12 @@ impl Reports {
     pub(super) async fn end(
         &self,
         ends: Vec<(Fence, AttemptEnd)>,
+        reach: &Reach,
     ) -> Vec<Result<Verdict, StoreError>> {
         let locked = StoreError::Busy("another transaction has locked the job");
         let mut results = vec![Err(locked); ends.len()];
-        let mut open: Vec<(usize, Report)> = ends.into_iter().map(Arc::new).enumerate().collect();
+        let report = |(fence, end)| Arc::new((fence, end, reach.clone()));
+        let mut open: Vec<(usize, Report)> = ends.into_iter().map(report).enumerate().collect();
         let mut pauses = LOCKED_PAUSES_MS.into_iter();
         loop {
             let reports = open.iter().map(|(_, report)| Arc::clone(report)).collect();
@@ -93,8 +105,12 @@ impl Reports {
         &self,
         heartbeat: Heartbeat,
         lease: Option<Duration>,
+        reach: &Reach,
     ) -> Result<Renewal, StoreError> {
-        let results = self.heartbeats.call(vec![(heartbeat, lease)]).await;
+        let results = self
+            .heartbeats
+            .call(vec![(heartbeat, lease, reach.clone())])
+            .await;
         let result = results.and_then(|mut results| results.pop());
         result.unwrap_or_else(|| Err(interrupted()))
     }
@@ -106,13 +122,17 @@ fn interrupted() -> StoreError {
 
 async fn end_all(parts: Parts, ends: Vec<Report>) -> Vec<Settled> {
     let fences: Vec<Fence> = ends.iter().map(|report| report.0).collect();
-    let running = match running(&*parts.job_store, fences.clone()).await {
+    let running = match running(&*parts.job_store, fences).await {
         Ok(running) => running,
-        Err(error) => return vec![Err(error); fences.len()],
+        Err(error) => return vec![Err(error); ends.len()],
     };
-    let settlement = |report: Report| {
+    let attempt_of = |report: &Report| {
+        let attempt = running.get(&report.0);
+        attempt.filter(|attempt| report.2.includes(&attempt.queue))
+    };
+    let settlement = |report: &Report| {
         let (fence, end) = (report.0, &report.1);
-        let attempt: &RunningAttempt = running.get(&fence)?;
+        let attempt: &RunningAttempt = attempt_of(report)?;
         let decision = Decision {
             policy: &attempt.policy,
             failures: attempt.failures,
@@ -124,7 +144,7 @@ async fn end_all(parts: Parts, ends: Vec<Report>) -> Vec<Settled> {
         let outcome = decision.outcome(end, None);
         Some(Settlement { fence, outcome })
     };
-    let settlements: Vec<Settlement> = ends.into_iter().filter_map(settlement).collect();
+    let settlements: Vec<Settlement> = ends.iter().filter_map(settlement).collect();
     let settle = |settlements| parts.job_store.try_settle(settlements);
     let verdicts = each(settlements.clone(), settle).await;
     let now = parts.clock.now();
@@ -143,20 +163,20 @@ async fn end_all(parts: Parts, ends: Vec<Report>) -> Vec<Settled> {
         }
     }
     let mut verdicts = verdicts.into_iter();
-    let verdict = |fence| {
-        let verdict = running.contains_key(&fence).then(|| verdicts.next());
+    let verdict = |report: &Report| {
+        let verdict = attempt_of(report).map(|_| verdicts.next());
         verdict.flatten().unwrap_or(Ok(Some(Verdict::Lost)))
     };
-    fences.into_iter().map(verdict).collect()
+    ends.iter().map(verdict).collect()
 }
 
 async fn renew_all(
     job_store: Arc<dyn JobStore>,
     default_lease: Duration,
-    heartbeats: Vec<(Heartbeat, Option<Duration>)>,
+    heartbeats: Vec<(Heartbeat, Option<Duration>, Reach)>,
 ) -> Vec<Result<Renewal, StoreError>> {
     let count = heartbeats.len();
-    let fences = heartbeats.iter().map(|(heartbeat, _)| heartbeat.fence);
+    let fences = heartbeats.iter().map(|(heartbeat, ..)| heartbeat.fence);
     let found = async {
         Ok((
             running(&*job_store, fences.collect()).await?,
@@ -176,9 +196,12 @@ async fn renew_all(
     };
     let mut results = vec![Ok(Renewal::TimedOut); count];
     let mut by_lease: BTreeMap<Duration, (Vec<usize>, Vec<Heartbeat>)> = BTreeMap::new();
-    for (at, (heartbeat, lease)) in heartbeats.into_iter().enumerate() {
-        if !has_timed_out(heartbeat.fence) {
-            let own = running.get(&heartbeat.fence).map(|one| one.lease);
+    for (at, (heartbeat, lease, reach)) in heartbeats.into_iter().enumerate() {
+        let attempt = running.get(&heartbeat.fence);
+        if attempt.is_some_and(|attempt| !reach.includes(&attempt.queue)) {
+            results[at] = Ok(Renewal::Status(LeaseStatus::Lost));
+        } else if !has_timed_out(heartbeat.fence) {
+            let own = attempt.map(|one| one.lease);
             let lease = lease.or(own).unwrap_or(default_lease);
             let (places, heartbeats) = by_lease.entry(lease).or_default();
             places.push(at);

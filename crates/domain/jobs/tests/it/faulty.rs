@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_jobs::backend::{
-    Cancelled, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, Page, QueueDepth, Requeue,
-    Requeued, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample, ScheduleRow,
-    Throughput, Verdict,
+    Cancelled, Changed, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, Page, QueueDepth,
+    Requeue, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample, Scan,
+    ScheduleRow, Summary, Throughput, Verdict,
 };
 use stanchion_jobs::{
     Claimed, Enqueued, Fence, JobId, JobRow, JobsError, Kind, NewJob, Priority, QueueName,
@@ -164,12 +164,15 @@ job_store! {
     requeue_skipped(limit: u32) -> Result<u64, StoreError>;
     unpark(queues: Vec<QueueName>, kinds: Vec<Kind>, limit: u32) -> Result<u64, StoreError>;
     cancel(id: JobId) -> Result<Cancelled, StoreError>;
+    cancel_all(ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError>;
+    discard(ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError>;
+    summaries(scan: Scan) -> Result<Vec<Summary>, StoreError>;
     job(id: JobId) -> Result<Option<JobRow>, StoreError>;
     jobs(filter: Filter, before: Option<JobId>, limit: u32) -> Result<Page, StoreError>;
     recent(limit: u32) -> Result<Vec<Sample>, StoreError>;
     throughput(since: Timestamp, until: Timestamp, count_to: u32) -> Result<Vec<Throughput>, StoreError>;
     holders() -> Result<Vec<(Worker, u64)>, StoreError>;
-    requeue(requeue: Requeue, limit: u32) -> Result<Requeued, StoreError>;
+    requeue(requeue: Requeue) -> Result<Changed, StoreError>;
     prune(keep: Retention, limit: u32) -> Result<u64, StoreError>;
     put_schedule(row: ScheduleRow) -> Result<Option<Timestamp>, StoreError>;
     schedules() -> Result<Vec<ScheduleRow>, StoreError>;

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use stanchion_jobs::backend::{
-    Claim, Filter, Heartbeat, Holder, LeaseStatus, Quota, Requeue, RescueRules, Selection, Verdict,
+    Claim, Filter, Heartbeat, Holder, LeaseStatus, Quota, Range, Requeue, RescueRules, Scan,
+    Verdict,
 };
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::states::TRANSITIONS;
@@ -136,9 +137,9 @@ impl Queue {
 
     fn job(&self, args: u8, unique: Option<usize>) -> NewJob {
         let kind = Kind::new("k").unwrap();
-        let key = Unique::key(&kind, &[args]);
         let id = JobId(self.subject.ids.next());
         let queue = QueueName::new("q").unwrap();
+        let key = Unique::key(&queue, &kind, &[args]);
         NewJob {
             unique: unique.map(|scope| Unique {
                 key,
@@ -205,12 +206,14 @@ impl Queue {
                 assert!(rescued.len() <= limit as usize);
             }
             Step::Requeue { limit } => {
+                let range = Range::After(None, limit);
+                let dead = backend.summaries(Scan { dead: true, range }).await.unwrap();
                 let requeue = Requeue {
-                    selection: Selection::Filter(Filter::default()),
+                    ids: dead.iter().map(|job| job.id).collect(),
                     edit: None,
                     dry_run: false,
                 };
-                backend.requeue(requeue, limit).await.unwrap();
+                backend.requeue(requeue).await.unwrap();
             }
             Step::Unpark => {
                 let (queue, kind) = (QueueName::new("q").unwrap(), Kind::new("k").unwrap());

@@ -1,8 +1,10 @@
 //! Endpoints for producers, workers and operators of jobs.
 
 pub(crate) mod cancel;
+pub(crate) mod cleanup;
 pub(crate) mod complete;
 pub(crate) mod complete_many;
+pub(crate) mod discard;
 pub(crate) mod enqueue;
 pub(crate) mod enqueue_many;
 pub(crate) mod fail;
@@ -14,4 +16,4 @@ mod policy;
 mod representation;
 pub(crate) mod retry;
 
-pub(crate) use representation::{ReasonName, raw};
+pub(crate) use representation::raw;

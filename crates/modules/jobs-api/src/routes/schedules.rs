@@ -52,7 +52,7 @@ fn view(row: ScheduleRow, now: Timestamp) -> ScheduleView {
 
 /// List schedules
 ///
-/// With `jobs:work`, only the schedules of the same credentials are listed; `jobs:admin` lists all.
+/// With `jobs:enqueue`, only the schedules of the same credentials are listed; `jobs:admin` lists all.
 #[utoipa::path(get, path = "/v1/schedules", tag = "jobs", responses((status = 200, description = "Schedules", body = ScheduleList)))]
 pub(crate) async fn list_schedules(
     State(api): State<Arc<JobsApi>>,
@@ -62,6 +62,7 @@ pub(crate) async fn list_schedules(
     let rows = api.schedules.configured.iter().cloned();
     let rows = rows.chain(api.schedules.stored().await?);
     let rows = rows.filter(|row| own.is_none() || row.producer == own);
+    let rows = rows.filter(|row| is_in_queues(&caller, row));
     let items = rows.map(|row| view(row, now)).collect();
     Ok(Json(ScheduleList { items }))
 }
@@ -92,7 +93,10 @@ pub(crate) async fn put_schedule(
         fired: now,
     };
     parse(row.clone(), &api.own_kinds, &caller.scopes)?;
-    if job_store.put_schedule(row.clone()).await?.is_none() {
+    caller.require_queue(&queue_of(&row))?;
+    if is_in_other_queue(&api, &caller, &name).await?
+        || job_store.put_schedule(row.clone()).await?.is_none()
+    {
         let all = job_store.schedules().await?;
         let detail = match all.iter().any(|other| other.name == row.name) {
             true => "other credentials have a schedule with this name".to_owned(),
@@ -108,7 +112,7 @@ pub(crate) async fn put_schedule(
 
 /// Delete a schedule
 ///
-/// Jobs that it has enqueued remain. With `jobs:work`, only schedules of the same credentials are found.
+/// Jobs that it has enqueued remain. With `jobs:enqueue`, only schedules of the same credentials are found.
 #[utoipa::path(delete, path = "/v1/schedules/{name}", tag = "jobs",
     params(("name" = String, Path, description = "Name of the schedule", pattern = "^[a-z][a-z0-9._-]{0,63}$")),
     responses((status = 204, description = "Deleted"), DeleteScheduleProblems))]
@@ -119,11 +123,36 @@ pub(crate) async fn delete_schedule(
 ) -> Result<StatusCode, Problem> {
     require_unconfigured(&api, &name)?;
     let (job_store, own) = (api.jobs.job_store(), only_producer(&caller));
-    if !job_store.delete_schedule(name.to_string(), own).await? {
+    if is_in_other_queue(&api, &caller, &name).await?
+        || !job_store.delete_schedule(name.to_string(), own).await?
+    {
         return Err(Problem::new(ProblemKind::NOT_FOUND));
     }
     tracing::info!(schedule = %name, by = caller.key(), "deleted a schedule");
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// Returns the queue of a schedule's job; empty if the definition cannot be read.
+fn queue_of(row: &ScheduleRow) -> String {
+    let definition = serde_json::from_str::<ScheduleDefinition>(&row.definition);
+    definition.map(|it| it.job.queue).unwrap_or_default()
+}
+
+fn is_in_queues(caller: &Caller, row: &ScheduleRow) -> bool {
+    caller.queues.names().is_none() || caller.queues.allows(&queue_of(row))
+}
+
+/// Whether a stored schedule is beyond the caller's queues. That can be its own, because tokens of one subject can have different queues.
+async fn is_in_other_queue(
+    api: &JobsApi,
+    caller: &Caller,
+    name: &QueueName,
+) -> Result<bool, Problem> {
+    if caller.queues.names().is_none() {
+        return Ok(false);
+    }
+    let mut rows = api.schedules.stored().await?.into_iter();
+    Ok(rows.any(|row| row.name == name.as_str() && !is_in_queues(caller, &row)))
 }
 
 fn require_unconfigured(api: &JobsApi, name: &QueueName) -> Result<(), Problem> {

@@ -89,7 +89,12 @@ pub(crate) async fn update_switch(
         author: input.author,
         reason: input.reason,
     };
-    apply(&ops, Action::Set(in_path(&name)?, input.enabled), origin)
-        .await
-        .map(Json)
+    apply(
+        &ops,
+        &caller,
+        Action::Set(in_path(&name)?, input.enabled),
+        origin,
+    )
+    .await
+    .map(Json)
 }

@@ -13,7 +13,10 @@ impl Images {
         let Some(job) = self.jobs.job_store().job(JobId(image)).await? else {
             return Ok("the job of the image ended without a result and was deleted".to_owned());
         };
-        let reason = match (job.state, job.reason, job.message) {
+        // A discarded dead letter is cancelled, but keeps the reason that the merchant needs.
+        let is_discarded = job.state == State::Cancelled && job.reason != Some(Reason::Cancelled);
+        let state = if is_discarded { State::Dead } else { job.state };
+        let reason = match (state, job.reason, job.message) {
             (State::Dead, Some(Reason::Permanent), Some(message)) => return Ok(message),
             (State::Dead, Some(Reason::Timeout), _) => "rendering took too long",
             (State::Dead, Some(Reason::OutOfMemory), _) => "rendering needed too much memory",
@@ -41,7 +44,7 @@ impl Images {
             .await?
             .map(|job| job.state);
         if state == Some(State::Dead) {
-            self.jobs.requeue_paced(&[job.id], None, 1).await?;
+            self.jobs.requeue(&[job.id], None).await?;
         }
         let mut tx = self.store.begin().await?;
         let current = self.catalog.lock_image(&mut tx, image).await?;

@@ -111,7 +111,7 @@ impl Products {
         }
         // New jobs would leave another dead letter for each broken URL in each import.
         let dead = Vec::from_iter(tally.dead);
-        jobs.requeue_paced(&dead, None, u32::MAX).await?;
+        jobs.requeue(&dead, None).await?;
         Ok(stated)
     }
 

@@ -4,7 +4,7 @@ WITH newest AS (
     WHERE ends_at_us > ?1 AND NOT EXISTS (SELECT 1 FROM stanchion_guard_entries WHERE subject = e.subject AND id > e.id)
 )
 SELECT 'keys', format('%.8s-%.4s-%.4s-%.4s-%s', hex, substr(hex, 9), substr(hex, 13), substr(hex, 17), substr(hex, 21)),
-    name || ' (' || scopes || ')'
+    name || ' (' || scopes || coalesce('; queues ' || queues, '') || ')'
 FROM (SELECT *, lower(hex(id)) AS hex FROM stanchion_web_keys) WHERE revoked_at_us IS NULL AND (expires_at_us IS NULL OR expires_at_us > ?1)
 UNION ALL
 SELECT 'mitigations', entry ->> '$.action.start.name', 'for ' || ((ends_at_us - ?1) / 1000000) || ' more seconds'

@@ -94,10 +94,15 @@ async fn invalid_requests_are_rejected_and_store_nothing(client: Client) {
         json!({"filter": {"kind": null}}),
         json!({"filter": {"reason": null}}),
         json!({"filter": {}, "limit": null}),
-        json!({"filter": {"state": "waiting"}}),
+        json!({"filter": {"queue": "mail", "state": "completed"}}),
+        json!({"filter": {"queue": "mail", "state": "waiting", "reason": "error"}}),
+        json!({"filter": {"queue": "mail", "state": "waiting"}, "edit": {}}),
+        json!({"ids": ["0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11"], "limit": 1}),
     ] {
-        let response = client.post_as_admin("/v1/dead-letters/replay", body).await;
-        problem(response, "validation").await;
+        for path in ["/v1/jobs/retry", "/v1/jobs/cancel", "/v1/jobs/discard"] {
+            let response = client.post_as_admin(path, body.clone()).await;
+            problem(response, "validation").await;
+        }
     }
     assert_eq!(client.count("/v1/jobs").await, 0);
 }

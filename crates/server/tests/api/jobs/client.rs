@@ -23,7 +23,7 @@ pub(super) fn fence(job: &Value) -> Value {
 impl FromWorld for Client {
     async fn from_world(world: World) -> Self {
         Self {
-            worker: world.key(&[Scope::JobsWork]).await,
+            worker: world.key(&[Scope::JobsEnqueue, Scope::JobsWork]).await,
             admin: world.key(&[Scope::JobsAdmin]).await,
             world,
         }
@@ -40,7 +40,7 @@ impl Client {
         self.post_with(&self.admin, path, body).await
     }
 
-    async fn post_with(&self, key: &str, path: &str, body: Value) -> Response {
+    pub(super) async fn post_with(&self, key: &str, path: &str, body: Value) -> Response {
         self.world.post_as(key, path).json(&body).fetch().await
     }
 

@@ -15,6 +15,7 @@ on_both_databases! {
     dead_letters_are_listed_and_requeued
     a_dead_letter_is_requeued_with_other_arguments
     queues_show_waiting_jobs_and_times
+    jobs_are_discarded_and_cancelled_in_steps
 }
 
 async fn a_retried_enqueue_creates_one_job(client: Client) {
@@ -74,7 +75,7 @@ async fn dead_letters_are_listed_and_requeued(client: Client) {
     let seen: BTreeSet<_> = seen.collect();
     assert_eq!(seen, letters);
 
-    let path = "/v1/dead-letters/replay";
+    let path = "/v1/jobs/retry";
     let mut request = json!({"filter": {"kind": "greet", "reason": "permanent"}, "dry_run": true});
     let planned = client
         .post_as_admin(path, request.clone())
@@ -114,6 +115,48 @@ async fn a_dead_letter_is_requeued_with_other_arguments(client: Client) {
     assert_eq!(refused["state"], "waiting");
     let job = client.take(json!({})).await;
     assert_eq!((&job["id"], &job["attempt"]), (&json!(id), &json!(2)));
+}
+
+async fn jobs_are_discarded_and_cancelled_in_steps(client: Client) {
+    let unique =
+        json!({"kind": "other", "queue": "mail", "unique": {"key": "7", "scope": "remembered"}});
+    let single = dead(&client, 1, unique.clone()).await.pop_first().unwrap();
+    let letters = dead(&client, 3, json!({})).await;
+    let waiting = [
+        client.enqueue(json!({})).await,
+        client.enqueue(json!({})).await,
+    ];
+
+    let mut request = json!({"filter": {"kind": "greet"}, "dry_run": true});
+    let discard = |body: Value| client.post_as_admin("/v1/jobs/discard", body).ok();
+    assert_eq!(ids(&discard(request.clone()).await["jobs"]), letters);
+    (request["dry_run"], request["limit"]) = (json!(false), json!(2));
+    let first = discard(request.clone()).await;
+    assert_eq!(ids(&first["jobs"]).len(), 2);
+    request["cursor"] = first["next_cursor"].clone();
+    let last = discard(request).await;
+    assert_eq!(&ids(&first["jobs"]) | &ids(&last["jobs"]), letters);
+    assert_eq!(last["next_cursor"], Value::Null);
+    let path = format!("/v1/jobs/{single}/discard");
+    for _ in 0..2 {
+        let job = client.post_as_admin(&path, json!({})).ok().await;
+        assert_eq!([&job["state"], &job["reason"]], ["cancelled", "permanent"]);
+    }
+    let again = client.post("/v1/jobs", unique).ok().await;
+    assert_eq!(again, json!({"id": single, "duplicate": true}));
+    let queue = &client.get("/v1/queues").await["items"][0];
+    assert_eq!([&queue["dead"], &queue["backlog"]], [0, 2]);
+
+    let cancel = |body: Value| client.post_as_admin("/v1/jobs/cancel", body);
+    cancel(json!({"filter": {}}))
+        .invalid_at("/filter/queue")
+        .await;
+    let named = cancel(json!({"ids": [single, waiting[0]]})).ok().await;
+    assert_eq!(named["jobs"], json!([waiting[0]]));
+    assert_eq!(named["left"][0]["why"], "no_match");
+    let rest = cancel(json!({"filter": {"queue": "mail"}})).ok().await;
+    assert_eq!(rest["jobs"], json!([waiting[1]]));
+    assert_eq!(client.count("/v1/jobs?state=cancelled").await, 6);
 }
 
 async fn queues_show_waiting_jobs_and_times(client: Client) {

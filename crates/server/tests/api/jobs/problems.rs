@@ -43,6 +43,7 @@ async fn each_error_has_its_status_and_problem_type(client: Client) {
         (enqueue("greet", 70_000), 413, "payload-too-large"),
         (late_completion, 409, "lease-lost"),
         (manage("cancel"), 409, "job-ended"),
+        (manage("discard"), 409, "not-a-dead-letter"),
         (manage("retry"), 409, "not-a-dead-letter"),
     ])
     .await;

@@ -37,7 +37,7 @@ async fn a_producer_reads_the_result_of_its_own_job_only(client: Client) {
     let own = client.world.get_as(&client.worker, &path).read_json().await;
     assert_eq!(own["state"], "completed");
     assert_eq!(own["result"], json!({"pages": 3}));
-    let other = client.world.key(&[Scope::JobsWork]).await;
+    let other = client.world.key(&[Scope::JobsEnqueue]).await;
     let response = client.world.get_as(&other, &path).fetch();
     response.refused(404, "not-found").await;
 }
@@ -78,7 +78,7 @@ async fn a_schedule_belongs_to_its_key_and_enqueues_its_job(client: Client) {
     }
     let stored = put(&client, own, json!({})).ok().await;
     assert_contains(&stored["next_run_at"].to_string(), "-12-31T15:00:00");
-    let other = world.key(&[Scope::JobsWork]).await;
+    let other = world.key(&[Scope::JobsEnqueue]).await;
     put(&client, &other, json!({}))
         .refused(409, "schedule-conflict")
         .await;

@@ -128,15 +128,12 @@ async fn callers_cannot_reach_internal_jobs_or_import_without_the_scope() {
     let dead = enqueue(&shop, "none").await;
     shop.job_in_state(&dead, "dead").await;
     let retry = format!("/v1/jobs/{dead}/retry");
-    let key = new_key(shop.command(), "jobs:work,jobs:admin").await;
+    let key = new_key(shop.command(), "jobs:enqueue,jobs:work,jobs:admin").await;
     let edit = json!({"sku": "B-2"});
     for (path, body) in [
         ("/v1/jobs", import("A-1", "none")),
         (&retry, json!({"edit": edit})),
-        (
-            "/v1/dead-letters/replay",
-            json!({"filter": {}, "edit": edit}),
-        ),
+        ("/v1/jobs/retry", json!({"filter": {}, "edit": edit})),
     ] {
         let request = shop.with(&key, Method::POST, path).json(&body);
         assert_eq!(status(request).await, 403, "{path}");

@@ -42,7 +42,7 @@ impl ImagesClient {
     pub(super) async fn with(change: impl Fn(Process) -> Process) -> Self {
         let directory = TempDir::new().expect("a directory");
         let mut server = Server::start(change(Self::quick(serve(directory.path())))).await;
-        let scopes = "catalog:read,catalog:write,jobs:admin,jobs:work";
+        let scopes = "catalog:read,catalog:write,jobs:admin,jobs:enqueue,jobs:work";
         server.key = new_key(change(stanchion(directory.path())), scopes).await;
         Self { server, directory }
     }

@@ -115,7 +115,7 @@ async fn an_image_that_crashes_two_processes_is_quarantined() {
     client.rendered(image_id(&good), 3).await;
     // The image is valid, so it is rendered when its job is requeued.
     let poison = json!({"filter": {"queue": "renditions", "reason": "poison"}});
-    client.post("/v1/dead-letters/replay", poison).await;
+    client.post("/v1/jobs/retry", poison).await;
     client.image_is(image, "ready").await;
     client.rendered(image, 6).await;
 }

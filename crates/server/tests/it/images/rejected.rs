@@ -147,6 +147,15 @@ async fn an_image_that_cannot_be_rendered_fails_and_can_be_retried() {
         taken
     );
     assert_eq!(client.job_in_state(job, "dead").await["attempt"], 3);
+    // The merchant still sees the reason after an operator has discarded the job.
+    client.image_is(image, "failed").await;
+    let discard = format!("/v1/jobs/{job}/discard");
+    assert_eq!(
+        client.post(&discard, Value::Null).await["state"],
+        "cancelled"
+    );
+    let discarded = client.get(&format!("/v1/images/{image}")).await;
+    assert_eq!(discarded["failure"], reason);
     // Other images are not affected.
     let good = client.upload(&product, lamp(5)).await;
     client.rendered(image_id(&good), 6).await;

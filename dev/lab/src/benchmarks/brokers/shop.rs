@@ -12,7 +12,7 @@ use crate::database::{Database, Empty};
 use crate::load::number;
 use crate::server::Server;
 
-const SCOPES: &str = "jobs:work,catalog:write,ops";
+const SCOPES: &str = "jobs:enqueue,jobs:work,catalog:write,ops";
 const POLL: Duration = Duration::from_millis(25);
 
 pub(super) struct Shop<'a> {

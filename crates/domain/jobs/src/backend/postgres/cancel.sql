@@ -1,7 +1,16 @@
--- Cancels a job that no worker holds. Otherwise the holder is notified with its next heartbeat.
-WITH ended AS (
-    DELETE FROM stanchion_jobs.jobs WHERE id = $1 AND state IN ('waiting', 'parked')
-    RETURNING *
+-- Cancels jobs that no worker holds. The holders of the others are notified with their next heartbeat.
+-- Jobs are joined by `= ANY (ARRAY[…])`, and a subquery hides the length of the array. Otherwise the planner may read the whole table.
+WITH given AS MATERIALIZED (
+    SELECT locked.*
+    FROM unnest((SELECT :ids::uuid[])) AS g (id)
+    CROSS JOIN LATERAL (
+        SELECT j.id, j.lease IS NOT NULL AS is_held FROM stanchion_jobs.jobs AS j WHERE j.id = ANY (ARRAY[g.id])
+        FOR UPDATE
+        SKIP LOCKED --? skip_locked
+    ) AS locked
+), ended AS (
+    DELETE FROM stanchion_jobs.jobs AS j USING given AS g WHERE j.id = ANY (ARRAY[g.id]) AND NOT g.is_held
+    RETURNING j.*
 ), kept AS (
     INSERT INTO stanchion_jobs.history (
         id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
@@ -14,9 +23,8 @@ WITH ended AS (
     FROM ended
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING ended AS e
-    WHERE e.unique_scope < $2 AND u.key = ANY (ARRAY[e.unique_key::bytea]) AND u.job IS NOT DISTINCT FROM e.id
+    WHERE e.unique_scope < :kept_scope AND u.key = ANY (ARRAY[e.unique_key::bytea]) AND u.job IS NOT DISTINCT FROM e.id
 ), requested AS (
-    UPDATE stanchion_jobs.jobs SET cancel_requested = true WHERE id = $1 AND lease IS NOT NULL
-    RETURNING 1
+    UPDATE stanchion_jobs.jobs AS j SET cancel_requested = true FROM given AS g WHERE j.id = ANY (ARRAY[g.id]) AND g.is_held
 )
-SELECT (SELECT count(*) FROM ended) AS ended, (SELECT count(*) FROM requested) AS requested
+SELECT id, is_held FROM given

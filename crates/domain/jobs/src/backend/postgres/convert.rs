@@ -1,8 +1,10 @@
 //! Conversions of parameters and errors that several statements share.
 
+use stanchion_kernel::Uuid;
 use stanchion_store::StoreError;
 
-use crate::model::Priority;
+use crate::backend::page::sorted;
+use crate::model::{JobId, Priority};
 
 /// Converts the error of a statement that is its own transaction.
 pub(super) fn committed<T>(result: Result<T, sqlx::Error>) -> Result<T, StoreError> {
@@ -11,4 +13,8 @@ pub(super) fn committed<T>(result: Result<T, sqlx::Error>) -> Result<T, StoreErr
 
 pub(super) fn level(priority: Priority) -> i16 {
     priority.level().into()
+}
+
+pub(super) fn uuids(ids: &[JobId]) -> Vec<Uuid> {
+    sorted(ids).into_iter().map(|id| id.0).collect()
 }

@@ -9,6 +9,7 @@ WHERE true
     AND state = :state AND state <> 'completed' --? state !done
     AND state = :state --? state done
     AND queue = :queue --? queue
+    AND queue = ANY (:within::text[]) --? within
     AND kind = :kind --? kind
     AND reason = :reason --? reason
     AND input = :input --? input

@@ -4,15 +4,18 @@ use stanchion_kernel::Timestamp;
 use stanchion_store::{Rendered, Statement, StoreError};
 
 use super::claim::columns;
+use super::convert::uuids;
 use crate::backend::page::{Search, paged};
-use crate::backend::{Filter, Page, RunningAttempt, Sample, Throughput, row};
+use crate::backend::{Filter, Page, Range, RunningAttempt, Sample, Scan, Summary, Throughput, row};
 use crate::error::corrupt;
-use crate::model::{Fence, JobId, JobRow, Reason, Worker};
+use crate::model::{Fence, JobId, JobRow, QueueName, Reason, Worker};
 use crate::states::State;
 
 pub(super) static UNFINISHED: Statement =
     Statement::new("jobs_unfinished", include_str!("unfinished.sql"));
 pub(super) static ENDED: Statement = Statement::new("jobs_ended", include_str!("ended.sql"));
+pub(super) static SUMMARIES: Statement =
+    Statement::new("jobs_summaries", include_str!("summaries.sql"));
 pub(super) const RECENT: &str = include_str!("recent.sql");
 pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
 pub(super) const HOLDERS: &str = include_str!("holders.sql");
@@ -68,6 +71,10 @@ fn bind(
             "before" => query.bind(search.before.map(|id| id.0)),
             "state" => query.bind(filter.state.map(State::as_str)),
             "queue" => query.bind(filter.queue.as_ref().map(|queue| queue.as_str().to_owned())),
+            "within" => {
+                let names = filter.within.iter().flatten().map(QueueName::as_str);
+                query.bind(names.collect::<Vec<_>>())
+            }
             "kind" => query.bind(filter.kind.as_ref().map(|kind| kind.as_str().to_owned())),
             "reason" => query.bind(filter.reason.map(Reason::as_str)),
             "input" => query.bind(filter.input.map(|input| input.0)),
@@ -76,6 +83,21 @@ fn bind(
         };
     }
     Ok(query)
+}
+
+pub(super) async fn summaries(
+    connection: &mut PgConnection,
+    scan: &Scan,
+) -> Result<Vec<Summary>, StoreError> {
+    let query = sqlx::query(SUMMARIES.postgres(&scan.features()).sql);
+    let query = match &scan.range {
+        Range::Ids(ids) => query.bind(uuids(ids)),
+        Range::After(after, limit) => query
+            .bind(after.map(|id| id.0).unwrap_or_default())
+            .bind(i64::from(*limit)),
+    };
+    let rows = query.fetch_all(connection).await?;
+    rows.iter().map(row::summary).collect()
 }
 
 pub(super) async fn recent(

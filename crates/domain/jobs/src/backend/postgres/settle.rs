@@ -1,13 +1,13 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
-use sqlx::{Connection as _, PgConnection, Row as _};
-use stanchion_kernel::{Clock, Timestamp};
+use sqlx::{Connection as _, PgConnection};
+use stanchion_kernel::{Clock, Timestamp, Uuid};
 use stanchion_store::{Statement, StoreError};
 use tracing::field::display;
 
 use super::claim::{columns, renew};
-use super::convert::committed;
+use super::convert::{committed, uuids};
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
 use crate::backend::{
     Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, Verdict, micros, row,
@@ -21,7 +21,8 @@ pub(super) const EXPIRED: &str = include_str!("expired.sql");
 const RESCUE_TIMEOUT: &str = include_str!("rescue_timeout.sql");
 pub(super) const PROLONG: &str = include_str!("prolong.sql");
 pub(super) const UNPARK: &str = include_str!("unpark.sql");
-pub(super) const CANCEL: &str = include_str!("cancel.sql");
+pub(super) static CANCEL: Statement = Statement::new("jobs_cancel", include_str!("cancel.sql"));
+pub(super) const DISCARD: &str = include_str!("discard.sql");
 pub(super) const STATE: &str = "SELECT state FROM stanchion_jobs.jobs WHERE id = $1
     UNION ALL
     SELECT state FROM stanchion_jobs.history WHERE id = $1";
@@ -207,22 +208,16 @@ pub(super) async fn unpark(
     Ok(committed(query.execute(connection).await)?.rows_affected())
 }
 
-/// Cancels a job. The search is repeated if the job is claimed or given back in the meantime.
+/// Cancels a job. The search is repeated if the job is requeued in the meantime.
 pub(super) async fn cancel(
     connection: &mut PgConnection,
     id: JobId,
 ) -> Result<Cancelled, StoreError> {
     for _ in 0..CANCEL_ATTEMPTS {
-        let cancel = sqlx::query(CANCEL)
-            .bind(id.0)
-            .bind(kept_scope(State::Cancelled));
-        let row = committed(cancel.fetch_one(&mut *connection).await)?;
-        let (ended, requested): (i64, i64) = (row.try_get(0)?, row.try_get(1)?);
-        if ended > 0 {
-            return Ok(Cancelled::Now);
-        }
-        if requested > 0 {
-            return Ok(Cancelled::Requested);
+        match cancel_unfinished(connection, &[id], &[]).await?.pop() {
+            Some((_, false)) => return Ok(Cancelled::Now),
+            Some((_, true)) => return Ok(Cancelled::Requested),
+            None => {}
         }
         let state = sqlx::query_scalar(STATE).bind(id.0);
         let state: Option<String> = state.fetch_optional(&mut *connection).await?;
@@ -235,6 +230,38 @@ pub(super) async fn cancel(
         }
     }
     Err(StoreError::Conflict(
-        "the job was claimed and given back repeatedly during its cancellation".to_owned(),
+        "the job has died and was requeued repeatedly during its cancellation".to_owned(),
     ))
+}
+
+/// Cancels the jobs that are not locked, and returns them.
+pub(super) async fn cancel_all(
+    connection: &mut PgConnection,
+    ids: &[JobId],
+) -> Result<Vec<JobId>, StoreError> {
+    let cancelled = cancel_unfinished(connection, ids, &["skip_locked"]).await?;
+    Ok(cancelled.into_iter().map(|(id, _)| JobId(id)).collect())
+}
+
+/// Returns each job that had not ended, and whether a worker holds it.
+async fn cancel_unfinished(
+    connection: &mut PgConnection,
+    ids: &[JobId],
+    features: &[&'static str],
+) -> Result<Vec<(Uuid, bool)>, StoreError> {
+    let cancel = sqlx::query_as(CANCEL.postgres(features).sql)
+        .bind(uuids(ids))
+        .bind(kept_scope(State::Cancelled));
+    committed(cancel.fetch_all(connection).await)
+}
+
+pub(super) async fn discard(
+    connection: &mut PgConnection,
+    ids: &[JobId],
+) -> Result<Vec<JobId>, StoreError> {
+    let discard = sqlx::query_scalar(DISCARD)
+        .bind(uuids(ids))
+        .bind(kept_scope(State::Cancelled));
+    let discarded: Vec<Uuid> = committed(discard.fetch_all(connection).await)?;
+    Ok(discarded.into_iter().map(JobId).collect())
 }

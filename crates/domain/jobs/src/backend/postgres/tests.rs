@@ -4,10 +4,10 @@ use super::claim::{CLAIM, CLAIM_SUSPECTED, HAS_SUSPECTED, HOLD, RENEW, REQUEUE_S
 use super::depth::DEPTH;
 use super::enqueue::{ENQUEUE, OWNERS};
 use super::prune::{PRUNE, PRUNE_SUSPECTED};
-use super::read::{ENDED, HOLDERS, RECENT, RUNNING, THROUGHPUT, UNFINISHED};
+use super::read::{ENDED, HOLDERS, RECENT, RUNNING, SUMMARIES, THROUGHPUT, UNFINISHED};
 use super::requeue::{DEAD, REQUEUE};
 use super::reschedule::{PARKED_KINDS, REWIND_LEASES, REWIND_WAITING, RUN_NOW};
-use super::settle::{CANCEL, EXPIRED, PROLONG, SETTLE, STATE, UNPARK};
+use super::settle::{CANCEL, DISCARD, EXPIRED, PROLONG, SETTLE, STATE, UNPARK};
 use crate::backend::plans::{ROWS, migrated};
 
 const FILL: &str = "
@@ -60,6 +60,9 @@ fn batches() -> Vec<(&'static str, &'static str)> {
             SETTLE.postgres(&["skip_locked", "requeues"]).sql,
             "jobs_pkey",
         ),
+        (CANCEL.postgres(&[]).sql, "jobs_pkey"),
+        (CANCEL.postgres(&["skip_locked"]).sql, "jobs_pkey"),
+        (DISCARD, "history_pkey"),
         (ENQUEUE.postgres(&["unique"]).sql, "Function Scan on g"),
     ]
 }
@@ -81,7 +84,6 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (EXPIRED, "jobs_leased"),
         (PROLONG, "jobs_leased"),
         (UNPARK, "jobs_parked"),
-        (CANCEL, "jobs_pkey"),
         (STATE, "history_pkey"),
         (OWNERS, "uniques_pkey"),
         (REWIND_LEASES, "jobs_leased"),
@@ -101,8 +103,13 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (PRUNE_SUSPECTED, "suspects_by_age"),
         (PRUNE.postgres(&["done"]).sql, "history_completed"),
         (PRUNE.postgres(&[]).sql, "history_ended"),
-        (DEAD.postgres(&[]).sql, "history_by_state"),
-        (DEAD.postgres(&["ids"]).sql, "Scan using history_"),
+        (DEAD, "Scan using history_"),
+        (SUMMARIES.postgres(&[]).sql, "jobs_pkey"),
+        (SUMMARIES.postgres(&["ids"]).sql, "jobs_pkey"),
+        (SUMMARIES.postgres(&["dead"]).sql, "history_by_state"),
+        (SUMMARIES.postgres(&["dead", "ids"]).sql, "history_"),
+        (UNFINISHED.postgres(&["before", "within"]).sql, "jobs_pkey"),
+        (ENDED.postgres(&["before", "within"]).sql, "history_pkey"),
         (UNFINISHED.postgres(&["id"]).sql, "jobs_pkey"),
         (UNFINISHED.postgres(&["before"]).sql, "jobs_pkey"),
         (ENDED.postgres(&["id"]).sql, "history_pkey"),

@@ -8,6 +8,7 @@ WHERE true
     AND id < :before --? before
     AND state = :state --? state
     AND queue = :queue --? queue
+    AND queue = ANY (:within::text[]) --? within
     AND kind = :kind --? kind
     AND input = :input --? input
 ORDER BY id DESC

@@ -8,6 +8,7 @@ WHERE true
     AND state = :state AND state <> 'completed' --? state !done
     AND state = :state --? state done
     AND queue = :queue --? queue
+    AND instr(:within, ' ' || queue || ' ') > 0 --? within
     AND kind = :kind --? kind
     AND reason = :reason --? reason
     AND input = :input --? input

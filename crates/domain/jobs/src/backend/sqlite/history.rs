@@ -1,18 +1,22 @@
-use rusqlite::{Connection, ToSql};
+use rusqlite::{Connection, OptionalExtension as _, ToSql};
 use stanchion_kernel::Timestamp;
 use stanchion_store::{Statement, StoreError};
 
 use super::claim::FREE_KEY;
-use super::read::bind;
+use super::settle::{free_key, unique};
 use crate::backend::ending::kept_scope;
-use crate::backend::page::Search;
+use crate::backend::page::sorted;
 use crate::backend::requeue::{DeadLetter, RequeuedLetter, plan};
 use crate::backend::row;
-use crate::backend::{Requeue, Requeued, Retention, Selection, micros};
+use crate::backend::{Changed, Requeue, Retention, micros};
 use crate::error::corrupt;
+use crate::model::JobId;
 use crate::states::State;
 
-pub(super) static DEAD: Statement = Statement::new("jobs_dead", include_str!("dead.sql"));
+pub(super) const DEAD: &str = include_str!("dead.sql");
+pub(super) const DISCARD: &str =
+    "UPDATE stanchion_jobs_history SET state = 'cancelled', finished_at_us = ?2
+    WHERE id = ?1 AND state = 'dead' RETURNING unique_key, unique_scope";
 pub(super) static OLD: Statement = Statement::new("jobs_old", include_str!("old.sql"));
 pub(super) const REQUEUE_DEAD: &str = include_str!("requeue_dead.sql");
 pub(super) const RESET_CRASHES: &str = include_str!("reset_crashes.sql");
@@ -26,23 +30,14 @@ pub(super) fn requeue(
     connection: &Connection,
     now: Timestamp,
     requeue: &Requeue,
-    limit: u32,
-) -> Result<Requeued, StoreError> {
-    let letters = match &requeue.selection {
-        Selection::Filter(filter) => dead_letters(connection, &Search::page(filter, None, limit))?,
-        Selection::Ids(ids) => {
-            let mut ids = ids.clone();
-            ids.sort();
-            ids.dedup();
-            let mut letters = Vec::new();
-            for id in ids {
-                if letters.len() < limit as usize {
-                    letters.extend(dead_letters(connection, &Search::one(id))?);
-                }
-            }
-            letters
+) -> Result<Changed, StoreError> {
+    let mut dead = connection.prepare_cached(DEAD)?;
+    let mut letters: Vec<DeadLetter> = Vec::new();
+    for id in sorted(&requeue.ids) {
+        if let Some(row) = dead.query([id.0.as_bytes()])?.next()? {
+            letters.push(row::dead_letter(row)?);
         }
-    };
+    }
     let (requeues, requeued) = plan(letters, requeue)?;
     for job in &requeues {
         requeue_letter(connection, now, job)?;
@@ -50,16 +45,21 @@ pub(super) fn requeue(
     Ok(requeued)
 }
 
-fn dead_letters(connection: &Connection, search: &Search) -> Result<Vec<DeadLetter>, StoreError> {
-    let rendered = DEAD.sqlite(&search.features());
-    let mut statement = connection.prepare_cached(rendered.sql)?;
-    bind(&mut statement, rendered, search)?;
-    let mut rows = statement.raw_query();
-    let mut letters = Vec::new();
-    while let Some(row) = rows.next()? {
-        letters.push(row::dead_letter(row)?);
+pub(super) fn discard(
+    connection: &Connection,
+    now: Timestamp,
+    ids: &[JobId],
+) -> Result<Vec<JobId>, StoreError> {
+    let mut discard = connection.prepare_cached(DISCARD)?;
+    let mut discarded = Vec::new();
+    for id in sorted(ids) {
+        let found = discard.query_row((id.0.as_bytes(), now.as_micros()), |row| unique(row, 0));
+        if let Some(unique) = found.optional()? {
+            free_key(connection, id, unique, kept_scope(State::Cancelled))?;
+            discarded.push(id);
+        }
     }
-    Ok(letters)
+    Ok(discarded)
 }
 
 /// Deletes up to `limit` old jobs, and returns their number. Also deletes old suspected inputs.

@@ -4,9 +4,11 @@ use stanchion_store::{Rendered, Statement, StoreError};
 
 use super::claim::columns;
 use crate::backend::depth::{Count, merge};
-use crate::backend::page::{Search, paged};
+use crate::backend::page::{Search, paged, sorted};
 use crate::backend::row::{self, Columns};
-use crate::backend::{Filter, Page, QueueDepth, RunningAttempt, Sample, Throughput};
+use crate::backend::{
+    Filter, Page, QueueDepth, Range, RunningAttempt, Sample, Scan, Summary, Throughput,
+};
 use crate::error::corrupt;
 use crate::model::{Fence, JobId, JobRow, Kind, QueueName, Reason, Worker};
 use crate::states::State;
@@ -14,6 +16,8 @@ use crate::states::State;
 pub(super) static UNFINISHED: Statement =
     Statement::new("jobs_unfinished", include_str!("unfinished.sql"));
 pub(super) static ENDED: Statement = Statement::new("jobs_ended", include_str!("ended.sql"));
+pub(super) static SUMMARIES: Statement =
+    Statement::new("jobs_summaries", include_str!("summaries.sql"));
 pub(super) const DEPTH: &str = include_str!("depth.sql");
 pub(super) const RECENT: &str = include_str!("recent.sql");
 pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
@@ -55,7 +59,7 @@ fn find(connection: &Connection, search: &Search) -> Result<Vec<JobRow>, StoreEr
 }
 
 /// Binds the parameters of a search.
-pub(super) fn bind(
+fn bind(
     statement: &mut rusqlite::Statement<'_>,
     rendered: Rendered,
     search: &Search,
@@ -70,6 +74,10 @@ pub(super) fn bind(
             "before" => &search.before.map(|id| *id.0.as_bytes()),
             "state" => &filter.state.map(State::as_str),
             "queue" => &filter.queue.as_ref().map(QueueName::as_str),
+            "within" => &{
+                let names = filter.within.iter().flatten().map(QueueName::as_str);
+                format!(" {} ", names.collect::<Vec<_>>().join(" "))
+            },
             "kind" => &filter.kind.as_ref().map(Kind::as_str),
             "reason" => &filter.reason.map(Reason::as_str),
             "input" => &filter.input.map(|input| input.0),
@@ -79,6 +87,22 @@ pub(super) fn bind(
         statement.raw_bind_parameter(at, value)?;
     }
     Ok(())
+}
+
+pub(super) fn summaries(connection: &Connection, scan: &Scan) -> Result<Vec<Summary>, StoreError> {
+    let mut statement = connection.prepare_cached(SUMMARIES.sqlite(&scan.features()).sql)?;
+    let searches = match &scan.range {
+        Range::Ids(ids) => sorted(ids).into_iter().map(|id| (id.0, 1)).collect(),
+        Range::After(after, limit) => vec![(after.map(|id| id.0).unwrap_or_default(), *limit)],
+    };
+    let mut found = Vec::new();
+    for (id, limit) in searches {
+        let mut rows = statement.query((id.as_bytes(), limit))?;
+        while let Some(row) = rows.next()? {
+            found.push(row::summary(row)?);
+        }
+    }
+    Ok(found)
 }
 
 pub(super) fn depth(

@@ -7,6 +7,7 @@ use stanchion_store::feed::{Change, Kind as ChangeKind, append_sqlite};
 
 use super::claim::{FREE_KEY, columns, renew};
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
+use crate::backend::page::sorted;
 use crate::backend::row::{self, state};
 use crate::backend::{
     Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, TOPIC, Verdict, micros,
@@ -107,13 +108,13 @@ fn held_job(connection: &Connection, fence: &Fence) -> Result<Option<HeldJob>, S
     Ok(job.optional()?)
 }
 
-fn unique(row: &Row<'_>, at: usize) -> Result<Unique, rusqlite::Error> {
+pub(super) fn unique(row: &Row<'_>, at: usize) -> Result<Unique, rusqlite::Error> {
     let (key, scope): (Option<_>, Option<_>) = (row.get(at)?, row.get(at + 1)?);
     Ok(key.zip(scope))
 }
 
 /// Frees the unique key of a job if its scope is smaller than `kept_scope`.
-fn free_key(
+pub(super) fn free_key(
     connection: &Connection,
     job: JobId,
     unique: Unique,
@@ -277,6 +278,20 @@ pub(super) fn unpark(
         }
     }
     Ok(unparked)
+}
+
+pub(super) fn cancel_all(
+    connection: &Connection,
+    now: Timestamp,
+    ids: &[JobId],
+) -> Result<Vec<JobId>, StoreError> {
+    let mut cancelled = Vec::new();
+    for id in sorted(ids) {
+        if let Cancelled::Now | Cancelled::Requested = cancel(connection, now, id)? {
+            cancelled.push(id);
+        }
+    }
+    Ok(cancelled)
 }
 
 /// Cancels a job like [`JobStore::cancel`](crate::backend::JobStore::cancel), also in a SQLite file that no store has opened.

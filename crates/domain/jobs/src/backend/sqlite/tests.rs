@@ -1,9 +1,9 @@
 use stanchion_testkit::SqliteFile;
 
 use super::history::{
-    DEAD, DELETE_ENDED, OLD, PRUNE_SUSPECTED, REQUEUE_DEAD, RESET_CRASHES, RETAKE_KEY,
+    DEAD, DELETE_ENDED, DISCARD, OLD, PRUNE_SUSPECTED, REQUEUE_DEAD, RESET_CRASHES, RETAKE_KEY,
 };
-use super::read::{DEPTH, ENDED, HOLDERS, RECENT, RUNNING, THROUGHPUT, UNFINISHED};
+use super::read::{DEPTH, ENDED, HOLDERS, RECENT, RUNNING, SUMMARIES, THROUGHPUT, UNFINISHED};
 use super::{claim, enqueue, reschedule, settle};
 use crate::backend::plans::{ROWS, migrated};
 
@@ -62,6 +62,8 @@ fn statements() -> Vec<&'static str> {
         settle::STATE,
         settle::END_STATE,
         settle::REQUEST_CANCEL,
+        DEAD,
+        DISCARD,
         DELETE_ENDED,
         RESET_CRASHES,
         PRUNE_SUSPECTED,
@@ -72,12 +74,19 @@ fn statements() -> Vec<&'static str> {
         super::FIRE,
         super::DELETE_SCHEDULE,
     ];
-    let features: [&[&'static str]; 4] = [&["id"], &["before"], &["before", "queue"], &["state"]];
+    let features: [&[&'static str]; 5] = [
+        &["id"],
+        &["before"],
+        &["before", "queue"],
+        &["before", "within"],
+        &["state"],
+    ];
     for features in features {
         statements.extend([&UNFINISHED, &ENDED].map(|search| search.sqlite(features).sql));
     }
-    for features in [&["done"][..], &[], &["queue", "reason"]] {
-        statements.extend([&DEAD, &OLD].map(|search| search.sqlite(features).sql));
+    statements.extend([&["done"][..], &[]].map(|features| OLD.sqlite(features).sql));
+    for features in [&[][..], &["ids"], &["dead"], &["dead", "ids"]] {
+        statements.push(SUMMARIES.sqlite(features).sql);
     }
     statements
 }

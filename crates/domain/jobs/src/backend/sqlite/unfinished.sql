@@ -7,6 +7,7 @@ WHERE true
     AND id < :before --? before
     AND state = :state --? state
     AND queue = :queue --? queue
+    AND instr(:within, ' ' || queue || ' ') > 0 --? within
     AND kind = :kind --? kind
     AND input = :input --? input
 ORDER BY id DESC

@@ -1,4 +1,4 @@
-use stanchion_jobs::backend::{Requeue, Selection};
+use stanchion_jobs::backend::Requeue;
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::{Args, Context, Failure, Job, Reason, State, WorkerConfig};
 
@@ -84,11 +84,11 @@ pub(super) async fn a_job_with_unreadable_arguments_can_be_requeued_with_others(
     assert_eq!(end, (1, Some(Reason::Arguments)));
     assert!(letter.message.unwrap().contains("expected a string"));
     let requeue = Requeue {
-        selection: Selection::Ids(vec![old.id()]),
+        ids: vec![old.id()],
         edit: Some(Args::of(&"fixed").unwrap()),
         dry_run: false,
     };
-    let requeued = subject.backend.requeue(requeue, 10).await.unwrap();
+    let requeued = subject.backend.requeue(requeue).await.unwrap();
     assert_eq!(requeued.jobs, [old.id()]);
     becomes(&subject, old.id(), State::Completed).await;
     worker.stop().await;

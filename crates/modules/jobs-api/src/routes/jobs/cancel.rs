@@ -15,7 +15,7 @@ use crate::problems::{CancelProblems, JobProblem, to_problem};
 /// Cancel a job
 ///
 /// A waiting job is cancelled immediately. For a running job, `cancel_requested` is set and the worker is told in the response
-/// to its next heartbeat. Repeating the request is safe.
+/// to its next heartbeat. Repeating the request is safe. With `jobs:enqueue`, only jobs of the same credentials are found.
 #[utoipa::path(post, path = "/v1/jobs/{id}/cancel", tag = "jobs",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the job")),
     responses((status = 200, description = "The job", body = JobView), CancelProblems))]
@@ -24,6 +24,7 @@ pub(crate) async fn cancel_job(
     Id(id): Id,
     caller: Caller,
 ) -> Result<Json<JobView>, Problem> {
+    api.job_of(&caller, JobId(id)).await?;
     match api.jobs.job_store().cancel(JobId(id)).await? {
         Cancelled::Now | Cancelled::Requested => {
             tracing::info!(job = %id, by = caller.key(), "cancelled a job");

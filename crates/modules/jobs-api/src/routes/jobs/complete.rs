@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 use stanchion_jobs::remote::Completion;
 use stanchion_jobs::{Fence, JobId, JobResult, JobsError};
 use stanchion_kernel::Uuid;
+use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Id, Strict};
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
@@ -70,11 +71,12 @@ impl CompletedJob {
     responses((status = 200, description = "Completed", body = CompletedJob), HeldProblems))]
 pub(crate) async fn complete_job(
     State(api): State<Arc<JobsApi>>,
+    caller: Caller,
     Id(id): Id,
     Strict { value: input, .. }: Strict<CompleteInput>,
 ) -> Result<Json<CompletedJob>, Problem> {
     let job = completion(fence(id, input.attempt, input.lease), input.result)?;
-    let results = api.remote_workers.complete(vec![job]).await;
+    let results = api.reports_of(&caller).complete(vec![job]).await;
     results
         .into_iter()
         .collect::<Result<(), JobsError>>()

@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 use stanchion_jobs::remote::{Completion, MAX_COMPLETE};
 use stanchion_jobs::{JobId, JobsError};
 use stanchion_kernel::Uuid;
+use stanchion_web::auth::Caller;
 use stanchion_web::describe::ContentProblems;
 use stanchion_web::extract::Bulk;
 use stanchion_web::json;
@@ -83,6 +84,7 @@ pub(crate) enum ResultView {
     responses((status = 200, description = "Results", body = ResultsView), ContentProblems))]
 pub(crate) async fn complete_jobs(
     State(api): State<Arc<JobsApi>>,
+    caller: Caller,
     Bulk(input): Bulk<CompletionsInput>,
 ) -> Result<Json<ResultsView>, Problem> {
     let jobs = input.value.jobs;
@@ -96,7 +98,7 @@ pub(crate) async fn complete_jobs(
     });
     let jobs: Vec<Result<Completion, Problem>> = jobs.collect();
     let valid = jobs.iter().flatten().cloned();
-    let results = api.remote_workers.complete(valid.collect()).await;
+    let results = api.reports_of(&caller).complete(valid.collect()).await;
     // During an outage, the status tells clients and monitoring that the request failed.
     let is_outage = |result: &Result<(), JobsError>| matches!(result, Err(JobsError::Store(_)));
     if results.iter().all(is_outage)

@@ -84,10 +84,12 @@ pub(super) fn new_job(
     trace: Option<&TraceText>,
     input: Result<JobInput, Problem>,
 ) -> Result<NewJob, Problem> {
+    let job = input?.into_job(api.jobs.next_id(), &api.own_kinds, &caller.scopes)?;
+    caller.require_queue(job.queue.as_str())?;
     Ok(NewJob {
         traceparent: trace.and_then(|trace| Traceparent::new(trace.text()).ok()),
         producer: Some(caller.key()),
-        ..input?.into_job(api.jobs.next_id(), &api.own_kinds, &caller.scopes)?
+        ..job
     })
 }
 

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_jobs::remote::AttemptEnd;
 use stanchion_jobs::{Failure, JobId, JobRow, Reason};
 use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Id, Strict};
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
@@ -95,13 +96,14 @@ pub(crate) struct Failed {
     responses((status = 200, description = "Next state of the job", body = Failed), HeldProblems))]
 pub(crate) async fn fail_job(
     State(api): State<Arc<JobsApi>>,
+    caller: Caller,
     Id(id): Id,
     input: Strict<FailInput>,
 ) -> Result<Json<Failed>, Problem> {
     let input = input.value;
     let fence = fence(id, input.attempt, input.lease);
     let row: JobRow = api
-        .remote_workers
+        .reports_of(&caller)
         .fail(fence, report(input)?)
         .await
         .map_err(to_problem)?;

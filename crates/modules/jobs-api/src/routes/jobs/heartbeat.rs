@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_jobs::Progress;
 use stanchion_jobs::backend::LeaseStatus;
 use stanchion_kernel::Uuid;
+use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Id, Strict};
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
@@ -62,6 +63,7 @@ pub(crate) struct HeartbeatView {
     responses((status = 200, description = "The lease is extended", body = HeartbeatView), HeldProblems))]
 pub(crate) async fn extend_job_lease(
     State(api): State<Arc<JobsApi>>,
+    caller: Caller,
     Id(id): Id,
     input: Strict<HeartbeatInput>,
 ) -> Result<Json<HeartbeatView>, Problem> {
@@ -70,7 +72,7 @@ pub(crate) async fn extend_job_lease(
     let progress = input.progress.as_ref().map(progress).transpose()?;
     let fence = fence(id, input.attempt, input.lease);
     let status = api
-        .remote_workers
+        .reports_of(&caller)
         .heartbeat(fence, progress, lease)
         .await
         .map_err(to_problem)?;

@@ -6,12 +6,13 @@ use serde::Serialize;
 use stanchion_jobs::backend::Filter;
 use stanchion_jobs::{JobId, JobRow, Reason};
 use stanchion_kernel::Uuid;
+use stanchion_web::auth::Caller;
 use stanchion_web::extract::Parameters;
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
 use super::representation::{JobView, ReasonName, StateName};
-use crate::JobsApi;
+use crate::api::{JobsApi, only_queues};
 
 /// Size of the items after which a page ends early.
 const MAX_PAGE_BYTES: usize = 1_000_000;
@@ -43,6 +44,7 @@ pub(crate) struct JobPage {
     responses((status = 200, description = "Page of results", body = JobPage)))]
 pub(crate) async fn list_jobs(
     State(api): State<Arc<JobsApi>>,
+    caller: Caller,
     mut parameters: Parameters,
 ) -> Result<Json<JobPage>, Problem> {
     let filter = Filter {
@@ -51,7 +53,11 @@ pub(crate) async fn list_jobs(
         queue: take(&mut parameters, "queue", |text| text.parse().ok())?,
         kind: take(&mut parameters, "kind", |text| text.parse().ok())?,
         input: None,
+        within: only_queues(&caller),
     };
+    if let Some(queue) = &filter.queue {
+        caller.require_queue(queue.as_str())?;
+    }
     let request = parameters.page::<JobId>()?;
     let (mut next, mut limit) = (request.cursor, request.limit);
     let (mut items, mut bytes) = (Vec::new(), 0);

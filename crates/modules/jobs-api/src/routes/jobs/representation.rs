@@ -61,7 +61,8 @@ pub(crate) struct JobView {
     /// Result that the worker returned with the completion; otherwise `null`.
     #[schema(value_type = serde_json::Value)]
     result: Option<Box<RawValue>>,
-    /// Credentials that enqueued the job or created its schedule, such as `key:ID`; `null` for jobs that did not come over HTTP.
+    /// Credentials that enqueued the job or created its schedule, such as `key:ID`, or `role:NAME` for the SQL function; `null` for
+    /// other jobs.
     producer: Option<String>,
     /// Hash that a quarantine applies to. Only jobs that process the same content, such as an image, share it.
     #[schema(pattern = "^[0-9a-f]{64}$")]
@@ -95,7 +96,7 @@ pub(crate) struct JobView {
     leased_until: Option<Timestamp>,
     #[schema(value_type = Option<String>, format = DateTime)]
     finished_at: Option<Timestamp>,
-    /// Reason of a dead letter or a cancelled job.
+    /// Reason of a dead letter or a cancelled job. A discarded dead letter keeps its reason.
     #[schema(value_type = Option<ReasonName>)]
     reason: Option<Reason>,
     /// `reason`, or otherwise the reason of the last unsuccessful attempt.

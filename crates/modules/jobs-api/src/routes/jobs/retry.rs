@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use stanchion_jobs::backend::{Requeue, Selection, SkipReason};
+use stanchion_jobs::backend::{Requeue, SkipReason};
 use stanchion_jobs::{Args, JobId};
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Id, Optional};
@@ -44,6 +44,7 @@ pub(crate) async fn requeue_job(
         .map(|edit| Args::compact(&edit))
         .transpose()
         .map_err(to_problem)?;
+    let job = api.job_of(&caller, JobId(id)).await?;
     if edit.is_none() && api.jobs.job_store().run_now(JobId(id)).await? {
         tracing::info!(job = %id, by = caller.key(), "made a waiting job due");
         return Ok(Json(
@@ -51,17 +52,14 @@ pub(crate) async fn requeue_job(
         ));
     }
     if edit.is_some() {
-        api.own_kinds.check_author(
-            &caller.scopes,
-            &api.jobs.get(JobId(id)).await.map_err(to_problem)?.kind,
-        )?;
+        api.own_kinds.check_author(&caller.scopes, &job.kind)?;
     }
     let requeue = Requeue {
-        selection: Selection::Ids(vec![JobId(id)]),
+        ids: vec![JobId(id)],
         edit,
         dry_run: false,
     };
-    let requeued = api.jobs.job_store().requeue(requeue, 1).await?;
+    let requeued = api.jobs.job_store().requeue(requeue).await?;
     if let Some((_, why)) = requeued.left.first() {
         return Err(skipped(why));
     }
@@ -80,5 +78,6 @@ fn skipped(why: &SkipReason) -> Problem {
         }
         SkipReason::ArgsTooLarge => Problem::new(ProblemKind::PAYLOAD_TOO_LARGE)
             .detail("the patched arguments are too large"),
+        SkipReason::NoMatch | SkipReason::Busy => Problem::new(JobProblem::NOT_A_DEAD_LETTER),
     }
 }

@@ -114,6 +114,7 @@ pub(crate) async fn claim_jobs(
     caller: Caller,
     input: Strict<ClaimInput>,
 ) -> Result<Json<Claims>, Problem> {
+    caller.require_queue(queue.as_str())?;
     if api.own_kinds.has_queue(&queue) {
         let detail =
             format!("only `stanchion serve` and `stanchion work` claim from the queue `{queue}`");

@@ -6,11 +6,12 @@ use axum::extract::State;
 use serde::Serialize;
 use stanchion_jobs::queue_stats::{Quantiles, QueueStats};
 use stanchion_jobs::{Priority, QueueName};
+use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Parameters, number, once, unknown};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
-use crate::JobsApi;
+use crate::api::{JobsApi, only_queues};
 use crate::problems::to_problem;
 use crate::worker_demand::Target;
 
@@ -75,7 +76,7 @@ pub(crate) struct QuantilesView {
 /// List queues
 ///
 /// Contains the number of jobs by priority, and the number of workers that an autoscaler should start. All servers return the
-/// state of the whole database.
+/// state of the whole database, or of the queues to which the credentials are limited.
 #[utoipa::path(get, path = "/v1/queues", tag = "jobs",
     params(
         ("queue" = Option<String>, Query, description = "Return only this queue", pattern = "^[a-z][a-z0-9._-]{0,63}$"),
@@ -87,16 +88,17 @@ pub(crate) struct QuantilesView {
     responses((status = 200, description = "State of the queues", body = QueueList)))]
 pub(crate) async fn list_queues(
     State(api): State<Arc<JobsApi>>,
+    caller: Caller,
     parameters: Parameters,
 ) -> Result<Json<QueueList>, Problem> {
-    let (target, slots) = target(parameters)?;
+    let (target, slots) = target(&caller, parameters)?;
     let mut queues = api
         .jobs
         .queue_stats(COUNT_TO, SAMPLES)
         .await
         .map_err(to_problem)?;
-    if let Some(queue) = &target.queue {
-        queues.retain(|stats| stats.depth.queue == *queue);
+    if let Some(wanted) = &target.queues {
+        queues.retain(|stats| wanted.contains(&stats.depth.queue));
     }
     let sum = |of: fn(&QueueStats) -> u64| queues.iter().map(of).sum();
     Ok(Json(QueueList {
@@ -107,7 +109,7 @@ pub(crate) async fn list_queues(
     }))
 }
 
-fn target(parameters: Parameters) -> Result<(Target, u32), Problem> {
+fn target(caller: &Caller, parameters: Parameters) -> Result<(Target, u32), Problem> {
     let (mut queue, mut drain_seconds, mut slots) = (None, None, None);
     for (name, value) in parameters {
         match name.as_str() {
@@ -115,7 +117,8 @@ fn target(parameters: Parameters) -> Result<(Target, u32), Problem> {
                 let given = QueueName::new(&value).map_err(|error| {
                     Problem::new(ProblemKind::BAD_REQUEST).detail(error.to_string())
                 })?;
-                once(&mut queue, &name, given)?;
+                caller.require_queue(given.as_str())?;
+                once(&mut queue, &name, vec![given])?;
             }
             "drain_seconds" => once(&mut drain_seconds, &name, positive(&name, &value, 86_400)?)?,
             "slots" => once(&mut slots, &name, positive(&name, &value, 10_000)?)?,
@@ -123,7 +126,8 @@ fn target(parameters: Parameters) -> Result<(Target, u32), Problem> {
         }
     }
     let drain = Duration::from_secs(drain_seconds.unwrap_or(60).into());
-    Ok((Target { queue, drain }, slots.unwrap_or(1)))
+    let queues = queue.or_else(|| only_queues(caller));
+    Ok((Target { queues, drain }, slots.unwrap_or(1)))
 }
 
 fn positive(name: &str, value: &str, max: u32) -> Result<u32, Problem> {

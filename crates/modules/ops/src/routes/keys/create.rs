@@ -5,7 +5,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
-use stanchion_web::auth::{ApiKey, Caller, Scope, invalid_credentials};
+use stanchion_web::auth::{ApiKey, Caller, QueueSet, Scope, invalid_credentials};
 use stanchion_web::describe::ContentProblems;
 use stanchion_web::extract::Strict;
 use stanchion_web::json::not_null;
@@ -30,6 +30,10 @@ pub(crate) struct KeyInput {
     /// Scopes of the key. The caller must have all of them.
     #[schema(value_type = Vec<Scope>, min_items = 1, example = json!(["catalog:read"]))]
     scopes: Vec<String>,
+    /// Queues to which the key is limited. The caller must have all of them. By default the key has the same queues as the caller.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false, min_items = 1, max_items = 100, example = json!(["mail"]))]
+    queues: Option<Vec<String>>,
     /// Lifetime in seconds. The key expires no later than the key that creates it, or `auth.key_max_days` after its creation with
     /// a token. This is also the default.
     #[serde(default, deserialize_with = "not_null")]
@@ -113,6 +117,10 @@ fn check(input: KeyInput, caller: &Caller) -> Result<NewKey, Problem> {
             &format!("must be from 1 to {MAX_LIFE_SECONDS}"),
         );
     }
+    let queues = input.queues.as_deref().map(QueueSet::new).transpose();
+    if let Err(error) = &queues {
+        refuse("/queues", &error.to_string());
+    }
     if !errors.is_empty() {
         return Err(Problem::new(ProblemKind::VALIDATION).errors(errors));
     }
@@ -121,7 +129,13 @@ fn check(input: KeyInput, caller: &Caller) -> Result<NewKey, Problem> {
             .detail(format!("the caller lacks the scope `{scope}`"))
             .with("scope", scope.as_str()));
     }
+    let mut named = input.queues.iter().flatten();
+    named.try_for_each(|queue| caller.require_queue(queue))?;
     Ok(NewKey {
+        queues: queues
+            .ok()
+            .flatten()
+            .unwrap_or_else(|| caller.queues.clone()),
         name: input.name,
         scopes: scopes.into_iter().map(|scope| scope.to_string()).collect(),
         expires_in: input.expires_in_seconds.map(Duration::from_secs),

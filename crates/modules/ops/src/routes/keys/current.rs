@@ -14,6 +14,9 @@ pub(crate) struct CurrentKey {
     /// Scopes, with those that they include: `catalog:write` includes `catalog:read`.
     #[schema(example = json!(["catalog:read"]))]
     scopes: Vec<&'static str>,
+    /// Queues to which the key is limited; `null` for all queues.
+    #[schema(example = json!(["mail"]))]
+    queues: Option<Vec<String>>,
 }
 
 /// Get the name and the scopes of your own key
@@ -32,5 +35,6 @@ pub(crate) async fn get_current_key(caller: Caller) -> Json<CurrentKey> {
         },
         name: caller.name().to_owned(),
         scopes: scopes.map(Scope::as_str).collect(),
+        queues: caller.queues.names().map(<[String]>::to_vec),
     })
 }

@@ -14,6 +14,9 @@ pub(crate) struct KeyView {
     /// Scopes of the key.
     #[schema(example = json!(["catalog:read"]))]
     scopes: Vec<String>,
+    /// Queues to which the key is limited; `null` for all queues.
+    #[schema(example = json!(["mail"]))]
+    queues: Option<Vec<String>>,
     /// Creation time.
     #[schema(value_type = String, format = DateTime)]
     created_at: Timestamp,
@@ -34,6 +37,7 @@ impl From<KeyRecord> for KeyView {
             id: record.id,
             name: record.name,
             scopes: record.scopes,
+            queues: record.queues.names().map(<[String]>::to_vec),
             created_at: record.created_at,
             expires_at: record.expires_at,
             revoked_at: record.revoked_at,

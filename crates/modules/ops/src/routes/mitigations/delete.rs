@@ -44,7 +44,7 @@ pub(crate) async fn end_mitigation(
     }
     let checked = origin.check(false);
     checked.map_err(|error| Problem::new(ProblemKind::BAD_REQUEST).detail(error.to_string()))?;
-    apply(&ops, Action::End(in_path(&name)?), origin)
+    apply(&ops, &caller, Action::End(in_path(&name)?), origin)
         .await
         .map(Json)
 }

@@ -76,7 +76,7 @@ pub(crate) async fn start_mitigation(
             server: ops.host.guard.mitigations.server().to_owned(),
             ..GuardResult::default()
         },
-        false => apply(&ops, Action::Start(mitigation), origin).await?,
+        false => apply(&ops, &caller, Action::Start(mitigation), origin).await?,
     };
     Ok(Json(GuardResult {
         affected_requests,

@@ -5,6 +5,7 @@ use std::str::FromStr;
 use serde::Serialize;
 use stanchion_guard::{Action, Effect, Entry, Mitigation, Origin, Switch, UnknownName};
 use stanchion_kernel::Timestamp;
+use stanchion_web::auth::Caller;
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
@@ -120,9 +121,11 @@ impl From<Entry> for GuardChange {
 /// Applies an action and waits for the other servers.
 pub(crate) async fn apply(
     ops: &Ops,
+    caller: &Caller,
     action: Action,
     origin: Origin,
 ) -> Result<GuardResult, Problem> {
+    require_queues(ops, caller, &action)?;
     // A typo must not look like a pause.
     if let Action::Set(switch, false)
     | Action::Start(Mitigation {
@@ -147,6 +150,23 @@ pub(crate) async fn apply(
         confirmed_by: confirmation.confirmed,
         unconfirmed: confirmation.unconfirmed,
     })
+}
+
+/// Checks that an action pauses or resumes only queues of the caller, also by ending or replacing a mitigation.
+fn require_queues(ops: &Ops, caller: &Caller, action: &Action) -> Result<(), Problem> {
+    let (name, new) = match action {
+        Action::Set(switch, value) => (None, Some(Effect::Switch(switch.clone(), *value))),
+        Action::Start(new) => (Some(&new.name), Some(new.effect.clone())),
+        Action::End(name) => (Some(name), None),
+    };
+    let active = ops.host.guard.mitigations.active().into_iter();
+    let old = active.filter(|old| Some(&old.mitigation.name) == name);
+    for effect in old.map(|old| old.mitigation.effect).chain(new) {
+        if let Effect::Switch(Switch::Queue(queue), _) = effect {
+            caller.require_queue(&queue.to_string())?;
+        }
+    }
+    Ok(())
 }
 
 /// Parses the last part of a path. The problem lists the valid names.

@@ -1,3 +1,0 @@
-//! Jobs that were given up.
-
-pub(crate) mod requeue;
