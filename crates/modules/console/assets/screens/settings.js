@@ -21,8 +21,9 @@ const SCOPES = {
   "stock:read": "Read stock",
   "stock:write": "Adjust and reserve stock",
   "jobs:read": "Read queues",
-  "jobs:work": "Enqueue and run jobs",
-  "jobs:admin": "Retry and cancel jobs",
+  "jobs:enqueue": "Enqueue jobs",
+  "jobs:work": "Claim and run jobs",
+  "jobs:admin": "Retry, cancel and discard jobs",
   "limits:check": "Check rate limits",
   "limits:admin": "Change rate limits",
   "changes:read": "Read the change feed",
@@ -67,10 +68,12 @@ function keys(view) {
   /** @param {Schemas["Key"]} key */
   const scopes = ({ scopes }) =>
     (Object.keys(SCOPES).every((name) => scopes.includes(name)) ? ["All scopes"] : scopes).map((scope) => badge(scope));
+  /** @param {Schemas["Key"]} key */
+  const queues = ({ queues }) => queues && badge(`Queues: ${queues.join(", ")}`, "info");
   /** @type {Columns<Schemas["Key"]>} */
   const columns = [
     { title: "Name", cell: ({ id, name }) => [h("strong", {}, name), " ", id === caller?.id && badge("This key", "info")] },
-    { title: "Scopes", kind: "wide", cell: (key) => h("div", { class: "row" }, scopes(key)) },
+    { title: "Scopes", kind: "wide", cell: (key) => h("div", { class: "row" }, scopes(key), queues(key)) },
     { title: "State", cell: state },
     { title: "Created", cell: ({ created_at }) => time(created_at) },
     { title: "Expires", cell: (key) => (key.expires_at ? time(key.expires_at) : isTemporary(key) ? "With this server" : "Never") },
@@ -94,9 +97,10 @@ function createKey(refresh, isTemporary) {
   const choices = grantable.map((name) => checkbox(h("span", {}, h("code", {}, name), h("small", {}, SCOPES[name])), { name }));
   const lifetimes = { "": "As late as possible", 86400: "In 1 day", 2592000: "In 30 days", 31536000: "In 1 year" };
   /** @param {Values} values */
-  async function submit({ name, expires_in_seconds, ...checked }) {
+  async function submit({ name, queues, expires_in_seconds, ...checked }) {
     const scopes = grantable.filter((scope) => scope in checked);
-    const body = { name, scopes, expires_in_seconds: Number(expires_in_seconds) || undefined };
+    const names = queues.match(/[^\s,]+/g) ?? undefined;
+    const body = { name, scopes, queues: names, expires_in_seconds: Number(expires_in_seconds) || undefined };
     const { key } = await api.post("/v1/keys", { body });
     refresh();
     const copy = () => navigator.clipboard.writeText(key).then(() => toast("Key copied"));
@@ -111,6 +115,7 @@ function createKey(refresh, isTemporary) {
     { title: "Create an API key", action: "Create key", submit },
     field("Name", input("name", { required: true, maxlength: 100, placeholder: "storefront" })),
     h("fieldset", { name: "scopes", class: "field" }, h("legend", {}, "Scopes"), h("div", { class: "scopes" }, choices)),
+    field("Queues", input("queues", { placeholder: "mail, reports" }), "Limits the key to the jobs of these queues. Optional."),
     field("Expires", select("expires_in_seconds", lifetimes, ""), "A key expires no later than the key that creates it."),
     isTemporary && notice("warn", "Keys that come from the demo key stop working when this server stops."),
   );

@@ -24,7 +24,8 @@ export function jobList(view) {
 export function deadLetters(view) {
   const list = jobs(view, () => "dead", "No dead letters");
   const replayAll = button("Replay all", () => replay(view).then(list.refresh), { icon: "retry" });
-  return [filters(view, list.restart, h("span", { class: "grow" }), replayAll), list];
+  const discardAll = button("Discard all", () => discardMany(view).then(list.refresh), { kind: "danger" });
+  return [filters(view, list.restart, h("span", { class: "grow" }), replayAll, discardAll), list];
 }
 
 /** Creates the filters by queue and kind, and keeps all filters in the URL. @param {View} view @param {() => unknown} changed
@@ -78,23 +79,62 @@ function actions({ id, kind, state, run_at, cancel_requested }, changed, small) 
     const consequence = h("p", {}, `This job of the kind ${kind} will not run again. If it is running, its worker is asked to stop.`);
     return formDialog({ title: "Cancel the job?", action: "Cancel job", danger: true, submit }, consequence);
   }
+  function discard() {
+    const submit = () => api.post("/v1/jobs/{id}/discard", { path: { id } });
+    const consequence = h("p", {}, `This job of the kind ${kind} becomes cancelled, and can no longer be retried.`);
+    return formDialog({ title: "Discard the dead letter?", action: "Discard", danger: true, submit }, consequence);
+  }
   const isEarly = state === "waiting" && Date.parse(run_at) > Date.now();
   const isUnfinished = ["waiting", "running", "parked"].includes(state) && !cancel_requested;
   return [
     (state === "dead" || isEarly) && button(isEarly ? "Run now" : "Retry", () => retry().then(changed), { small }),
+    state === "dead" && button("Discard", () => discard().then(changed), { small, kind: "danger" }),
     isUnfinished && button("Cancel", () => cancel().then(changed), { small, kind: "danger" }),
   ];
 }
 
-/** Requeues the dead letters that a dry run has found, so that the user gets the number that was shown. @param {View} view */
+/** Finds up to 1,000 dead letters with dry runs. The action then names their ids, so that it changes the jobs that the user has confirmed.
+ * @param {"/v1/jobs/retry" | "/v1/jobs/discard"} path @param {View} view */
+async function selected(path, view) {
+  /** @type {string[]} */
+  const ids = [];
+  /** @type {string | null | undefined} */
+  let cursor;
+  do {
+    /** @type {Schemas["ChangedJobs"]} */
+    const step = await api.post(path, { body: { filter: filterOf(view), cursor, limit: 1000 - ids.length, dry_run: true } });
+    ids.push(...step.jobs);
+    cursor = step.next_cursor;
+  } while (cursor && ids.length < 1000);
+  return ids;
+}
+
+/** @param {unknown[]} left */
+const skipped = (left) => (left.length > 0 ? ` Skipped: ${number(left.length)}.` : "");
+
+/** @param {View} view */
+async function discardMany(view) {
+  const ids = await selected("/v1/jobs/discard", view);
+  if (ids.length === 0) return toast("No dead letter can be discarded.", "warn");
+  async function submit() {
+    const { jobs, left } = await api.post("/v1/jobs/discard", { body: { ids } });
+    toast(`Discarded ${plural(jobs.length, "job")}.${skipped(left)}`);
+  }
+  await formDialog(
+    { title: `Discard ${plural(ids.length, "dead letter")}?`, action: "Discard", danger: true, submit },
+    h("p", {}, "The jobs become cancelled, and can no longer be retried. You can discard 1,000 at a time, the oldest first."),
+  );
+}
+
+/** @param {View} view */
 async function replay(view) {
-  const { jobs: ids } = await api.post("/v1/dead-letters/replay", { body: { filter: filterOf(view), dry_run: true } });
+  const ids = await selected("/v1/jobs/retry", view);
   if (ids.length === 0) return toast("No dead letter can be replayed.", "warn");
   /** @param {Values} values */
   async function submit(values) {
     const per_second = integerIn(values, "per_second", { min: 1 });
-    const { jobs, left } = await api.post("/v1/dead-letters/replay", { body: { ids, per_second } });
-    toast(`Replaying ${plural(jobs.length, "job")}.${left.length > 0 ? ` Skipped: ${number(left.length)}.` : ""}`);
+    const { jobs, left } = await api.post("/v1/jobs/retry", { body: { ids, per_second } });
+    toast(`Replaying ${plural(jobs.length, "job")}.${skipped(left)}`);
   }
   await formDialog(
     { title: `Replay ${plural(ids.length, "dead letter")}?`, action: "Replay", submit },

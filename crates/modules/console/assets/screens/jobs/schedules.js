@@ -30,7 +30,7 @@ export function schedules(view) {
   const load = (/** @type {AbortSignal} */ signal) => api.get("/v1/schedules", { signal });
   const list = region(view, { load, render: ({ items }) => table(columns, items, none), every: 4000 });
   const add = button("New schedule", () => create().then(list.refresh), { kind: "primary", icon: "plus" });
-  return [can("jobs:work") && h("div", { class: "row" }, h("span", { class: "grow" }), add), list];
+  return [can("jobs:enqueue") && h("div", { class: "row" }, h("span", { class: "grow" }), add), list];
 }
 
 function create() {

@@ -69,11 +69,12 @@ exports.settings = async (user) => {
   await user.press("Create key");
   await page.getByLabel("stock:read").check();
   await user.audit();
-  await user.confirm("Create key", { Name: "warehouse" });
+  await user.confirm("Create key", { Name: "warehouse", Queues: "picking, labels" });
   const headers = { authorization: `Bearer ${await page.locator(".secret").textContent()}` };
   const status = async () => (await fetch(`${user.base}/v1/stock`, { headers })).status;
   assert.equal(await status(), 200);
   await page.keyboard.press("Escape");
+  await user.sees("Queues: labels, picking", user.row("warehouse"));
   await user.press("Revoke", user.row("warehouse"));
   await user.confirm("Revoke");
   await user.sees("Revoked", user.row("warehouse"));

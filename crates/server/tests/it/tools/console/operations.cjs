@@ -111,6 +111,18 @@ exports.jobs = async (user) => {
   await user.api("POST", `/v1/jobs/${id}/complete`, { attempt, lease, result: { pages: 3 } });
   await user.open(`jobs/${id}`);
   await user.sees('"pages": 3');
+
+  for (const kind of ["fax", "telex", "telegram"]) await enqueue(kind, { queue: "legacy" });
+  for (const { id, attempt, lease } of (await user.api("POST", "/v1/queues/legacy/claim", { worker: "test", max: 3 })).jobs) {
+    await user.api("POST", `/v1/jobs/${id}/fail`, { attempt, lease, reason: "permanent" });
+  }
+  await user.open("jobs/dead?queue=legacy");
+  await user.press("Discard", user.row("fax"));
+  await user.confirm("Discard");
+  await user.press("Discard all");
+  await user.sees("Discard 2 dead letters?");
+  await user.confirm("Discard");
+  await user.sees("No dead letters");
   await user.open("jobs");
 
   await user.link("Sources and subscriptions").click();
