@@ -10,6 +10,7 @@ use crate::world::{Fetch as _, Pending as _, assert_problems, id_of, merged};
 on_both_databases! {
     a_producer_cannot_work_and_cancels_only_its_own_jobs
     a_limited_key_reaches_no_job_of_another_queue
+    a_limited_key_can_name_only_its_own_queue
     a_limited_key_reaches_no_schedule_or_switch_of_another_queue
 }
 
@@ -58,21 +59,7 @@ async fn a_limited_key_reaches_no_job_of_another_queue(client: Client) {
 
     let get = |path: &str| client.world.get_as(&key, path);
     let post = |path: &str, body: Value| client.world.post_as(&key, path).json(&body);
-    let mut table = vec![
-        (post("/v1/jobs", job("mail")), 403, "forbidden"),
-        (
-            post("/v1/queues/mail/claim", json!({"worker": "w"})),
-            403,
-            "forbidden",
-        ),
-        (get("/v1/jobs?queue=mail"), 403, "forbidden"),
-        (get("/v1/queues?queue=mail"), 403, "forbidden"),
-        (
-            post("/v1/jobs/cancel", json!({"filter": {"queue": "mail"}})),
-            403,
-            "forbidden",
-        ),
-    ];
+    let mut table = Vec::new();
     // Not even a leaked lease helps.
     for job in [&dead, &done, &running] {
         let path = format!("/v1/jobs/{}", id_of(job));
@@ -117,8 +104,31 @@ async fn a_limited_key_reaches_no_job_of_another_queue(client: Client) {
     let nothing = json!({"backlog": 0, "in_flight": 0, "workers_wanted": 0.0, "items": []});
     assert_eq!(get("/v1/queues").read_json().await, nothing);
     assert_eq!(client.get("/v1/jobs").await, before);
+}
 
-    // In its own queue everything works, and the same unique key is no duplicate.
+async fn a_limited_key_can_name_only_its_own_queue(client: Client) {
+    let key = billing(&client).await;
+    client.enqueue(job("mail")).await;
+    let get = |path: &str| client.world.get_as(&key, path);
+    let post = |path: &str, body: Value| client.world.post_as(&key, path).json(&body);
+    let table = vec![
+        (post("/v1/jobs", job("mail")), 403, "forbidden"),
+        (
+            post("/v1/queues/mail/claim", json!({"worker": "w"})),
+            403,
+            "forbidden",
+        ),
+        (get("/v1/jobs?queue=mail"), 403, "forbidden"),
+        (get("/v1/queues?queue=mail"), 403, "forbidden"),
+        (
+            post("/v1/jobs/cancel", json!({"filter": {"queue": "mail"}})),
+            403,
+            "forbidden",
+        ),
+    ];
+    assert_problems(table).await;
+
+    // The same unique key is no duplicate in another queue.
     let bulk = json!({"jobs": [job("mail"), job("billing")]});
     let results = &post("/v1/jobs/bulk", bulk).read_json().await["results"];
     assert_eq!(results[0]["problem"]["status"], 403);
