@@ -6,10 +6,11 @@
 //!
 //! | destination | proxy | client |
 //! |---|---|---|
-//! | a URL from an API caller or an imported file | never, because the proxy would bypass our address checks | [`direct`] |
+//! | a URL from an API caller or an imported file | never, because the proxy would bypass our address checks | [`AddressPolicy::client`] |
 //! | a loopback or link-local address | never | [`for_url`] |
 //! | any other URL of the configuration or the command line | as `HTTP_PROXY`, `HTTPS_PROXY`, `ALL_PROXY` and `NO_PROXY` say | [`for_url`] |
 
+mod addresses;
 #[cfg(feature = "object-store")]
 mod connector;
 mod retry_after;
@@ -18,6 +19,7 @@ use std::net::IpAddr;
 
 use reqwest::{ClientBuilder, Url};
 
+pub use self::addresses::{AddressPolicy, Refused};
 #[cfg(feature = "object-store")]
 pub use self::connector::Connector;
 pub use self::retry_after::retry_after;

@@ -2,21 +2,18 @@
 
 use std::collections::HashMap;
 use std::error::Error;
-use std::net::{IpAddr, Ipv4Addr};
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use ipnet::IpNet;
-use reqwest::dns::{Name, Resolve, Resolving};
 use reqwest::header::{ACCEPT, ACCEPT_ENCODING, LOCATION};
-use reqwest::{Client, Response, Url, redirect};
-use stanchion_http_client::retry_after;
+use reqwest::{Client, Response, Url};
+use stanchion_http_client::{Refused, retry_after};
 use stanchion_kernel::Uuid;
 use tokio::sync::OnceCell;
 
 use super::memory::Locks;
-use super::{ImageSettings, Images, Upload};
+use super::{Images, Upload};
 use crate::ShopError::{self, BadUrl, Download, HostPaused};
 
 const MAX_REDIRECTS: usize = 5;
@@ -33,10 +30,6 @@ const MIN_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSES: usize = 10_000;
 /// Shop CDNs convert other formats, such as HEIC, to one of these.
 const FORMATS: &str = "image/jpeg, image/png, image/webp, image/gif";
-/// The special-purpose ranges of IANA, multicast, the host agent of Azure, and IPv6 outside `2000::/3`.
-const NOT_PUBLIC: &str = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 168.63.129.16/32 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 \
-    192.0.2.0/24 192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3 \
-    ::/3 2001::/23 2001:db8::/32 2002::/16 3fff::/20 4000::/2 8000::/1";
 
 /// State of the downloads of a process.
 #[derive(Debug, Default)]
@@ -77,45 +70,6 @@ type Hosts = HashMap<(&'static str, Option<String>), (Slot, Duration)>;
 
 /// Permit for one download. Its reference count is the number of permits of its host, plus one.
 pub(super) type Slot = Arc<()>;
-
-#[derive(Debug, thiserror::Error)]
-#[error("the address is not public; an operator can allow it in `media.allowed_networks`")]
-struct Refused;
-
-/// The rule for addresses. As the resolver of the client, it checks exactly those that the client connects to.
-struct AddressPolicy(Arc<ImageSettings>);
-
-impl Resolve for AddressPolicy {
-    fn resolve(&self, name: Name) -> Resolving {
-        let settings = Arc::clone(&self.0);
-        Box::pin(async move {
-            let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
-            let allowed = found.filter(|it| is_allowed(it.ip(), &settings.allowed_networks));
-            let allowed: Vec<_> = allowed.collect();
-            if allowed.is_empty() {
-                return Err(Refused.into());
-            }
-            Ok(Box::new(allowed.into_iter()) as _)
-        })
-    }
-}
-
-fn is_allowed(address: IpAddr, allowed: &[IpNet]) -> bool {
-    static REFUSED: LazyLock<Vec<IpNet>> = LazyLock::new(|| {
-        let parse = |network: &str| network.parse().expect("a valid network");
-        NOT_PUBLIC.split(' ').map(parse).collect()
-    });
-    let address = match address.to_canonical() {
-        // NAT64, the only way from an IPv6 network to IPv4 hosts.
-        IpAddr::V6(v6) if v6.segments()[..6] == [0x64, 0xff9b, 0, 0, 0, 0] => {
-            let [.., a, b, c, d] = v6.octets();
-            Ipv4Addr::new(a, b, c, d).into()
-        }
-        other => other,
-    };
-    let contains = |network: &IpNet| network.contains(&address);
-    allowed.iter().any(contains) || !REFUSED.iter().any(contains)
-}
 
 impl Images {
     /// Takes a slot for the host of `url`. Each `purpose` has its own, so that the jobs of an import do not lock out requests.
@@ -193,11 +147,8 @@ impl Images {
             let ("http" | "https", Some(host)) = (url.scheme(), url.host_str()) else {
                 return Err(BadUrl("a URL must begin with http:// or https://".into()));
             };
-            // An address does not reach the resolver. `Url` has normalized spellings such as `0x7f.1`.
-            let address = host.trim_matches(['[', ']']).parse();
-            if address.is_ok_and(|it| !is_allowed(it, &self.settings.allowed_networks)) {
-                return Err(BadUrl(describe(&url, Refused)));
-            }
+            let checked = self.settings.addresses.check(&url);
+            checked.map_err(|refused| BadUrl(describe(&url, refused)))?;
             // A slot covers neither the target of a redirect nor a pause that began after it was taken.
             let now = clock.monotonic();
             if let Some(end) = self.downloads.paused_until(host, now) {
@@ -227,11 +178,9 @@ impl Images {
     }
 
     fn client(&self) -> reqwest::Result<Client> {
-        // A proxy would resolve names itself, and so bypass the policy.
         let builder = || {
-            stanchion_http_client::direct()
-                .dns_resolver(Arc::new(AddressPolicy(Arc::clone(&self.settings))))
-                .redirect(redirect::Policy::none())
+            let client = self.settings.addresses.client();
+            client
                 .pool_idle_timeout(Duration::from_secs(5))
                 .user_agent(concat!("Stanchion/", env!("CARGO_PKG_VERSION")))
         };
@@ -256,18 +205,4 @@ fn failed(url: &Url, error: reqwest::Error) -> ShopError {
 fn describe(url: &Url, reason: impl std::fmt::Display) -> String {
     let origin = url.origin().ascii_serialization();
     format!("cannot download {origin}{}: {reason}", url.path())
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn only_public_and_allowed_addresses_are_used() {
-        let allowed = "1.1.1.1 10.1.2.3 ::ffff:10.1.2.3 2606:4700::1 64:ff9b::1.1.1.1";
-        let refused = "0.0.0.0 10.0.0.1 100.64.0.1 169.254.169.254 172.31.0.1 192.168.0.1 224.0.0.1 255.255.255.255 :: ::1 ::10.0.0.1 \
-            ::ffff:127.0.0.1 64:ff9b::10.0.0.1 64:ff9b:1::1 2002:7f00:1:: 2001::1 fd00:ec2::254 fe80::1 ff02::1";
-        let networks = ["10.1.2.0/24".parse().unwrap()];
-        let is_allowed = |it: &&str| super::is_allowed(it.parse().unwrap(), &networks);
-        assert_eq!(allowed.split(' ').find(|it| !is_allowed(it)), None);
-        assert_eq!(refused.split(' ').find(is_allowed), None);
-    }
 }

@@ -2,7 +2,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use ipnet::IpNet;
+use stanchion_http_client::AddressPolicy;
 use stanchion_kernel::settings::variables;
 use stanchion_media::{Encoding, ImageLimits, Pipeline, Recipe};
 use stanchion_store::objects::Inbox;
@@ -35,8 +35,8 @@ pub struct ImageSettings {
     pub collect: bool,
     /// Files for `image.import`.
     pub inbox: Option<Inbox>,
-    /// Networks from which images are downloaded although they are not public.
-    pub allowed_networks: Vec<IpNet>,
+    /// Addresses from which images are downloaded.
+    pub addresses: AddressPolicy,
     /// Largest number of concurrent downloads from all hosts, for the jobs of this process and for its requests each.
     pub download_slots: usize,
 }
@@ -77,7 +77,7 @@ impl ImageSettings {
             grace: Duration::from_secs(section.collect_grace_seconds),
             collect: section.collect,
             inbox: inbox.transpose().context("cannot open `media.inbox`")?,
-            allowed_networks: section.allowed_networks.clone(),
+            addresses: AddressPolicy::new(&section.allowed_networks, "media.allowed_networks"),
             download_slots: 32,
         })
     }
