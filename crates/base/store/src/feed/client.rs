@@ -1,9 +1,10 @@
 use serde::{Deserialize, Serialize};
+use stanchion_kernel::Timestamp;
 
 use super::position::{Position, Transactions};
 use super::tail::read;
-use super::{Entry, Read, Start, position_at};
-use crate::{Cursors, Store, StoreError};
+use super::{Entry, Read, Start, poll_postgres, poll_sqlite, position_at};
+use crate::{Backend, Cursors, Store, StoreError};
 
 /// Purpose of the key for cursors.
 const CURSOR_CONTEXT: &str = "stanchion 2026-12 change feed cursor check";
@@ -45,6 +46,19 @@ impl Store {
     /// [`StoreError::ReadOnly`] on a standby, and other errors of the database.
     pub async fn newest_change(&self) -> Result<ClientPosition, StoreError> {
         position_at(self, Start::Now).await.map(ClientPosition)
+    }
+
+    /// Returns a position before all changes in the feed that were made at `time` or later. A few earlier ones can follow it too.
+    ///
+    /// It reads the whole feed, because an index on the time would slow down every write for the sake of a rare call.
+    pub async fn position_before(&self, time: Timestamp) -> Result<ClientPosition, StoreError> {
+        // This position comes first, so that it is before the changes that the next query does not see.
+        let newest = position_at(self, Start::Now).await?;
+        let position = match self.backend() {
+            Backend::Sqlite(sqlite) => poll_sqlite::rewind(sqlite, newest, time).await?,
+            Backend::Postgres(postgres) => poll_postgres::rewind(postgres, newest, time).await?,
+        };
+        Ok(ClientPosition(position))
     }
 
     /// Reads up to `limit` changes after a position; `None` if some may be missing, because they were pruned, or because the

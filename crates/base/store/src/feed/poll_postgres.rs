@@ -20,6 +20,7 @@ use crate::{Postgres, Store, StoreError};
 const FIRST_PAGE: &str = include_str!("first_page_postgres.sql");
 const NEXT_PAGE: &str = include_str!("next_page_postgres.sql");
 const LEFT_OUT: &str = include_str!("left_out_postgres.sql");
+const FIRST_SINCE: &str = "SELECT min(xid::text::bigint) FROM stanchion_store.feed WHERE at >= $1";
 const HAS_TIMELINE: &str = "SELECT stanchion_store.timeline() IS NOT NULL";
 
 /// State of the feed, which each row of the first page contains.
@@ -120,6 +121,22 @@ pub(super) async fn start(
         seen,
         reading: None,
     })
+}
+
+/// Moves a position back before the transactions with entries since `time`.
+pub(super) async fn rewind(
+    postgres: &Postgres,
+    mut position: Position,
+    time: Timestamp,
+) -> Result<Position, StoreError> {
+    let query = sqlx::query_scalar(FIRST_SINCE).bind(time.to_datetime());
+    let query = query.fetch_one(postgres.pool());
+    let first: Option<i64> = postgres.timed("feed_rewind", query).await?;
+    let first = first.map(i64::unsigned_abs);
+    if let Some(first) = first.filter(|first| *first < position.transactions().next) {
+        position.seen.snapshot = until(&position.seen.snapshot, first - 1).unwrap_or_default();
+    }
+    Ok(position)
 }
 
 async fn state(postgres: &Postgres, seen: &Seen) -> Result<State, StoreError> {

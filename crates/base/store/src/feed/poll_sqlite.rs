@@ -1,4 +1,4 @@
-use rusqlite::{Connection, Row};
+use rusqlite::{Connection, OptionalExtension as _, Row};
 use stanchion_kernel::{Timestamp, Uuid};
 
 use super::position::{Newest, Position, Seen, Start, incarnation};
@@ -7,6 +7,9 @@ use crate::{Sqlite, StoreError};
 
 const STATE: &str = include_str!("state_sqlite.sql");
 const POLL: &str = "SELECT seq, topic, key, version, kind, state, at_us FROM stanchion_store_feed WHERE seq > ?1 ORDER BY seq LIMIT ?2";
+/// The entry before the first one since `?1`, and its time unless it was pruned.
+const BEFORE_TIME: &str = "SELECT first.seq - 1, coalesce((SELECT at_us FROM stanchion_store_feed WHERE seq = first.seq - 1), 0)
+    FROM stanchion_store_feed AS first WHERE first.at_us >= ?1 ORDER BY first.seq LIMIT 1";
 
 struct State {
     instance: Uuid,
@@ -49,6 +52,24 @@ pub(super) async fn start(sqlite: &Sqlite, start: Start) -> Result<Position, Sto
         },
     };
     Ok(position(state.instance, newest))
+}
+
+/// Moves a position back before the entries since `time`.
+pub(super) async fn rewind(
+    sqlite: &Sqlite,
+    mut position: Position,
+    time: Timestamp,
+) -> Result<Position, StoreError> {
+    let read = move |connection: &Connection| -> Result<Option<(i64, i64)>, StoreError> {
+        let found = connection.query_row(BEFORE_TIME, [time.as_micros()], |row| row.try_into());
+        Ok(found.optional()?)
+    };
+    if let Some((seq, at_us)) = sqlite.read("feed_rewind", read).await?
+        && seq < position.seen.newest.seq
+    {
+        position.seen.newest = Newest { seq, at_us };
+    }
+    Ok(position)
 }
 
 fn position(instance: Uuid, newest: Newest) -> Position {
