@@ -21,7 +21,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use stanchion_console::ConsoleSection;
-use stanchion_events::{PlanConfig, SourceSection, SubscriptionSection};
+use stanchion_events::{PlanConfig, SourceSection, SubscriptionSection, WebhooksSection};
 use stanchion_jobs_api::{JobsSection, OwnKinds};
 use stanchion_kernel::settings::{Key, ServerUrl, redact};
 use stanchion_limits_api::LimiterSection;
@@ -75,6 +75,8 @@ pub struct Config {
     pub sources: BTreeMap<String, SourceSection>,
     /// Destinations of events, by name.
     pub subscriptions: BTreeMap<String, SubscriptionSection>,
+    /// Subscriptions that are created through the API.
+    pub webhooks: WebhooksSection,
     /// Logs and traces.
     pub telemetry: TelemetrySection,
     /// Warnings about the file, and about timeouts that were shortened.
@@ -116,6 +118,7 @@ impl Config {
         PlanConfig {
             sources: &self.sources,
             subscriptions: &self.subscriptions,
+            webhooks: &self.webhooks,
             inbox: self.media.inbox.as_ref().map(ServerUrl::reveal),
             console: self.incident.console_url.as_ref().map(ServerUrl::reveal),
             own_kinds,
@@ -160,6 +163,7 @@ pub fn keys() -> impl Iterator<Item = &'static Key> {
         ConsoleSection::KEYS,
         SourceSection::KEYS,
         SubscriptionSection::KEYS,
+        WebhooksSection::KEYS,
         TelemetrySection::KEYS,
     ]
     .into_iter()

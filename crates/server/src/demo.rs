@@ -3,6 +3,7 @@
 pub(crate) mod fill;
 pub(crate) mod images;
 mod product;
+pub(crate) mod receiver;
 mod vocabulary;
 
 use stanchion_kernel::Entropy;

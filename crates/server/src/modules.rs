@@ -99,7 +99,8 @@ pub struct Startup {
     pub draining: Draining,
     /// Schedule of the drill; `None` disables drills.
     pub drill: Option<watch::Sender<Drill>>,
-    events: Plan,
+    /// The sources and subscriptions of the configuration.
+    pub events: Plan,
     local_buckets: Arc<dyn Backend>,
 }
 
@@ -145,6 +146,7 @@ impl Modules {
         let events = Events::open(host, &jobs, startup.events).await?;
         let queues = shop.work()?.queues;
         let queues = queues.iter().flat_map(|queue| queue.as_str().parse());
+        let (queues, named) = (Vec::from_iter(queues.map(Switch::Queue)), events.clone());
         let (cache, search) = (shop.products.cache().clone(), shop.search.clone());
         let ops = OpsConfig {
             incident: config.incident.clone(),
@@ -154,7 +156,7 @@ impl Modules {
             draining: startup.draining,
             drill: startup.drill,
             directories: config.directories(),
-            switches: queues.map(Switch::Queue).chain(events.switches()).collect(),
+            switches: Arc::new(move || queues.iter().cloned().chain(named.switches()).collect()),
             migrations: &MIGRATIONS,
             can_serve_from_cache: Arc::new(move || cache.can_serve()),
             progress: Arc::new(move || search.readiness_blocker()),

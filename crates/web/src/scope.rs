@@ -33,6 +33,8 @@ pub enum Scope {
     LimitsAdmin,
     /// Read the change feed.
     ChangesRead,
+    /// Create and change webhooks, read their logs and replay their events.
+    SubscriptionsAdmin,
     /// Read `/metrics`.
     MetricsRead,
     /// Send telemetry over OTLP, and alerts.
@@ -62,6 +64,7 @@ impl Scope {
         Self::LimitsCheck,
         Self::LimitsAdmin,
         Self::ChangesRead,
+        Self::SubscriptionsAdmin,
         Self::MetricsRead,
         Self::TelemetryWrite,
         Self::TelemetryPeer,
@@ -82,6 +85,7 @@ impl Scope {
             Self::LimitsCheck => "limits:check",
             Self::LimitsAdmin => "limits:admin",
             Self::ChangesRead => "changes:read",
+            Self::SubscriptionsAdmin => "subscriptions:admin",
             Self::MetricsRead => "metrics:read",
             Self::TelemetryWrite => "telemetry:write",
             Self::TelemetryPeer => "telemetry:peer",

@@ -98,6 +98,10 @@ impl Address {
         }
     }
 
+    pub(crate) fn is_exchange(&self) -> bool {
+        matches!(self.target, Target::Exchange(_))
+    }
+
     pub(crate) async fn receiver(
         &self,
         settings: &Settings,

@@ -2,9 +2,10 @@
 
 use std::fmt;
 
+use stanchion_http_client::AddressPolicy;
 use stanchion_kernel::settings::redact;
 
-use crate::{BrokerError, Receiver, Sender, Settings, webhook};
+use crate::{BrokerError, Receiver, Sender, Settings, Webhook, webhook};
 
 /// A queue, exchange, topic or webhook. Its `Display` and `Debug` forms contain no secret.
 #[derive(Clone)]
@@ -68,6 +69,46 @@ impl Endpoint {
         }
     }
 
+    /// Whether this is an exchange of RabbitMQ, which routes events by their type.
+    pub fn is_exchange(&self) -> bool {
+        #[cfg(feature = "amqp")]
+        if let Address::Amqp(address) = &self.address {
+            return address.is_exchange();
+        }
+        false
+    }
+
+    /// Checks the address of a webhook if its URL contains one. The addresses of a name are checked at each connection.
+    pub fn check_address(&self, policy: &AddressPolicy) -> Result<(), BrokerError> {
+        match &self.address {
+            Address::Webhook(url) => policy
+                .check(url)
+                .map_err(|refused| BrokerError::Config(refused.to_string())),
+            #[cfg(any(feature = "amqp", feature = "kafka", feature = "sqs"))]
+            _ => Ok(()),
+        }
+    }
+
+    /// Prepares the requests to a webhook, without sending one. A URL from an API caller needs a `policy`.
+    ///
+    /// # Errors
+    /// [`BrokerError::Config`] for a broker, and for an address that the policy refuses.
+    pub fn webhook(
+        &self,
+        settings: &Settings,
+        policy: Option<&AddressPolicy>,
+    ) -> Result<Webhook, BrokerError> {
+        policy.map_or(Ok(()), |policy| self.check_address(policy))?;
+        match &self.address {
+            Address::Webhook(url) => Webhook::new(url, settings, policy),
+            #[cfg(any(feature = "amqp", feature = "kafka", feature = "sqs"))]
+            _ => Err(BrokerError::Config(format!(
+                "`{}` needs the URL of a webhook",
+                settings.name
+            ))),
+        }
+    }
+
     /// Connects, and checks the credentials and the queue or topic. Takes no message.
     pub async fn receiver(&self, settings: &Settings) -> Result<Box<dyn Receiver>, BrokerError> {
         match &self.address {
@@ -77,14 +118,11 @@ impl Endpoint {
             Address::Kafka(address) => address.receiver(settings).await,
             #[cfg(feature = "sqs")]
             Address::Sqs(address) => address.receiver(settings).await,
-            Address::Webhook(_) => Err(BrokerError::Config(format!(
-                "`{}` needs the URL of a broker",
-                settings.name
-            ))),
+            Address::Webhook(_) => Err(no_broker(settings)),
         }
     }
 
-    /// Connects, and checks the credentials and the exchange, queue or topic. A webhook gets no request before its first event.
+    /// Connects, and checks the credentials and the exchange, queue or topic.
     pub async fn sender(&self, settings: &Settings) -> Result<Box<dyn Sender>, BrokerError> {
         match &self.address {
             #[cfg(feature = "amqp")]
@@ -93,18 +131,22 @@ impl Endpoint {
             Address::Kafka(address) => address.sender(settings).await,
             #[cfg(feature = "sqs")]
             Address::Sqs(address) => address.sender(settings).await,
-            Address::Webhook(url) => Ok(Box::new(webhook::Webhook::new(url, settings)?)),
+            Address::Webhook(_) => Err(no_broker(settings)),
         }
     }
 
     /// Checks a destination without sending an event. A webhook gets a `HEAD` request, and may respond with any status.
     pub async fn check_destination(&self, settings: &Settings) -> Result<(), BrokerError> {
         match &self.address {
-            Address::Webhook(url) => webhook::Webhook::new(url, settings)?.reach().await,
+            Address::Webhook(url) => Webhook::new(url, settings, None)?.reach().await,
             #[cfg(any(feature = "amqp", feature = "kafka", feature = "sqs"))]
             _ => self.sender(settings).await.map(drop),
         }
     }
+}
+
+fn no_broker(settings: &Settings) -> BrokerError {
+    BrokerError::Config(format!("`{}` needs the URL of a broker", settings.name))
 }
 
 fn unsupported(scheme: &str) -> BrokerError {

@@ -50,6 +50,9 @@ pub enum BrokerError {
     /// The destination works, but has refused one event. The connection stays usable.
     #[error("{0}")]
     Rejected(String),
+    /// Like `Rejected`, for an event that no queue of RabbitMQ takes.
+    #[error("{0}")]
+    Unroutable(String),
 }
 
 /// A connection that receives the messages of one queue or topic.
@@ -71,13 +74,13 @@ pub trait Receiver: Send {
     async fn close(self: Box<Self>);
 }
 
-/// A connection that sends events to one destination. Every call has a timeout.
+/// A connection that sends events to one queue, exchange or topic. Every call has a timeout.
 #[async_trait]
 pub trait Sender: Send {
     /// Returns the largest number of events for one [`Sender::send`].
     fn batch_size(&self) -> usize;
 
     /// Sends events with different keys, in any order, and returns one result for each. `Ok` means that the destination has confirmed
-    /// the event. After any error but [`BrokerError::Rejected`], drop the sender.
+    /// the event. After any error but [`BrokerError::Rejected`] and [`BrokerError::Unroutable`], drop the sender.
     async fn send(&mut self, events: &[Event]) -> Vec<Result<(), BrokerError>>;
 }

@@ -1,7 +1,7 @@
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ring::hmac;
-use stanchion_kernel::Clock;
+use stanchion_kernel::{Clock, Timestamp};
 
 use crate::BrokerError;
 
@@ -20,7 +20,10 @@ pub struct Settings {
 
 /// A key that signs webhooks with HMAC-SHA256.
 #[derive(Clone, Debug)]
-pub struct SigningKey(hmac::Key);
+pub struct SigningKey {
+    key: hmac::Key,
+    expires_at: Option<Timestamp>,
+}
 
 impl SigningKey {
     /// Reads a secret: `whsec_` and 24 to 64 bytes in Base64.
@@ -28,15 +31,26 @@ impl SigningKey {
         let encoded = secret.strip_prefix("whsec_");
         let bytes = encoded.and_then(|encoded| BASE64_STANDARD.decode(encoded).ok());
         match bytes.filter(|bytes| (24..=64).contains(&bytes.len())) {
-            Some(bytes) => Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, &bytes))),
+            Some(bytes) => Ok(Self {
+                key: hmac::Key::new(hmac::HMAC_SHA256, &bytes),
+                expires_at: None,
+            }),
             None => Err(BrokerError::Config(
                 "a secret is `whsec_` and 24 to 64 bytes in Base64; create one with `echo whsec_$(openssl rand -base64 32)`".to_owned(),
             )),
         }
     }
 
-    pub(crate) fn sign(&self, content: &str) -> String {
-        let signature = hmac::sign(&self.0, content.as_bytes());
-        format!("v1,{}", BASE64_STANDARD.encode(signature))
+    /// Sets the time from which the key signs nothing, for the old key of a rotation.
+    #[must_use]
+    pub fn until(self, expires_at: Option<Timestamp>) -> Self {
+        Self { expires_at, ..self }
+    }
+
+    pub(crate) fn sign(&self, content: &str, now: Timestamp) -> Option<String> {
+        self.expires_at.is_none_or(|end| now < end).then(|| {
+            let signature = hmac::sign(&self.key, content.as_bytes());
+            format!("v1,{}", BASE64_STANDARD.encode(signature))
+        })
     }
 }

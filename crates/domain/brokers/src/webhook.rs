@@ -3,48 +3,71 @@
 use std::error::Error;
 use std::time::Duration;
 
-use async_trait::async_trait;
-use futures_util::future::join_all;
 use reqwest::{Client, Response, header, redirect};
+use stanchion_http_client::AddressPolicy;
 use stanchion_kernel::Clock;
+use stanchion_kernel::settings::Secret;
 use url::Url;
 
-use crate::{BrokerError, CONTENT_TYPE, Event, Sender, Settings, SigningKey};
+use crate::{BrokerError, CONTENT_TYPE, Event, Settings, SigningKey};
 
-/// Number of concurrent requests to one endpoint.
-const CONCURRENCY: usize = 8;
-const TIMEOUT: Duration = Duration::from_secs(15);
 /// Size up to which a response is read, so that its connection can be used again.
 const MAX_RESPONSE_BYTES: usize = 64 * 1024;
+/// Number of characters at the start of a response that a [`Reply`] keeps.
+const KEPT_CHARS: usize = 500;
 
 pub(crate) fn parse(url: &str) -> Result<Url, BrokerError> {
     Url::parse(url).map_err(|error| BrokerError::Config(format!("the URL is invalid: {error}")))
 }
 
-pub(crate) struct Webhook {
+/// An HTTP endpoint for events. Any number of requests can run at once, and share its connections.
+pub struct Webhook {
     client: Client,
     url: Url,
     keys: Vec<SigningKey>,
     clock: Clock,
 }
 
-#[async_trait]
-impl Sender for Webhook {
-    fn batch_size(&self) -> usize {
-        CONCURRENCY
-    }
+/// The response of a webhook.
+#[derive(Clone, Debug)]
+pub struct Reply {
+    /// HTTP status.
+    pub status: u16,
+    /// The wait that a `Retry-After` header asks for, at most an hour.
+    pub retry_after: Option<Duration>,
+    /// The first 500 characters of the body, without the path, the query and the password of the URL.
+    pub body: String,
+}
 
-    async fn send(&mut self, events: &[Event]) -> Vec<Result<(), BrokerError>> {
-        join_all(events.iter().map(|event| self.post(event))).await
+impl Reply {
+    /// Returns whether the status confirms the event, blames the event, or says that the endpoint cannot take any.
+    pub fn result(&self) -> Result<(), BrokerError> {
+        let message = || format!("the endpoint has responded with {}", self.status);
+        match self.status {
+            200..300 => Ok(()),
+            408 | 410 | 429 | 502..=504 => Err(BrokerError::Unavailable(message())),
+            _ => Err(BrokerError::Rejected(message())),
+        }
     }
 }
 
 impl Webhook {
-    pub(crate) fn new(url: &Url, settings: &Settings) -> Result<Self, BrokerError> {
-        let client = stanchion_http_client::for_url(url.as_str())
+    /// Time in which an endpoint should respond.
+    pub const TIMEOUT: Duration = Duration::from_secs(15);
+
+    pub(crate) fn new(
+        url: &Url,
+        settings: &Settings,
+        policy: Option<&AddressPolicy>,
+    ) -> Result<Self, BrokerError> {
+        let client = match policy {
+            Some(policy) => policy.client(),
+            None => stanchion_http_client::for_url(url.as_str()),
+        };
+        let client = client
             .redirect(redirect::Policy::none())
             .user_agent(concat!("Stanchion/", env!("CARGO_PKG_VERSION")))
-            .timeout(TIMEOUT);
+            .timeout(Self::TIMEOUT);
         // A machine without root certificates can still send plain HTTP.
         let client = match url.scheme() {
             "http" => client.tls_certs_only([]),
@@ -63,42 +86,48 @@ impl Webhook {
         response.map(drop).map_err(unavailable)
     }
 
-    /// Signs each attempt with the present time, because receivers reject a timestamp that is five minutes old.
-    async fn post(&self, event: &Event) -> Result<(), BrokerError> {
-        let timestamp = self.clock.now().as_micros() / 1_000_000;
+    /// Sends an event. Each attempt is signed with the present time, because receivers reject a timestamp that is five minutes old.
+    ///
+    /// # Errors
+    /// [`BrokerError::Unavailable`] if there is no response within `timeout`.
+    pub async fn post(&self, event: &Event, timeout: Duration) -> Result<Reply, BrokerError> {
+        let now = self.clock.now();
+        let timestamp = now.as_micros() / 1_000_000;
         let content = format!("{}.{timestamp}.{}", event.id, event.body);
-        let signatures: Vec<_> = self.keys.iter().map(|key| key.sign(&content)).collect();
-        let request = self.client.post(self.url.clone());
+        let signatures = self.keys.iter().filter_map(|key| key.sign(&content, now));
+        let request = self.client.post(self.url.clone()).timeout(timeout);
         let request = match self.keys.is_empty() {
             true => request.header(header::CONTENT_TYPE, "application/json"),
             false => request
                 .header(header::CONTENT_TYPE, CONTENT_TYPE)
                 .header("webhook-id", &event.id)
                 .header("webhook-timestamp", timestamp)
-                .header("webhook-signature", signatures.join(" ")),
+                .header("webhook-signature", Vec::from_iter(signatures).join(" ")),
         };
-        let response = request
-            .body(event.body.clone())
-            .send()
-            .await
-            .map_err(unavailable)?;
-        let status = response.status();
-        discard(response).await;
-        let message = || format!("the endpoint has responded with {status}");
-        match status.as_u16() {
-            200..300 => Ok(()),
-            408 | 429 | 502..=504 => Err(BrokerError::Unavailable(message())),
-            _ => Err(BrokerError::Rejected(message())),
-        }
+        let response = request.body(event.body.clone()).send().await;
+        let response = response.map_err(unavailable)?;
+        let now = self.clock.now().to_datetime().into();
+        Ok(Reply {
+            status: response.status().as_u16(),
+            retry_after: stanchion_http_client::retry_after(response.headers(), now),
+            body: self.start_of(response).await,
+        })
     }
-}
 
-async fn discard(mut response: Response) {
-    let mut bytes = 0;
-    while bytes < MAX_RESPONSE_BYTES
-        && let Ok(Some(chunk)) = response.chunk().await
-    {
-        bytes += chunk.len();
+    /// Reads a response. Error pages often repeat the URL, as in `Cannot POST /hooks/SECRET`.
+    async fn start_of(&self, mut response: Response) -> String {
+        let mut bytes = Vec::new();
+        while bytes.len() < MAX_RESPONSE_BYTES
+            && let Ok(Some(chunk)) = response.chunk().await
+        {
+            bytes.extend_from_slice(&chunk);
+        }
+        let url = &self.url;
+        let secrets = [url.query(), Some(url.path()), url.password()];
+        let secrets = secrets.into_iter().flatten().filter(|it| it.len() > 1);
+        let text = String::from_utf8_lossy(&bytes).into_owned();
+        let text = secrets.fold(text, |text, secret| text.replace(secret, Secret::HIDDEN));
+        text.chars().take(KEPT_CHARS).collect()
     }
 }
 

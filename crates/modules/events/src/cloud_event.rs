@@ -7,11 +7,15 @@ use stanchion_incident::backend::TOPIC as INCIDENT_TOPIC;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, Entry, Kind};
 use stanchion_store::{Store, StoreError};
+use stanchion_web::Problem;
+use stanchion_web::auth::{Caller, Scope, forbidden};
 
-use crate::{EventFormat, SettingsError, slack};
+use crate::status::clip;
+use crate::{EventFormat, slack};
 
 pub(crate) const JOB_DEAD: &str = "job.dead";
 const GAP: &str = "feed.gap";
+const TEST: &str = "subscription.test";
 
 /// The condition under which a change of a topic is an event of a type.
 enum When {
@@ -65,13 +69,36 @@ const TYPES: [(&str, &str, When); 17] = [
     ("incident.resolved", INCIDENT_TOPIC, When::State("resolved")),
 ];
 
+/// Returns the scope that the events of a type require. Names of categories include the hidden ones.
+fn scope(r#type: &str) -> Option<Scope> {
+    Some(match r#type.split_once('.')?.0 {
+        "feed" => return None,
+        "product" | "image" => Scope::CatalogRead,
+        "category" => Scope::CatalogWrite,
+        "stock" | "reservation" => Scope::StockRead,
+        "job" => Scope::JobsRead,
+        _ => Scope::Ops,
+    })
+}
+
 /// The event types of a subscription.
 pub(crate) struct Types(Vec<&'static str>);
 
 impl Types {
+    pub(crate) fn all() -> Self {
+        Self(TYPES.iter().map(|(name, ..)| *name).chain([GAP]).collect())
+    }
+
+    /// Reads stored names, and ignores those that only a later release knows.
+    pub(crate) fn known(names: &[String]) -> Self {
+        let mut types = Self::all();
+        types.0.retain(|known| names.iter().any(|it| it == known));
+        types
+    }
+
     /// Reads names such as `stock.out`, `product.*` and `*`.
-    pub(crate) fn new(patterns: &[String]) -> Result<Self, SettingsError> {
-        let all = TYPES.iter().map(|(name, ..)| *name).chain([GAP]);
+    pub(crate) fn new(patterns: &[String]) -> Result<Self, String> {
+        let all = Self::all().0.into_iter();
         let matches = |pattern: &str, name: &str| match pattern.strip_suffix('*') {
             Some(prefix) => {
                 (prefix.is_empty() || prefix.ends_with('.')) && name.starts_with(prefix)
@@ -82,10 +109,10 @@ impl Types {
         let unknown: Vec<_> = patterns.iter().filter(|it| !is_known(it)).collect();
         if patterns.is_empty() || !unknown.is_empty() {
             let all = all.collect::<Vec<_>>().join(", ");
-            let reason = format!(
-                "{unknown:?} matches no event; list one or more of {all}, or patterns such as `product.*`"
-            );
-            return Err(SettingsError::new("types", reason));
+            return Err(format!(
+                "{} matches no event; list one or more of {all}, or patterns such as `product.*`",
+                clip(format_args!("{unknown:?}"))
+            ));
         }
         let is_wanted =
             |name: &&str| *name == GAP || patterns.iter().any(|pattern| matches(pattern, name));
@@ -94,6 +121,30 @@ impl Types {
 
     pub(crate) fn names(&self) -> Vec<String> {
         self.0.iter().map(ToString::to_string).collect()
+    }
+
+    pub(crate) fn contains(&self, r#type: &str) -> bool {
+        self.0.contains(&r#type)
+    }
+
+    /// Checks that a caller has the scopes of all these types.
+    pub(crate) fn authorize(&self, caller: &Caller) -> Result<(), Problem> {
+        let needed = Vec::from_iter(self.0.iter().filter_map(|it| scope(it)));
+        let is_missing = |it: &Scope| needed.contains(it) && !caller.scopes.allows(*it);
+        let missing = Vec::from_iter(Scope::ALL.into_iter().filter(is_missing));
+        let Some(first) = missing.first() else {
+            return Ok(());
+        };
+        let names = Vec::from_iter(missing.iter().map(|it| it.as_str())).join(", ");
+        Err(forbidden(*first).detail(format!("the event types also require the scopes {names}")))
+    }
+
+    /// Like [`Types::authorize`], for actions that reveal no event. An operator must be able to see and stop every subscription.
+    pub(crate) fn authorize_unless_operator(&self, caller: &Caller) -> Result<(), Problem> {
+        match caller.scopes.allows(Scope::Ops) {
+            true => Ok(()),
+            false => self.authorize(caller),
+        }
     }
 
     /// Returns the type of a change if it is one of these.
@@ -142,6 +193,11 @@ impl Encoder {
     pub(crate) fn gap(&self, incarnation: u64, at: Timestamp) -> Event {
         let id = format!("{incarnation:016x}-gap-{}", at.as_micros());
         self.event(id, GAP, "feed", at, &json!({}))
+    }
+
+    /// Creates the event with which a caller tries a webhook.
+    pub(crate) fn test(&self, id: Uuid, subscription: &str, at: Timestamp) -> Event {
+        self.event(format!("test-{id}"), TEST, subscription, at, &json!({}))
     }
 
     fn event(&self, id: String, r#type: &str, key: &str, at: Timestamp, data: &Value) -> Event {

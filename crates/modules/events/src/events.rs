@@ -7,38 +7,38 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use stanchion_brokers::{BrokerError, Settings, SigningKey};
 use stanchion_guard::{Name, Switch};
-use stanchion_jobs::Jobs;
-use stanchion_jobs_api::{JobsApi, OwnKinds};
+use stanchion_http_client::AddressPolicy;
+use stanchion_jobs::{Jobs, QueueName};
+use stanchion_jobs_api::{Duty, JobsApi, OwnKinds, Work};
 use stanchion_kernel::Clock;
 use stanchion_kernel::settings::variables;
 use stanchion_store::StoreError;
 use stanchion_web::Host;
-use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::cloud_event::{Encoder, Types};
-use crate::settings::endpoint;
+use crate::handlers::EVENTS_QUEUE;
+use crate::registry::{Registry, Rules};
+use crate::settings::{DEFAULT_WINDOW, endpoint};
 use crate::source::Source;
-use crate::subscription::Subscription;
+use crate::subscription::Spec;
 use crate::{
     Decoder, EventFormat, SettingsError, SourceSection, SourceStatus, SubscriptionSection,
-    SubscriptionStatus,
+    WebhooksSection,
 };
 
 /// Interval at which loops read their switches, which are in memory.
 pub(crate) const PAUSE_POLL: Duration = Duration::from_millis(100);
 /// Time after a stop in which a source may acknowledge its last batch, and a subscription may save its cursor.
 const STOP_GRACE: Duration = Duration::from_secs(3);
-/// Number of concurrent `event.deliver` jobs of a subscription on one server.
-const MAX_RETRIES: usize = 8;
 
 /// Sources and subscriptions whose settings are valid.
-#[derive(Default)]
 pub struct Plan {
     sources: Vec<Source>,
-    subscriptions: Vec<Subscription>,
+    subscriptions: Vec<Arc<Spec>>,
+    rules: Rules,
 }
 
 /// The settings that a [`Plan`] depends on.
@@ -47,6 +47,8 @@ pub struct PlanConfig<'a> {
     pub sources: &'a BTreeMap<String, SourceSection>,
     /// `[subscriptions]`.
     pub subscriptions: &'a BTreeMap<String, SubscriptionSection>,
+    /// `[webhooks]`.
+    pub webhooks: &'a WebhooksSection,
     /// The URL in `media.inbox`.
     pub inbox: Option<&'a str>,
     /// The URL in `incident.console_url`.
@@ -76,18 +78,34 @@ impl Plan {
                 "it must not contain credentials, a query, a fragment or spaces",
             ));
         }
-        let mut plan = Self::default();
+        let allowed = &config.webhooks.allowed_networks;
+        let mut plan = Self {
+            sources: Vec::new(),
+            subscriptions: Vec::new(),
+            rules: Rules {
+                policy: AddressPolicy::new(allowed, "webhooks.allowed_networks"),
+                own_receiver: None,
+                console: config
+                    .console
+                    .map(|url| url.trim_end_matches('/').to_owned()),
+            },
+        };
         for (name, section) in config.sources {
             let source = source(section, settings(name), config);
             plan.sources
                 .push(source.map_err(|error| error.within("sources", name))?);
         }
         for (name, section) in config.subscriptions {
-            let subscription = subscription(section, settings(name), config.console);
-            plan.subscriptions
-                .push(subscription.map_err(|error| error.within("subscriptions", name))?);
+            let subscription = subscription(section, settings(name), plan.rules.console.clone());
+            let subscription = subscription.map_err(|error| error.within("subscriptions", name))?;
+            plan.subscriptions.push(Arc::new(subscription));
         }
         Ok(plan)
+    }
+
+    /// Lets webhooks of the API call exactly this URL, although its address is not public. It is for the receiver of a demo server.
+    pub fn allow_own_receiver(&mut self, url: String) {
+        self.rules.own_receiver = Some(url);
     }
 
     /// Connects to every broker and webhook, without taking a message or sending an event. Returns the section of each with the result.
@@ -153,8 +171,8 @@ fn source(
 fn subscription(
     section: &SubscriptionSection,
     settings: Settings,
-    console: Option<&str>,
-) -> Result<Subscription, SettingsError> {
+    console: Option<String>,
+) -> Result<Spec, SettingsError> {
     let endpoint = endpoint(section.url.as_ref().map(|url| &url.0))?;
     let is_slack = section.format == EventFormat::Slack;
     if is_slack && !(endpoint.is_webhook() && section.secrets.is_empty()) {
@@ -167,6 +185,14 @@ fn subscription(
         let reason = "a webhook needs a secret, and a broker has none; create one with `echo whsec_$(openssl rand -base64 32)`";
         return Err(SettingsError::new("secrets", reason));
     }
+    if section.window != DEFAULT_WINDOW && !endpoint.is_webhook() {
+        let reason = "only a webhook has a window; a broker gets batches";
+        return Err(SettingsError::new("window", reason));
+    }
+    if section.drop_unroutable && !endpoint.is_exchange() {
+        let reason = "it needs the URL of a RabbitMQ exchange";
+        return Err(SettingsError::new("drop_unroutable", reason));
+    }
     let keys = section
         .secrets
         .iter()
@@ -174,19 +200,23 @@ fn subscription(
     let signing_keys = keys
         .collect::<Result<_, _>>()
         .map_err(|why| SettingsError::new("secrets", why))?;
-    Ok(Subscription {
+    Ok(Spec {
         name: name(&settings)?,
         endpoint,
         settings: Settings {
             signing_keys,
             ..settings
         },
-        types: Types::new(&section.types)?,
+        types: Types::new(&section.types).map_err(|why| SettingsError::new("types", why))?,
         encoder: Encoder {
             format: section.format,
-            console: console.map(|url| url.trim_end_matches('/').to_owned()),
+            console,
         },
-        retries: Semaphore::new(MAX_RETRIES),
+        window: section.window,
+        drop_unroutable: section.drop_unroutable,
+        policy: None,
+        created_by: None,
+        defect: None,
     })
 }
 
@@ -221,6 +251,7 @@ impl Services {
 #[derive(Clone)]
 pub struct Events {
     plan: Arc<Plan>,
+    pub(crate) registry: Arc<Registry>,
     pub(crate) services: Arc<Services>,
 }
 
@@ -237,20 +268,33 @@ impl Events {
             jobs: jobs_api.jobs.clone(),
             process: jobs_api.worker_name("serve"),
         };
-        for subscription in &plan.subscriptions {
-            subscription.create(&services).await?;
-        }
-        let (plan, services) = (Arc::new(plan), Arc::new(services));
-        Ok(Self { plan, services })
+        let services = Arc::new(services);
+        let registry = Registry::open(&services, &plan.subscriptions, plan.rules.clone()).await?;
+        Ok(Self {
+            plan: Arc::new(plan),
+            registry: Arc::new(registry),
+            services,
+        })
     }
 
-    /// Whether neither a source nor a subscription is configured.
+    /// Whether there is neither a source nor a subscription.
     pub(crate) fn is_empty(&self) -> bool {
-        self.plan.sources.is_empty() && self.plan.subscriptions.is_empty()
+        self.plan.sources.is_empty() && self.registry.all().is_empty()
+    }
+
+    /// Starts the worker for the jobs of this module.
+    pub(crate) fn start_worker(&self) -> anyhow::Result<()> {
+        let work = Work {
+            handlers: self.handlers()?,
+            queues: vec![QueueName::new(EVENTS_QUEUE)?],
+        };
+        let jobs_api = &self.services.jobs_api;
+        jobs_api.start_in_background("events", Duty::Calls, work)
     }
 
     /// Runs each source and subscription in a task of its own. Returns within three seconds of `stop`, even if a broker hangs.
-    pub(crate) async fn run(self, stop: CancellationToken) {
+    /// Without a worker, it starts one for the first subscription.
+    pub(crate) async fn run(self, mut has_worker: bool, stop: CancellationToken) {
         let mut tasks = JoinSet::new();
         for index in 0..self.plan.sources.len() {
             let (events, stop) = (self.clone(), stop.clone());
@@ -265,20 +309,17 @@ impl Events {
                 );
             });
         }
-        for index in 0..self.plan.subscriptions.len() {
-            let (events, stop) = (self.clone(), stop.clone());
-            tasks.spawn(async move {
-                let (subscription, services) =
-                    (&events.plan.subscriptions[index], &events.services);
-                let observe = every(Subscription::OBSERVE_INTERVAL, || {
-                    subscription.observe(services)
-                });
-                tokio::join!(
-                    subscription.run(services, &stop),
-                    stop.run_until_cancelled(observe)
-                );
-            });
-        }
+        let until = stop.clone();
+        tasks.spawn(async move {
+            let ensure_worker = || {
+                if !std::mem::replace(&mut has_worker, true)
+                    && let Err(error) = self.start_worker()
+                {
+                    tracing::error!(%error, "cannot start the worker for `event.deliver`");
+                }
+            };
+            self.registry.run(&until, ensure_worker).await;
+        });
         stop.cancelled().await;
         let _ended_or_aborted = tokio::time::timeout(STOP_GRACE, tasks.join_all()).await;
     }
@@ -292,25 +333,6 @@ impl Events {
             .collect()
     }
 
-    /// Returns the subscriptions, by name.
-    pub async fn subscriptions(&self) -> Result<Vec<SubscriptionStatus>, StoreError> {
-        let mut all = Vec::new();
-        for subscription in &self.plan.subscriptions {
-            all.push(subscription.status(&self.services).await?);
-        }
-        Ok(all)
-    }
-
-    /// Moves a subscription to the present, and returns it; `None` if there is none with this name. Its subscriber gets `feed.gap`
-    /// instead of the waiting events.
-    pub async fn skip(&self, name: &str) -> Result<Option<SubscriptionStatus>, StoreError> {
-        let Some(subscription) = self.subscription(name) else {
-            return Ok(None);
-        };
-        subscription.skip(&self.services).await?;
-        subscription.status(&self.services).await.map(Some)
-    }
-
     /// Returns the switches of the single sources and subscriptions.
     pub fn switches(&self) -> impl Iterator<Item = Switch> {
         let sources = self
@@ -318,27 +340,16 @@ impl Events {
             .sources
             .iter()
             .map(|it| Switch::Source(it.name.clone()));
-        sources.chain(
-            self.plan
-                .subscriptions
-                .iter()
-                .map(|it| Switch::Subscription(it.name.clone())),
-        )
+        let subscriptions = self.registry.all().into_iter();
+        sources.chain(subscriptions.map(|it| Switch::Subscription(it.spec.name.clone())))
     }
 
     pub(crate) fn source(&self, name: &str) -> Option<&Source> {
         self.plan.sources.iter().find(|it| it.settings.name == name)
     }
-
-    pub(crate) fn subscription(&self, name: &str) -> Option<&Subscription> {
-        self.plan
-            .subscriptions
-            .iter()
-            .find(|it| it.settings.name == name)
-    }
 }
 
-async fn every<F: Future>(interval: Duration, work: impl Fn() -> F) {
+pub(crate) async fn every<F: Future>(interval: Duration, work: impl Fn() -> F) {
     loop {
         work().await;
         sleep(interval).await;

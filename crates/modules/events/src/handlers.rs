@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use stanchion_brokers::{Event, Message};
+use stanchion_brokers::{BrokerError, Event, Message};
 use stanchion_jobs::{
     Context, Failure, Handlers, Invalid, Job, JobId, JobsError, NewJob, UniqueScope,
 };
@@ -33,12 +33,17 @@ pub fn job_kinds() -> Vec<OwnKind> {
 const KEPT_BYTES: usize = 32 * 1024;
 /// Delay of an event whose subscription is paused, or busy with other retries.
 const SNOOZE: Duration = Duration::from_secs(10);
+/// Longest delay while the receiver has asked for a pause, which a caller can end early.
+const MAX_SNOOZE: Duration = Duration::from_mins(1);
 
 struct DeliverEvent;
 
 #[derive(Deserialize, Serialize)]
 struct DeliverArgs {
     subscription: String,
+    /// Empty for a configured subscription.
+    #[serde(default)]
+    subscription_id: String,
     id: String,
     r#type: String,
     key: String,
@@ -55,8 +60,9 @@ impl Job for DeliverEvent {
 
     fn unique(args: &DeliverArgs) -> Option<(Vec<u8>, UniqueScope)> {
         Some((
-            format!("{} {}", args.subscription, args.id).into(),
-            UniqueScope::Remembered,
+            format!("{} {} {}", args.subscription, args.subscription_id, args.id).into(),
+            // A replayed event can need a job again.
+            UniqueScope::UnfinishedOrDead,
         ))
     }
 }
@@ -107,11 +113,12 @@ pub(crate) async fn set_aside(
             .is_ok_and(|args: DeliverArgs| args.r#type == JOB_DEAD)
         && job.kind.as_str() == "event.deliver"
     {
-        tracing::warn!(subscription = %subscription.name, job = %id, "dropped the `job.dead` of an undeliverable `job.dead`");
+        tracing::warn!(subscription = %subscription.spec.name, job = %id, "dropped the `job.dead` of an undeliverable `job.dead`");
         return Ok(());
     }
     let args = DeliverArgs {
-        subscription: subscription.name.to_string(),
+        subscription: subscription.spec.name.to_string(),
+        subscription_id: subscription.id().to_owned(),
         id: event.id.clone(),
         r#type: event.r#type.clone(),
         key: event.key.clone(),
@@ -171,11 +178,27 @@ impl Events {
     }
 
     async fn deliver(self, args: DeliverArgs) -> Result<(), Failure> {
-        let Some(subscription) = self.subscription(&args.subscription) else {
-            return Err(Failure::Error(
-                "this server does not have the subscription".into(),
-            ));
+        let find = || {
+            let found = self.registry.get(&args.subscription);
+            found.filter(|it| it.id() == args.subscription_id)
         };
+        // Another server may just have created or changed the subscription.
+        if find().is_none_or(|it| !it.spec.types.contains(&args.r#type)) {
+            self.registry.refresh().await?;
+        }
+        let subscription = match find() {
+            Some(subscription) if subscription.spec.types.contains(&args.r#type) => subscription,
+            None if args.subscription_id.is_empty() => {
+                return Err(Failure::Error(
+                    "this server does not have the subscription".into(),
+                ));
+            }
+            // The subscription was deleted, or no longer wants the type.
+            _ => return Ok(()),
+        };
+        if let Some(wait) = subscription.wait() {
+            return Err(Failure::Snooze(wait.min(MAX_SNOOZE)));
+        }
         let permit = subscription.retries.try_acquire();
         if permit.is_err() || subscription.is_paused(&self.services) {
             return Err(Failure::Snooze(SNOOZE));
@@ -186,14 +209,18 @@ impl Events {
             key: args.key,
             body: args.event.get().to_owned(),
         };
-        let mut sender = subscription.endpoint.sender(&subscription.settings).await?;
-        sender
-            .send(&[event])
-            .await
-            .into_iter()
-            .collect::<Result<(), _>>()?;
-        subscription.count("delivered", 1);
-        Ok(())
+        let sent = match subscription.spec.endpoint.is_webhook() {
+            true => Some(subscription.send_to_webhook(&event).await),
+            false => subscription.send_to_broker(&mut None, &[event]).await.pop(),
+        };
+        match (sent.and_then(|sent| sent.error), subscription.wait()) {
+            (None, _) => Ok(()),
+            // A request for a pause costs no attempt, unless the receiver also blames the event.
+            (Some(BrokerError::Unavailable(_)), Some(wait)) => {
+                Err(Failure::Snooze(wait.min(MAX_SNOOZE)))
+            }
+            (Some(error), _) => Err(error.into()),
+        }
     }
 
     /// Fails with the reason, unless the settings have changed. So a retry of the dead letter repairs a wrong `kinds`, for example.

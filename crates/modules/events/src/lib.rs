@@ -5,6 +5,8 @@ mod decoder;
 mod events;
 mod handlers;
 mod module;
+mod problems;
+mod registry;
 mod restore;
 mod routes;
 mod settings;
@@ -17,9 +19,11 @@ pub use decoder::Decoder;
 pub(crate) use events::Services;
 pub use events::{Events, Plan, PlanConfig};
 pub use handlers::job_kinds;
+pub use problems::EventProblem;
 pub use restore::{ALL_SWITCHES, pause_restored};
 pub use settings::{
     Destination, EventFormat, Format, SettingsError, SourceSection, SubscriptionSection,
+    WebhooksSection,
 };
-pub use status::{ConnectionState, LastError, SourceStatus, SubscriptionStatus};
-pub use subscription::MIGRATIONS;
+pub use status::{Attempt, ConnectionState, LastError, SourceStatus, SubscriptionStatus};
+pub use subscription::{MIGRATIONS, is_stored, resume};

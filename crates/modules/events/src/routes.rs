@@ -1,45 +1,51 @@
 //! The routes of sources and subscriptions.
 
+mod subscriptions;
+
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
 use serde::Serialize;
-use stanchion_guard::Class::Control;
-use stanchion_web::auth::Access::Operator;
-use stanchion_web::auth::Caller;
-use stanchion_web::extract::Named;
-use stanchion_web::problem::{Problem, ProblemKind};
-use stanchion_web::{Route, problem_sets};
+use stanchion_guard::Class::{Control, Lists, Reads, Writes};
+use stanchion_web::auth::Access::{Either, Key, Operator};
+use stanchion_web::auth::Scope::{Ops, SubscriptionsAdmin};
+use stanchion_web::{Route, RouteKind};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use crate::{Events, SourceStatus, SubscriptionStatus};
+use crate::{Events, SourceStatus};
 
 pub(crate) fn all() -> Vec<Route<Arc<Events>>> {
+    let (admin, either) = (Key(SubscriptionsAdmin), Either(Ops, SubscriptionsAdmin));
     vec![
         Route::new(routes!(list_sources), Operator, Control),
-        Route::new(routes!(list_subscriptions), Operator, Control),
-        Route::new(routes!(skip_events), Operator, Control),
+        Route::new(routes!(subscriptions::list_subscriptions), either, Lists),
+        Route::new(routes!(subscriptions::get_subscription), either, Lists),
+        Route::new(routes!(subscriptions::put_subscription), admin, Writes),
+        Route::new(routes!(subscriptions::delete_subscription), either, Writes),
+        Route::new(
+            routes!(subscriptions::rotate_subscription_secret),
+            admin,
+            Writes,
+        ),
+        Route::new(routes!(subscriptions::test_subscription), admin, Writes)
+            .kind(RouteKind::LongPoll),
+        Route::new(
+            routes!(subscriptions::list_subscription_attempts),
+            admin,
+            Reads,
+        ),
+        Route::new(routes!(subscriptions::replay_events), admin, Lists),
+        Route::new(routes!(subscriptions::resume_subscription), either, Writes),
+        Route::new(routes!(subscriptions::skip_events), Operator, Control),
     ]
-}
-
-problem_sets! {
-    pub(crate) struct;
-    /// Problems of changing a subscription.
-    SubscriptionProblems = [ProblemKind::NOT_FOUND];
 }
 
 /// All sources in the configuration, by name.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct SourceList {
     items: Vec<SourceStatus>,
-}
-
-/// All subscriptions in the configuration, by name.
-#[derive(Serialize, ToSchema)]
-pub(crate) struct SubscriptionList {
-    items: Vec<SubscriptionStatus>,
 }
 
 /// List the sources
@@ -52,38 +58,4 @@ pub(crate) async fn list_sources(State(events): State<Arc<Events>>) -> Json<Sour
     Json(SourceList {
         items: events.sources(),
     })
-}
-
-/// List the subscriptions
-///
-/// To pause a subscription, disable the switch `subscription.NAME`. Its events then wait in the change feed.
-#[utoipa::path(get, path = "/v1/subscriptions", tag = "events",
-    responses((status = 200, description = "The subscriptions", body = SubscriptionList)))]
-pub(crate) async fn list_subscriptions(
-    State(events): State<Arc<Events>>,
-) -> Result<Json<SubscriptionList>, Problem> {
-    let items = events.subscriptions().await?;
-    Ok(Json(SubscriptionList { items }))
-}
-
-/// Move a subscription to the present
-///
-/// The waiting events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
-/// subscription stays paused.
-#[utoipa::path(post, path = "/v1/subscriptions/{name}/skip", tag = "events",
-    params(("name" = String, Path, description = "Name of the subscription", example = "storefront")),
-    responses((status = 200, description = "The subscription", body = SubscriptionStatus), SubscriptionProblems))]
-pub(crate) async fn skip_events(
-    State(events): State<Arc<Events>>,
-    caller: Caller,
-    Named(name): Named<String>,
-) -> Result<Json<SubscriptionStatus>, Problem> {
-    let skipped = events.skip(&name).await?;
-    let skipped = skipped.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))?;
-    tracing::info!(
-        subscription = name,
-        by = caller.key(),
-        "moved a subscription to the present"
-    );
-    Ok(Json(skipped))
 }

@@ -1,7 +1,8 @@
-//! The sections `[sources.NAME]` and `[subscriptions.NAME]`.
+//! The sections `[sources.NAME]`, `[subscriptions.NAME]` and `[webhooks]`.
 
 use std::fmt;
 
+use ipnet::IpNet;
 use serde::{Deserialize, Serialize, Serializer};
 use stanchion_brokers::Endpoint;
 use stanchion_kernel::section;
@@ -33,6 +34,9 @@ section! {
     }
 }
 
+pub(crate) const DEFAULT_WINDOW: u16 = 8;
+pub(crate) const MAX_WINDOW: u16 = 128;
+
 section! {
     /// `[subscriptions.NAME]`: a destination for events.
     [subscriptions.NAME] SubscriptionSection {
@@ -45,6 +49,18 @@ section! {
         /// Secrets `whsec_…` that sign webhooks; a webhook for CloudEvents needs at least one. With two, each request has both
         /// signatures, so that you can rotate them.
         secrets: Vec<Secret> = Vec::new(), Secrets;
+        /// Largest number of concurrent requests to a webhook. The events of one subject are still sent one after another.
+        window: u16 = DEFAULT_WINDOW, Integer(1..=MAX_WINDOW as u64);
+        /// Whether an event is dropped and counted if the RabbitMQ exchange has no binding for it. Otherwise it counts as rejected.
+        drop_unroutable: bool = false, Boolean;
+    }
+}
+
+section! {
+    /// `[webhooks]`: the subscriptions that are created through the API.
+    [webhooks] WebhooksSection {
+        /// Private networks that webhooks created through the API may call, for example `10.1.2.0/24`. Public addresses are always allowed.
+        allowed_networks: Vec<IpNet> = Vec::new(), Networks;
     }
 }
 

@@ -37,14 +37,23 @@ pub struct SourceStatus {
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = Subscription)]
 pub struct SubscriptionStatus {
-    /// Name in the configuration.
+    /// Name in the configuration, or in the path of the request that created it.
     pub name: String,
     /// URL without its password; of a webhook only the origin.
     pub url: String,
     /// Event types that it gets.
     pub types: Vec<String>,
+    /// Largest number of concurrent requests; `null` for a broker.
+    pub window: Option<u16>,
+    /// Credentials that created it; `null` for a subscription from the configuration, which the API cannot change.
+    pub created_by: Option<String>,
     /// Whether the switch `subscription.NAME` or `subscriptions` is disabled.
     pub paused: bool,
+    /// Whether the receiver has responded with `410 Gone`. Events then wait until the subscription is resumed or gets another URL.
+    pub gone: bool,
+    /// End of the pause that the receiver has asked for with `Retry-After`.
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub retry_at: Option<Timestamp>,
     /// Result of the last attempt to send.
     pub connection: ConnectionState,
     /// Number of events after the saved cursor. Only the next 10,000 changes are counted.
@@ -53,6 +62,29 @@ pub struct SubscriptionStatus {
     pub lag_seconds: Option<f64>,
     /// Last failure, also if it has ended.
     pub last_error: Option<LastError>,
+}
+
+/// A request to a webhook.
+#[derive(Clone, Debug, Deserialize, Serialize, ToSchema)]
+#[schema(as = DeliveryAttempt)]
+pub struct Attempt {
+    /// Start of the request.
+    #[schema(value_type = String, format = DateTime)]
+    pub time: Timestamp,
+    /// Id of the event.
+    pub event_id: String,
+    /// Type of the event.
+    pub event_type: String,
+    /// Subject of the event.
+    pub subject: String,
+    /// HTTP status; `null` if there was no response.
+    pub status: Option<u16>,
+    /// Time until the end of the response, or until the error.
+    pub duration_ms: u64,
+    /// Reason why there was no response.
+    pub error: Option<String>,
+    /// The first 500 characters of the response. Always `null` for a subscription from the configuration.
+    pub response: Option<String>,
 }
 
 /// State of a connection.

@@ -1,26 +1,40 @@
 //! A subscription: one server holds its lease, sends the events and saves the cursor.
 
+mod definition;
 mod delivery;
+mod log;
 mod row;
+mod scout;
+mod send;
 mod window;
 
 use std::panic::AssertUnwindSafe;
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use metrics::{counter, gauge};
-use stanchion_brokers::{Endpoint, Settings};
+use stanchion_brokers::{BrokerError, Endpoint, Settings, Webhook};
 use stanchion_guard::{Name, Switch};
+use stanchion_http_client::AddressPolicy;
+use stanchion_kernel::{Clock, Timestamp};
 use stanchion_store::StoreError;
+use stanchion_web::{Problem, ProblemKind};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use self::log::Log;
 use crate::cloud_event::{Encoder, Types};
-use crate::{Services, SubscriptionStatus};
+use crate::events::every;
+use crate::problems::conflict;
+use crate::{Attempt, ConnectionState, LastError, Services, SubscriptionStatus};
+pub(crate) use definition::{Definition, Secrets};
 use delivery::Delivery;
-pub use row::MIGRATIONS;
+pub(crate) use row::Record;
 use row::{Cursor, Row, State};
+pub use row::{MIGRATIONS, is_stored, resume};
 
 /// Duration of the lease, and so the longest pause after its holder has crashed.
 const LEASE: Duration = Duration::from_secs(6);
@@ -30,40 +44,125 @@ const SAVE_INTERVAL: Duration = Duration::from_millis(250);
 const ACQUIRE_INTERVAL: Duration = Duration::from_millis(500);
 /// Number of changes that a status reads.
 const COUNTED_CHANGES: usize = 10_000;
+const OBSERVE_INTERVAL: Duration = Duration::from_secs(5);
+/// Interval at which new attempts are stored.
+const LOG_INTERVAL: Duration = Duration::from_secs(1);
+/// Number of concurrent `event.deliver` jobs of a subscription on one server, unless its window is smaller.
+const MAX_RETRIES: u16 = 8;
 
-pub(crate) struct Subscription {
+/// What a subscription sends, and where.
+pub(crate) struct Spec {
     pub(crate) name: Name,
     pub(crate) endpoint: Endpoint,
     pub(crate) settings: Settings,
     pub(crate) types: Types,
     pub(crate) encoder: Encoder,
+    pub(crate) window: u16,
+    pub(crate) drop_unroutable: bool,
+    /// The addresses that it may call; `None` for all.
+    pub(crate) policy: Option<AddressPolicy>,
+    /// `None` for a configured subscription.
+    pub(crate) created_by: Option<String>,
+    /// Reason why nothing can be sent. The events then wait as in an outage.
+    pub(crate) defect: Option<String>,
+}
+
+impl Spec {
+    pub(crate) fn is_configured(&self) -> bool {
+        self.created_by.is_none()
+    }
+}
+
+/// One revision of a subscription in this process.
+pub(crate) struct Subscription {
+    pub(crate) spec: Arc<Spec>,
+    row: Row,
+    /// Value of the label `subscription` in its metrics.
+    label: String,
+    /// Cancelled when the subscription is changed or deleted.
+    pub(crate) retired: CancellationToken,
     /// One permit for each running `event.deliver`, so that a hanging destination leaves the worker to the others.
     pub(crate) retries: Semaphore,
+    /// The permit for a test event.
+    tests: Semaphore,
+    webhook: OnceLock<Result<Webhook, BrokerError>>,
+    /// End of the pause that the receiver has asked for, by the monotonic clock.
+    wait_ends_ms: AtomicU64,
+    log: Log,
 }
 
 impl Subscription {
-    pub(crate) const OBSERVE_INTERVAL: Duration = Duration::from_secs(5);
+    pub(crate) fn new(spec: Arc<Spec>, label: &str, record: &Record, services: &Services) -> Self {
+        let subscription = Self {
+            row: Row {
+                store: services.host.store.clone(),
+                name: record.name.clone(),
+                id: record.id.clone(),
+                revision: record.revision.clone(),
+                holder: services.process.clone(),
+            },
+            label: label.to_owned(),
+            retired: CancellationToken::new(),
+            retries: Semaphore::new(spec.window.min(MAX_RETRIES).into()),
+            tests: Semaphore::new(1),
+            webhook: OnceLock::new(),
+            wait_ends_ms: AtomicU64::new(0),
+            log: Log::default(),
+            spec,
+        };
+        for outcome in ["delivered", "failed", "set_aside", "dropped"] {
+            subscription.count(outcome, 0);
+        }
+        subscription
+    }
 
-    /// Makes a new subscription start at the present. On a standby it starts after the promotion, with `feed.gap`.
-    pub(crate) async fn create(&self, services: &Services) -> Result<(), StoreError> {
-        for outcome in ["delivered", "failed", "set_aside"] {
-            self.count(outcome, 0);
-        }
-        match self.row(services).create().await {
-            // The next read of the state creates a missing row.
-            Err(StoreError::ReadOnly(_)) => Ok(()),
-            created => created,
-        }
+    /// Returns the id that tells it from a deleted subscription with the same name; empty for a configured one.
+    pub(crate) fn id(&self) -> &str {
+        &self.row.id
+    }
+
+    /// Whether this is the revision in the database.
+    pub(crate) fn is_at(&self, record: &Record) -> bool {
+        self.row.revision == record.revision
+    }
+
+    /// Ends a deleted subscription. Its gauges outlive it, and must not keep an alert firing.
+    pub(crate) fn remove(&self) {
+        self.retired.cancel();
+        let labels = [("subscription", self.label.clone())];
+        gauge!("stanchion_subscription_paused", &labels).set(0);
+        gauge!("stanchion_subscription_backlog", &labels).set(0);
+        gauge!("stanchion_subscription_lag_seconds", &labels).set(0);
+    }
+
+    /// Does all background work, until `stop` or until the subscription is retired.
+    pub(crate) async fn run(self: Arc<Self>, services: Arc<Services>, stop: CancellationToken) {
+        let end = self.retired.child_token();
+        let flush = || async {
+            let _best_effort = self.log.flush(&self.row).await;
+        };
+        let chores = async {
+            tokio::select! {
+                () = stop.cancelled() => end.cancel(),
+                () = every(OBSERVE_INTERVAL, || self.observe(&services)) => {}
+                () = every(LOG_INTERVAL, flush) => {}
+            }
+        };
+        tokio::join!(
+            self.compete(&services, &end),
+            end.run_until_cancelled(chores)
+        );
+        flush().await;
     }
 
     /// Sends the events whenever this server gets the lease, until `stop`.
-    pub(crate) async fn run(&self, services: &Services, stop: &CancellationToken) {
+    async fn compete(self: &Arc<Self>, services: &Services, stop: &CancellationToken) {
         let mut was_failing = false;
         while !stop.is_cancelled() {
             if !self.is_paused(services) {
                 let held = self.hold(services, stop).await;
                 if let (Err(error), false) = (&held, was_failing) {
-                    tracing::warn!(subscription = %self.name, %error, "cannot use the lease of a subscription");
+                    tracing::warn!(subscription = %self.spec.name, %error, "cannot use the lease of a subscription");
                 }
                 was_failing = held.is_err();
             }
@@ -71,41 +170,39 @@ impl Subscription {
         }
     }
 
-    async fn hold(&self, services: &Services, stop: &CancellationToken) -> Result<(), StoreError> {
-        let (row, asked_at) = (self.row(services), self.settings.clock.monotonic());
-        let Some((fence, state)) = row.acquire(LEASE).await? else {
+    async fn hold(
+        self: &Arc<Self>,
+        services: &Services,
+        stop: &CancellationToken,
+    ) -> Result<(), StoreError> {
+        let asked_at = self.clock().monotonic();
+        let Some((fence, state)) = self.row.acquire(LEASE).await? else {
             return Ok(());
         };
-        tracing::info!(subscription = %self.name, "this server sends the events of a subscription");
+        tracing::info!(subscription = %self.spec.name, "this server sends the events of a subscription");
         let state = watch::Sender::new(state);
         let delivery = AssertUnwindSafe(Delivery::new(self, services, &state).run());
         tokio::select! {
             // The lease comes first, so that a process that was suspended sends nothing more.
             biased;
-            () = self.keep_lease(&row, fence, &state, asked_at) => {}
+            () = self.keep_lease(fence, &state, asked_at) => {}
             () = services.interrupted(stop, || self.is_paused(services)) => {}
-            _panic = delivery.catch_unwind() => {}
+            _gap_or_panic = delivery.catch_unwind() => {}
         }
         let last = state.borrow().clone();
-        row.save(fence, &last, Duration::ZERO).await.map(drop)
+        self.row.save(fence, &last, Duration::ZERO).await.map(drop)
     }
 
     /// Saves the state and renews the lease. Returns when the lease is lost, or just before it may expire.
-    async fn keep_lease(
-        &self,
-        row: &Row<'_>,
-        fence: i64,
-        state: &watch::Sender<State>,
-        mut renewed_at: Duration,
-    ) {
-        let (clock, mut changes) = (&self.settings.clock, state.subscribe());
+    async fn keep_lease(&self, fence: i64, state: &watch::Sender<State>, mut renewed_at: Duration) {
+        let (clock, mut changes) = (self.clock(), state.subscribe());
         loop {
             let renew = async {
                 sleep(SAVE_INTERVAL).await;
                 let _changed_or_due =
                     timeout(RENEW_INTERVAL - SAVE_INTERVAL, changes.changed()).await;
                 let (asked_at, state) = (clock.monotonic(), changes.borrow_and_update().clone());
-                (row.save(fence, &state, LEASE).await, asked_at)
+                (self.row.save(fence, &state, LEASE).await, asked_at)
             };
             let left = (renewed_at + LEASE - SAVE_INTERVAL).saturating_sub(clock.monotonic());
             match timeout(left, renew).await {
@@ -117,24 +214,77 @@ impl Subscription {
     }
 
     /// Drops the waiting events. The subscriber gets `feed.gap` instead.
-    pub(crate) async fn skip(&self, services: &Services) -> Result<(), StoreError> {
-        let row = self.row(services);
-        let state = State {
-            cursor: Cursor::after_gap(&services.host.store).await?,
-            ..row.read().await?
-        };
-        row.replace(&state).await
+    pub(crate) async fn skip(&self) -> Result<(), Problem> {
+        let mut state = self.row.read().await?.ok_or(ProblemKind::NOT_FOUND)?;
+        state.cursor = Cursor::after_gap(&self.row.store).await?;
+        Ok(self.row.replace(&state).await?)
     }
 
+    /// Moves the cursor back to a point in time, and never forward.
+    pub(crate) async fn replay(&self, since: Timestamp) -> Result<(), Problem> {
+        let (store, now) = (&self.row.store, self.clock().now());
+        let earliest = now.saturating_sub(store.config().feed_retention);
+        if !(earliest..=now).contains(&since) {
+            let why =
+                format!("must be from {earliest} to {now}; the change feed keeps nothing older");
+            return Err(Problem::invalid("/since", why));
+        }
+        let mut state = self.row.read().await?.ok_or(ProblemKind::NOT_FOUND)?;
+        let position = store.position_before(since).await?;
+        match store
+            .changes(&state.cursor.position, COUNTED_CHANGES)
+            .await?
+        {
+            Some(waiting) if waiting.entries.iter().any(|entry| entry.at < since) => {}
+            Some(_) => state.cursor.position = position,
+            // The subscriber must still learn that it has missed changes.
+            None => {
+                let gap = Some(now);
+                state.cursor = Cursor { position, gap };
+            }
+        }
+        Ok(self.row.replace(&state).await?)
+    }
+
+    /// Sends a test event. Its result is logged, and has no effect on other events.
+    pub(crate) async fn test(&self, services: &Services) -> Result<Attempt, Problem> {
+        if !self.spec.endpoint.is_webhook() {
+            return Err(conflict("only a webhook can get a test event"));
+        }
+        // A restored copy must not call the webhooks of production.
+        if self.is_paused(services) {
+            return Err(conflict(
+                "an operator or a restore has paused the subscription",
+            ));
+        }
+        let busy = |_| conflict("another test event is in progress");
+        let _permit = self.tests.try_acquire().map_err(busy)?;
+        let (host, encoder) = (&services.host, &self.spec.encoder);
+        let event = encoder.test(host.ids.next(), &self.row.name, host.clock.now());
+        let timeout = Webhook::TIMEOUT.min(host.http.max_wait());
+        let (attempt, _) = self.post(&event, timeout).await;
+        let _best_effort = self.log.flush(&self.row).await;
+        Ok(attempt)
+    }
+
+    /// Returns the log of all servers, the newest attempt first.
+    pub(crate) async fn attempts(&self) -> Result<Vec<Attempt>, StoreError> {
+        Ok(self.row.attempts().await?.1)
+    }
+
+    /// Returns the status; `None` if the subscription was deleted.
     pub(crate) async fn status(
         &self,
         services: &Services,
-    ) -> Result<SubscriptionStatus, StoreError> {
-        let State {
-            cursor,
-            connection,
-            last_error,
-        } = self.row(services).read().await?;
+    ) -> Result<Option<SubscriptionStatus>, StoreError> {
+        let Some(mut state) = self.row.read().await? else {
+            return Ok(None);
+        };
+        let (spec, now, cursor) = (&self.spec, self.clock().now(), state.cursor);
+        if let Some(message) = spec.defect.clone() {
+            state.connection = ConnectionState::Failing;
+            state.last_error = Some(LastError { time: now, message });
+        }
         let page = services
             .host
             .store
@@ -143,7 +293,7 @@ impl Subscription {
         let entries = page.iter().flat_map(|page| &page.entries);
         let waiting = entries
             .clone()
-            .filter(|entry| self.types.of(&entry.change).is_some());
+            .filter(|entry| spec.types.of(&entry.change).is_some());
         let times: Vec<_> = cursor
             .gap
             .into_iter()
@@ -155,56 +305,59 @@ impl Subscription {
             .nth(COUNTED_CHANGES - 1)
             .map(|entry| entry.at);
         let oldest = times.first().copied().or(unread);
-        let lag = oldest.map_or(Duration::ZERO, |at| self.settings.clock.now().since(at));
-        Ok(SubscriptionStatus {
-            name: self.name.to_string(),
-            url: self.endpoint.to_string(),
-            types: self.types.names(),
+        let lag = oldest.map_or(Duration::ZERO, |at| now.since(at));
+        let wait = self.wait().filter(|_| !self.is_gone());
+        Ok(Some(SubscriptionStatus {
+            name: spec.name.to_string(),
+            url: spec.endpoint.to_string(),
+            types: spec.types.names(),
+            window: spec.endpoint.is_webhook().then_some(spec.window),
+            created_by: spec.created_by.clone(),
             paused: self.is_paused(services),
-            connection,
+            gone: self.is_gone(),
+            retry_at: wait.map(|wait| now.saturating_add(wait)),
+            connection: state.connection,
             backlog: if page.is_some() {
                 times.len() as u64
             } else {
                 1
             },
             lag_seconds: page.is_some().then_some(lag.as_secs_f64()),
-            last_error,
-        })
+            last_error: state.last_error,
+        }))
     }
 
     /// Updates the gauges. Every server reports the same values, so that they do not depend on the holder.
-    pub(crate) async fn observe(&self, services: &Services) {
-        let labels = [("subscription", self.name.to_string())];
-        gauge!("stanchion_subscription_paused", &labels).set(u8::from(self.is_paused(services)));
+    async fn observe(&self, services: &Services) {
+        let labels = [("subscription", self.label.clone())];
+        let is_paused = self.is_paused(services) || self.is_gone();
+        gauge!("stanchion_subscription_paused", &labels).set(u8::from(is_paused));
         let lag = gauge!("stanchion_subscription_lag_seconds", &labels);
         match self.status(services).await {
-            Ok(status) => {
+            Ok(None) => {}
+            Ok(Some(status)) => {
                 gauge!("stanchion_subscription_backlog", &labels).set(status.backlog as f64);
                 // Changes that have left the feed are at least as old as its retention, or were lost with the database.
                 let retention = services.host.store.config().feed_retention;
                 lag.set(status.lag_seconds.unwrap_or(retention.as_secs_f64()));
             }
             // Without its row, the subscription sends nothing.
-            Err(_) => lag.increment(Self::OBSERVE_INTERVAL),
+            Err(_) => lag.increment(OBSERVE_INTERVAL),
         }
     }
 
     pub(crate) fn is_paused(&self, services: &Services) -> bool {
         services.is_disabled(&[
             Switch::Subscriptions,
-            Switch::Subscription(self.name.clone()),
+            Switch::Subscription(self.spec.name.clone()),
         ])
     }
 
     pub(crate) fn count(&self, outcome: &'static str, events: usize) {
-        counter!("stanchion_subscription_events_total", "subscription" => self.name.to_string(), "outcome" => outcome).increment(events as u64);
+        counter!("stanchion_subscription_events_total", "subscription" => self.label.clone(), "outcome" => outcome).increment(events as u64);
     }
 
-    fn row<'a>(&self, services: &'a Services) -> Row<'a> {
-        Row {
-            store: &services.host.store,
-            name: self.name.to_string(),
-            holder: &services.process,
-        }
+    fn clock(&self) -> &Clock {
+        self.row.store.clock()
     }
 }

@@ -48,8 +48,8 @@ pub struct OpsConfig {
     pub drill: Option<watch::Sender<Drill>>,
     /// Directories whose free space is measured.
     pub directories: Vec<Directory>,
-    /// Switches whose names depend on the modules or the configuration.
-    pub switches: Vec<Switch>,
+    /// Switches whose names depend on the modules, the configuration or the database.
+    pub switches: Arc<dyn Fn() -> Vec<Switch> + Send + Sync>,
     /// The schema that a ready server needs.
     pub migrations: &'static [Migrations],
     /// Whether the server is still useful while the database is unavailable.

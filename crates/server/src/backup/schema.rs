@@ -13,6 +13,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         // A restored database needs a backup of its own.
         "stanchion_server_last_backup",
         // State of running processes.
+        "stanchion_events_attempts",
         "stanchion_guard_servers",
         "stanchion_incident_incidents",
         "stanchion_incident_lease",

@@ -39,21 +39,23 @@ enum Verb {
     /// Pause all sources and subscriptions, or one
     #[command(after_help = "Example: stanchion events pause --subscription storefront")]
     Pause,
-    /// End the pause of all, for example after a restore, or the separate pause of one
+    /// End the pause of all, for example after a restore, or the separate pause of one, also after `410 Gone`
     #[command(after_help = "Example: stanchion events resume")]
     Resume,
 }
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let config = &session.config;
-    let (switches, is_known) = match (arguments.source, arguments.subscription) {
+    let store = database::open(session).await?;
+    let (switches, is_known) = match (arguments.source, &arguments.subscription) {
         (Some(name), _) => (
             vec![Switch::Source(name.clone())],
             config.sources.contains_key(&name.to_string()),
         ),
         (_, Some(name)) => (
             vec![Switch::Subscription(name.clone())],
-            config.subscriptions.contains_key(&name.to_string()),
+            config.subscriptions.contains_key(&name.to_string())
+                || stanchion_events::is_stored(&store, &name.to_string()).await?,
         ),
         (None, None) => (ALL_SWITCHES.to_vec(), true),
     };
@@ -62,7 +64,6 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         "`{}` is not in the configuration; pass the file of the servers with --config",
         switches[0]
     );
-    let store = database::open(session).await?;
     let host = session.host(store, "events").await?;
     let author = arguments.author.filter(|name| !name.is_empty());
     let origin = Origin {
@@ -71,6 +72,9 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         reason: None,
     };
     let is_enabled = arguments.verb == Verb::Resume;
+    if let Some(name) = arguments.subscription.filter(|_| is_enabled) {
+        stanchion_events::resume(&host, &name.to_string()).await?;
+    }
     set(&host.guard.mitigations, switches, is_enabled, origin).await?;
     Ok(ExitCode::SUCCESS)
 }

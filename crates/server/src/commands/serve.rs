@@ -70,6 +70,10 @@ async fn serve(
     startup.draining = draining.clone();
     startup.drill = is_demo.then(|| drill.clone());
     let listening = Listening::bind(config, &draining).await?;
+    if is_demo {
+        let url = demo::receiver::url(&base_url(&listening));
+        startup.events.allow_own_receiver(url);
+    }
     let mut opened = None;
     let start = async {
         let store = database::create(session).await?;
@@ -82,7 +86,10 @@ async fn serve(
             true => Some(demo::fill::prepare(products, keys).await?),
             false => None,
         };
-        let routers = modules.routers(telemetry.adopt_context())?;
+        let mut routers = modules.routers(telemetry.adopt_context())?;
+        if is_demo {
+            routers.public = demo::receiver::add_to(routers.public);
+        }
         modules.start().await?;
         anyhow::Ok((host, modules, routers, key))
     };
@@ -161,10 +168,15 @@ async fn announce_stop(stop: &CancellationToken, draining: &Draining) {
     tracing::info!("stopping: open requests may finish");
 }
 
+fn base_url(listening: &Listening) -> String {
+    let scheme = if listening.tls { "https" } else { "http" };
+    format!("{scheme}://{}", reachable(listening.address))
+}
+
 /// Shows each listener with its real address. Only the links for a browser use the loopback address in place of an unspecified one.
 fn greeting(listening: &Listening, session: &Session, key: Option<&ApiKey>) -> String {
     let scheme = if listening.tls { "https" } else { "http" };
-    let base = format!("{scheme}://{}", reachable(listening.address));
+    let base = base_url(listening);
     let metrics = match listening.metrics_address {
         Some(address) => format!("http://{address}"),
         None => base.clone(),

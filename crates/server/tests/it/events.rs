@@ -5,6 +5,7 @@ mod brokers;
 mod downloads;
 mod imports;
 mod inbox;
+mod managed;
 mod proxies;
 mod replaced_images;
 mod settings;

@@ -109,7 +109,7 @@ impl Sender for Publisher {
         let result = |(event, is_ack): (&Event, bool)| {
             let is_returned = returned.contains(&ShortString::truncated(&event.id));
             match (is_returned, is_ack) {
-                (true, _) => Err(BrokerError::Rejected(failure(UNROUTABLE))),
+                (true, _) => Err(BrokerError::Unroutable(failure(UNROUTABLE))),
                 // A full queue says nothing about the event, which must keep its place in the order.
                 (false, false) => Err(BrokerError::Unavailable(failure(REFUSED))),
                 (false, true) => Ok(()),

@@ -27,6 +27,7 @@ const SCOPES = {
   "limits:check": "Check rate limits",
   "limits:admin": "Change rate limits",
   "changes:read": "Read the change feed",
+  "subscriptions:admin": "Manage webhooks",
   "metrics:read": "Read metrics",
   "telemetry:write": "Send telemetry",
   "telemetry:peer": "Forward the telemetry of a server, which can start mitigations",

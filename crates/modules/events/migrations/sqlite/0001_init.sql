@@ -1,10 +1,28 @@
--- One row for each subscription that has ever been configured.
+-- One row for each subscription of the API, and for each that has ever been configured.
 CREATE TABLE stanchion_events_subscriptions (
     name TEXT PRIMARY KEY,
+    -- Tells a subscription of the API from a deleted one with the same name. Empty for a configured one.
+    id TEXT NOT NULL DEFAULT '',
+    -- Types, window, creator, and the encrypted URL and secrets as JSON. Empty for a configured subscription.
+    definition TEXT NOT NULL DEFAULT '',
+    -- A new value makes every server load the subscription again. Until then, a server can neither take the lease nor save.
+    revision TEXT NOT NULL DEFAULT '',
+    -- End of the pause that the receiver has asked for.
+    retry_at_us INTEGER,
     -- Cursor, connection and last error as JSON.
     state TEXT NOT NULL,
     -- The process that sends the events. Its saves count only while the fence is unchanged.
     holder TEXT NOT NULL DEFAULT '',
     fence INTEGER NOT NULL DEFAULT 0,
     lease_ends_at_us INTEGER NOT NULL DEFAULT 0
+) STRICT;
+
+-- The recent requests to each webhook. They have a table of their own, because the row above is rewritten with every cursor.
+CREATE TABLE stanchion_events_attempts (
+    name TEXT PRIMARY KEY,
+    -- The `id` of the subscription.
+    id TEXT NOT NULL,
+    version INTEGER NOT NULL,
+    -- A JSON array, the newest attempt first.
+    entries TEXT NOT NULL
 ) STRICT;

@@ -1,111 +1,198 @@
 //! The work of the server that holds the lease: read the change feed, send, and move the cursor.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::{Histogram, histogram};
-use stanchion_brokers::{BrokerError, Event, Sender};
+use stanchion_brokers::Sender;
 use stanchion_catalog::{Catalog, CatalogError};
 use stanchion_store::StoreError;
 use stanchion_web::Host;
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::Subscription;
 use super::row::{Cursor, State};
-use super::window::Window;
+use super::scout::Scout;
+use super::send::Sent;
+use super::window::{Item, Outcome, Window};
 use crate::status::clip;
 use crate::{ConnectionState, LastError, Services, handlers};
 
 /// Number of changes in one read.
 const PAGE: usize = 500;
-/// Number of unconfirmed events at which reading stops.
-const MAX_WINDOW: usize = 2_000;
+/// Number of unconfirmed events at which only a scout reads on.
+const MAX_PENDING: usize = 2_000;
 /// Shortest interval between two reads that reach the end of the feed. It bounds the load of the database while writes never stop.
 const READ_INTERVAL: Duration = Duration::from_millis(5);
 /// Longest wait before the next read, and so the precision of retries.
 const TICK: Duration = Duration::from_millis(250);
+/// Interval at which a failing subscription checks that the change feed still has its events.
+const RETENTION_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The results of a request to a webhook or of a batch, with the numbers of their events, and the connection to a broker.
+type Finished = (Vec<(u64, Sent)>, Option<Box<dyn Sender>>);
+
+/// The events of a page of changes.
+struct Page {
+    items: Vec<Item>,
+    next: Cursor,
+    is_full: bool,
+}
+
+/// Result of a read.
+#[derive(PartialEq, Eq)]
+enum Read {
+    /// More changes may be waiting.
+    More,
+    End,
+    /// Changes are missing.
+    Gap,
+}
 
 pub(super) struct Delivery<'a> {
-    subscription: &'a Subscription,
+    subscription: &'a Arc<Subscription>,
     services: &'a Services,
     /// The state that the lease keeper saves.
     state: &'a watch::Sender<State>,
     window: Window<Cursor>,
     /// Cursor after the events in the window.
     unread: Cursor,
+    scout: Option<Scout<Cursor>>,
+    /// Entries after `unread` that have been sent as probes.
+    probed: HashSet<i64>,
+    /// The requests in flight. They are tasks, so that a slow database does not make them time out.
+    requests: JoinSet<Finished>,
     sender: Option<Box<dyn Sender>>,
+    checked_at: Duration,
     latency: Histogram,
 }
 
 impl<'a> Delivery<'a> {
     pub(super) fn new(
-        subscription: &'a Subscription,
+        subscription: &'a Arc<Subscription>,
         services: &'a Services,
         state: &'a watch::Sender<State>,
     ) -> Self {
         let unread = state.borrow().cursor.clone();
-        let latency = histogram!("stanchion_subscription_delivery_seconds", "subscription" => subscription.name.to_string());
+        let latency = histogram!("stanchion_subscription_delivery_seconds", "subscription" => subscription.label.clone());
         Self {
             subscription,
             services,
             state,
             window: Window::new(),
             unread,
+            scout: None,
+            probed: HashSet::new(),
+            requests: JoinSet::new(),
             sender: None,
+            checked_at: subscription.clock().monotonic(),
             latency,
         }
     }
 
+    /// Sends events until there is a gap. The cursor is then after the gap, and the next delivery starts with an empty window.
     pub(super) async fn run(mut self) {
         let store = &self.services.host.store;
-        let mut hints = store.listen();
+        let (mut hints, tick) = (store.listen(), TICK.min(store.config().feed_poll));
+        let (mut read_at, mut is_behind) = (self.now(), true);
         loop {
-            let read_at = store.clock().monotonic();
-            let has_more = self.window.len() < MAX_WINDOW
-                && self.read().await.unwrap_or_else(|error| {
+            if self.now() >= read_at + tick || (is_behind && self.can_read()) {
+                read_at = self.now();
+                let read = self.read().await.unwrap_or_else(|error| {
                     self.report(format_args!("cannot read the change feed: {error}"));
-                    false
+                    Read::End
                 });
-            self.move_cursor();
-            while self.send().await {
-                self.move_cursor();
+                if read == Read::Gap {
+                    return;
+                }
+                is_behind = read == Read::More;
             }
-            if !has_more {
-                hints.wait(TICK.min(store.config().feed_poll)).await;
-                sleep((read_at + READ_INTERVAL).saturating_sub(store.clock().monotonic())).await;
+            self.move_cursor();
+            self.start_requests();
+            let mut finished = None;
+            if !(is_behind && self.can_read()) {
+                let now = self.now();
+                let hint = async {
+                    if now < read_at + READ_INTERVAL {
+                        sleep(read_at + READ_INTERVAL - now).await;
+                    }
+                    hints.wait((read_at + tick).saturating_sub(now)).await;
+                };
+                tokio::select! {
+                    biased;
+                    () = hint => is_behind = true,
+                    Some(first) = self.requests.join_next() => finished = Some(first),
+                }
+            }
+            while let Some(joined) = finished.take().or_else(|| self.requests.try_join_next()) {
+                // After a panic, the events of the request would stay in flight forever.
+                let Ok(joined) = joined else { return };
+                self.settle(joined).await;
             }
         }
     }
 
-    /// Adds a page to the window. Returns whether more changes may be waiting.
-    async fn read(&mut self) -> Result<bool, StoreError> {
-        let (store, from) = (&self.services.host.store, Arc::new(self.unread.clone()));
-        let Some(page) = store.changes(&from.position, PAGE).await? else {
-            self.unread = Cursor::after_gap(store).await?;
-            tracing::warn!(subscription = %self.subscription.name, "changes are missing; the subscriber gets feed.gap");
-            return Ok(true);
-        };
-        let (incarnation, encoder) = (from.position.incarnation(), &self.subscription.encoder);
-        let mut events = Vec::from_iter(from.gap.map(|at| (encoder.gap(incarnation, at), at)));
-        for entry in &page.entries {
-            if let Some(r#type) = self.subscription.types.of(&entry.change)
-                && !is_false_shortage(&self.services.host, r#type, &entry.change.key).await?
-            {
-                events.push((
-                    encoder.of_entry(store, r#type, incarnation, entry).await?,
-                    entry.at,
-                ));
-            }
+    fn now(&self) -> Duration {
+        self.subscription.clock().monotonic()
+    }
+
+    fn can_read(&self) -> bool {
+        self.window.len() < MAX_PENDING
+            || (self.window.is_stuck(self.now()) && self.subscription.wait().is_none())
+    }
+
+    /// Adds the next page to the window, or only its probes if the window is full.
+    async fn read(&mut self) -> Result<Read, StoreError> {
+        if self.has_expired().await? {
+            return self.skip_gap().await;
         }
-        for (event, at) in events {
-            self.window.push(event, at, &from);
+        if !self.can_read() {
+            return Ok(Read::More);
         }
-        self.unread = Cursor {
-            position: page.next,
-            gap: None,
+        let from = Arc::new(self.unread.clone());
+        if self.window.len() < MAX_PENDING {
+            self.scout = None;
+        } else if self.scout.is_none() {
+            self.scout = Some(Scout::new(self.unread.clone(), self.window.subjects()));
+        }
+        let cursor = self.scout.as_ref().map_or(&*from, |scout| &scout.unread);
+        let Some(mut page) = read_page(self.subscription, &self.services.host, cursor).await?
+        else {
+            return self.skip_gap().await;
         };
-        Ok(page.entries.len() == PAGE)
+        if let Some(scout) = &mut self.scout {
+            page.items.retain(|item| !self.probed.contains(&item.seq));
+            (page.items, scout.unread) = (scout.probes(page.items), page.next);
+        } else {
+            page.items.retain(|item| !self.probed.remove(&item.seq));
+            self.unread = page.next;
+        }
+        for item in page.items {
+            self.window.push(item, &from);
+        }
+        Ok(if page.is_full { Read::More } else { Read::End })
+    }
+
+    /// Whether failing events have outlived the change feed. A restart would lose them then, so they do not stay in memory either.
+    async fn has_expired(&mut self) -> Result<bool, StoreError> {
+        let now = self.now();
+        let is_due = self.window.is_failing() && now >= self.checked_at + RETENTION_INTERVAL;
+        let Some(cursor) = self.window.cursor().filter(|_| is_due) else {
+            return Ok(false);
+        };
+        self.checked_at = now;
+        let page = self.services.host.store.changes(&cursor.position, 1);
+        Ok(page.await?.is_none())
+    }
+
+    async fn skip_gap(&mut self) -> Result<Read, StoreError> {
+        let cursor = Cursor::after_gap(&self.services.host.store).await?;
+        tracing::warn!(subscription = %self.subscription.spec.name, "changes are missing; the subscriber gets feed.gap");
+        self.state.send_modify(|state| state.cursor = cursor);
+        Ok(Read::Gap)
     }
 
     /// Moves the cursor up to the oldest event without a confirm.
@@ -117,64 +204,67 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    /// Sends one batch. Returns `false` if no event is due.
-    async fn send(&mut self) -> bool {
-        let (subscription, clock) = (self.subscription, self.services.host.store.clock());
-        if self.window.batch(clock.monotonic(), 1).0.is_empty() {
-            return false;
+    /// Fills the free places of the window. A webhook gets a request for each event, and a broker one batch at a time.
+    fn start_requests(&mut self) {
+        let (spec, now) = (&self.subscription.spec, self.now());
+        if self.subscription.wait().is_some() {
+            return;
         }
-        let sender = match self.sender.take() {
-            Some(sender) => Ok(sender),
-            None => subscription.endpoint.sender(&subscription.settings).await,
-        };
-        let size = sender.as_ref().map_or(1, |sender| sender.batch_size());
-        let (numbers, events) = self.window.batch(clock.monotonic(), size);
-        let results = self.send_on(sender, &events).await;
-        let settled = self.window.settle(clock.monotonic(), &numbers, &results);
-        for pending in &settled.delivered {
-            self.latency.record(clock.now().since(pending.committed_at));
+        if spec.endpoint.is_webhook() {
+            for (number, event) in self.window.take(now, spec.window.into()) {
+                let subscription = Arc::clone(self.subscription);
+                self.requests.spawn(async move {
+                    let sent = subscription.send_to_webhook(&event).await;
+                    (vec![(number, sent)], None)
+                });
+            }
+        } else if self.requests.is_empty() {
+            let size = self.sender.as_ref().map_or(1, |sender| sender.batch_size());
+            let (numbers, events): (Vec<_>, Vec<_>) =
+                self.window.take(now, size).into_iter().unzip();
+            if !events.is_empty() {
+                let (subscription, mut sender) =
+                    (Arc::clone(self.subscription), self.sender.take());
+                self.requests.spawn(async move {
+                    let sent = subscription.send_to_broker(&mut sender, &events).await;
+                    (numbers.into_iter().zip(sent).collect(), sender)
+                });
+            }
         }
-        subscription.count("delivered", settled.delivered.len());
-        subscription.count("failed", events.len() - settled.delivered.len());
-        let connection = if settled.delivered.is_empty() {
-            ConnectionState::Failing
-        } else {
-            ConnectionState::Connected
-        };
-        self.state.send_if_modified(|state| {
-            std::mem::replace(&mut state.connection, connection) != connection
-        });
-        if let Some(error) = results.iter().find_map(|result| result.as_ref().err()) {
+    }
+
+    async fn settle(&mut self, (mut results, sender): Finished) {
+        self.sender = sender;
+        // With the passes last, one bad event in a batch does not look like an outage.
+        results.sort_by_key(|(_, sent)| sent.outcome);
+        if let Some(error) = results.iter().find_map(|(_, sent)| sent.error.as_ref()) {
             self.report(error);
         }
-        // The cursor passes these events only after they are jobs.
-        for pending in settled.set_aside {
+        for (number, sent) in results {
+            let Some(item) = self.window.settle(self.now(), number, sent.outcome) else {
+                continue;
+            };
+            self.probed.extend(item.is_probe.then_some(item.seq));
+            if sent.outcome == Outcome::Passed {
+                let now = self.subscription.clock().now();
+                self.latency.record(now.since(item.committed_at));
+                continue;
+            }
+            // The cursor passes this event only after it is a job.
             while let Err(error) =
-                handlers::set_aside(subscription, self.services, &pending.event).await
+                handlers::set_aside(self.subscription, self.services, &item.event).await
             {
                 self.report(format_args!("cannot enqueue `event.deliver`: {error}"));
                 sleep(TICK).await;
             }
         }
-        true
-    }
-
-    /// Sends events, and keeps the connection if it still works.
-    async fn send_on(
-        &mut self,
-        sender: Result<Box<dyn Sender>, BrokerError>,
-        events: &[Event],
-    ) -> Vec<Result<(), BrokerError>> {
-        let mut sender = match sender {
-            Ok(sender) => sender,
-            Err(error) => return vec![Err(error); events.len()],
+        let connection = match self.window.is_failing() {
+            true => ConnectionState::Failing,
+            false => ConnectionState::Connected,
         };
-        let results = sender.send(events).await;
-        let works = |result: &Result<(), BrokerError>| {
-            matches!(result, Ok(()) | Err(BrokerError::Rejected(_)))
-        };
-        self.sender = results.iter().all(works).then_some(sender);
-        results
+        self.state.send_if_modified(|state| {
+            std::mem::replace(&mut state.connection, connection) != connection
+        });
     }
 
     fn report(&self, error: impl std::fmt::Display) {
@@ -184,11 +274,51 @@ impl<'a> Delivery<'a> {
         };
         self.state.send_modify(|state| {
             if new.is_news(state.last_error.as_ref()) {
-                tracing::warn!(subscription = %self.subscription.name, error = new.message, "a subscription has failed and retries");
+                tracing::warn!(subscription = %self.subscription.spec.name, error = new.message, "a subscription has failed and retries");
             }
             state.last_error = Some(new);
         });
     }
+}
+
+/// Reads the events after a cursor; `None` if changes are missing.
+async fn read_page(
+    subscription: &Subscription,
+    host: &Host,
+    from: &Cursor,
+) -> Result<Option<Page>, StoreError> {
+    let Some(page) = host.store.changes(&from.position, PAGE).await? else {
+        return Ok(None);
+    };
+    let (incarnation, spec) = (from.position.incarnation(), &subscription.spec);
+    let item = |event, seq, committed_at| Item {
+        event,
+        seq,
+        committed_at,
+        is_probe: false,
+    };
+    let gap = from
+        .gap
+        .map(|at| item(spec.encoder.gap(incarnation, at), 0, at));
+    let mut items = Vec::from_iter(gap);
+    for entry in &page.entries {
+        if let Some(r#type) = spec.types.of(&entry.change)
+            && !is_false_shortage(host, r#type, &entry.change.key).await?
+        {
+            let event = spec
+                .encoder
+                .of_entry(&host.store, r#type, incarnation, entry);
+            items.push(item(event.await?, entry.seq, entry.at));
+        }
+    }
+    Ok(Some(Page {
+        items,
+        is_full: page.entries.len() == PAGE,
+        next: Cursor {
+            position: page.next,
+            gap: None,
+        },
+    }))
 }
 
 /// Whether an event would announce low or sold-out stock of a product that is always available.

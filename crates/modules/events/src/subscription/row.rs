@@ -1,14 +1,17 @@
-//! The row of a subscription, in either database.
+//! The rows of subscriptions, in either database.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
 use stanchion_store::feed::ClientPosition;
-use stanchion_store::query::Query;
-use stanchion_store::{Migration, Migrations, Store, StoreError};
+use stanchion_store::query::{self, Query};
+use stanchion_store::{Migration, Migrations, Store, StoreError, Tx};
+use stanchion_web::Host;
 
-use crate::{ConnectionState, LastError};
+use super::Definition;
+use super::send::is_gone;
+use crate::{Attempt, ConnectionState, LastError};
 
 /// Tables of this crate.
 pub const MIGRATIONS: Migrations = Migrations {
@@ -43,57 +46,185 @@ pub(super) struct State {
     pub(super) last_error: Option<LastError>,
 }
 
-pub(super) struct Row<'a> {
-    pub(super) store: &'a Store,
-    pub(super) name: String,
-    /// Name of this process.
-    pub(super) holder: &'a str,
+/// The columns that say what a subscription is.
+#[derive(Default)]
+pub(crate) struct Record {
+    pub(crate) name: String,
+    pub(crate) id: String,
+    pub(crate) revision: String,
+    pub(crate) json: String,
+    /// Rest of the pause that the receiver has asked for.
+    pub(crate) wait: Option<Duration>,
+    /// Whether a server holds the lease.
+    pub(crate) is_held: bool,
 }
 
-impl Row<'_> {
-    /// Creates the row at the newest change, unless it exists.
-    pub(super) async fn create(&self) -> Result<(), StoreError> {
-        let cursor = Cursor {
-            position: self.store.newest_change().await?,
-            gap: None,
-        };
-        self.create_at(cursor).await.map(drop)
+const RECORDS: &str =
+    "SELECT name, id, revision, definition, retry_at, lease_ends_at, now() AS read_at
+    FROM stanchion_events.subscriptions";
+const CREATE: &str = "INSERT INTO stanchion_events.subscriptions (name, state) VALUES ($1, $2) ON CONFLICT (name) DO NOTHING";
+
+impl Record {
+    pub(crate) async fn all(store: &Store) -> Result<Vec<Self>, StoreError> {
+        let all = Query::new("subscription_list", RECORDS);
+        all.read(store, Self::read).await
     }
 
-    /// Reads the state. The row is missing only if the server has started on a standby, or the database was replaced under it. It is then
-    /// created with a gap.
-    pub(super) async fn read(&self) -> Result<State, StoreError> {
+    /// Like [`Record::all`], and makes other changes wait until the transaction ends. SQLite has only one writer anyway.
+    pub(crate) async fn lock_all(tx: &mut Tx) -> Result<Vec<Self>, StoreError> {
+        let sql = "SELECT 1
+            FROM pg_advisory_xact_lock(hashtextextended('stanchion subscriptions', 0)) --? postgres";
+        let lock = Query::new("subscription_lock", sql);
+        lock.run_in(tx, |_| Ok(())).await?;
+        let all = Query::new("subscription_list", RECORDS);
+        all.run_in(tx, Self::read).await
+    }
+
+    fn read(row: &query::Row<'_>) -> Result<Self, StoreError> {
+        let (now, retry_at) = (row.time("read_at")?, row.optional_time("retry_at")?);
+        Ok(Self {
+            name: row.lossy_text("name")?,
+            id: row.lossy_text("id")?,
+            revision: row.lossy_text("revision")?,
+            json: row.lossy_text("definition")?,
+            wait: retry_at.filter(|at| *at > now).map(|at| at.since(now)),
+            is_held: row.time("lease_ends_at")? > now,
+        })
+    }
+
+    /// Returns the definition of a subscription of the API.
+    pub(crate) fn definition(&self) -> Option<Definition> {
+        (!self.json.is_empty()).then(|| Definition::parse(&self.json))
+    }
+
+    /// Makes a newly configured subscription start at the present. It takes over the name and the cursor of one of the API, because an
+    /// API caller must not be able to prevent the start of a server. A pause after `410 Gone` ends, because the URL may have changed.
+    pub(crate) async fn configure(host: &Host, name: &str) -> Result<(), StoreError> {
+        let state = State::starting(host.store.newest_change().await?);
+        let create = Query::new("subscription_create", CREATE).bind(name.to_owned());
+        create.bind(state.to_json()).execute(&host.store).await?;
+        let sql = "UPDATE stanchion_events.subscriptions SET id = '', definition = '', revision = $2, retry_at = NULL
+            WHERE name = $1 AND definition <> '' RETURNING name";
+        let take_over = Query::new("subscription_take_over", sql)
+            .bind(name.to_owned())
+            .bind(host.ids.next().to_string());
+        if !take_over.write(&host.store, |_| Ok(())).await?.is_empty() {
+            tracing::warn!(subscription = %name, "the configuration replaces a subscription that was created through the API");
+        }
+        let all = Self::all(&host.store).await?;
+        if all.iter().any(|it| it.name == name && is_gone(it.wait)) {
+            resume(host, name).await?;
+        }
+        Ok(())
+    }
+
+    /// Stores a new subscription of the API. It replaces the row of one that is no longer configured.
+    pub(crate) async fn insert(
+        tx: &mut Tx,
+        name: &str,
+        id: &str,
+        definition: &Definition,
+        start: ClientPosition,
+    ) -> Result<(), StoreError> {
+        let sql = "INSERT INTO stanchion_events.subscriptions (name, id, revision, definition, state) VALUES ($1, $2, $2, $3, $4)
+            ON CONFLICT (name) DO UPDATE SET id = $2, revision = $2, definition = $3, state = $4, retry_at = NULL";
+        let insert = Query::new("subscription_insert", sql)
+            .bind(name.to_owned())
+            .bind(id.to_owned())
+            .bind(definition.to_json())
+            .bind(State::starting(start).to_json());
+        insert.run_in(tx, |_| Ok(())).await.map(drop)
+    }
+
+    /// Replaces a definition. From then on, no server can move the cursor past an event of a type that it does not know yet.
+    pub(crate) async fn update(
+        tx: &mut Tx,
+        host: &Host,
+        name: &str,
+        definition: &Definition,
+        ends_pause: bool,
+    ) -> Result<(), StoreError> {
+        let sql = "UPDATE stanchion_events.subscriptions
+            SET revision = $2, definition = $3, retry_at = CASE WHEN $4 THEN NULL ELSE retry_at END WHERE name = $1";
+        let update = Query::new("subscription_update", sql)
+            .bind(name.to_owned())
+            .bind(host.ids.next().to_string())
+            .bind(definition.to_json())
+            .bind(ends_pause);
+        update.run_in(tx, |_| Ok(())).await.map(drop)
+    }
+
+    pub(crate) async fn delete(tx: &mut Tx, name: &str) -> Result<(), StoreError> {
+        for sql in [
+            "DELETE FROM stanchion_events.subscriptions WHERE name = $1",
+            "DELETE FROM stanchion_events.attempts WHERE name = $1",
+        ] {
+            let delete = Query::new("subscription_delete", sql).bind(name.to_owned());
+            delete.run_in(tx, |_| Ok(())).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Whether a subscription with this name was created through the API.
+pub async fn is_stored(store: &Store, name: &str) -> Result<bool, StoreError> {
+    let all = Record::all(store).await?;
+    Ok(all.iter().any(|it| it.name == name && !it.json.is_empty()))
+}
+
+/// Ends the pause that the receiver of a subscription has asked for, and the backoff of its failed events. It changes no switch.
+pub async fn resume(host: &Host, name: &str) -> Result<(), StoreError> {
+    let sql =
+        "UPDATE stanchion_events.subscriptions SET retry_at = NULL, revision = $2 WHERE name = $1";
+    let resume = Query::new("subscription_resume", sql).bind(name.to_owned());
+    let resume = resume.bind(host.ids.next().to_string());
+    resume.execute(&host.store).await
+}
+
+/// The row of a subscription, as one process uses it.
+pub(super) struct Row {
+    pub(super) store: Store,
+    pub(super) name: String,
+    pub(super) id: String,
+    pub(super) revision: String,
+    /// Name of this process.
+    pub(super) holder: String,
+}
+
+impl Row {
+    /// Reads the state; `None` if the subscription was deleted. The row of a configured one is missing only if the server has started on
+    /// a standby, or the database was replaced under it. It is then created with a gap.
+    pub(super) async fn read(&self) -> Result<Option<State>, StoreError> {
         let sql = "SELECT state FROM stanchion_events.subscriptions WHERE name = $1";
         let read = self.query("subscription_read", sql);
-        let read = read.read(self.store, |row| row.get::<String>("state"));
+        let read = read.read(&self.store, |row| row.get::<String>("state"));
         match read.await?.pop() {
-            Some(state) => self.parse(&state).await,
-            None => self.create_at(Cursor::after_gap(self.store).await?).await,
+            Some(state) => self.parse(&state).await.map(Some),
+            None if self.id.is_empty() => {
+                let state = State::at(Cursor::after_gap(&self.store).await?);
+                let create = self.query("subscription_create", CREATE);
+                create.bind(state.to_json()).execute(&self.store).await?;
+                Ok(Some(state))
+            }
+            None => Ok(None),
         }
     }
 
-    async fn create_at(&self, cursor: Cursor) -> Result<State, StoreError> {
-        let state = State::at(cursor);
-        let sql = "INSERT INTO stanchion_events.subscriptions (name, state) VALUES ($1, $2) ON CONFLICT (name) DO NOTHING";
-        let create = self.query("subscription_create", sql);
-        create.bind(state.to_json()).execute(self.store).await?;
-        Ok(state)
-    }
-
-    /// Takes the lease, and returns its fence; `None` if another process holds it.
+    /// Takes the lease, and returns its fence; `None` if another process holds it, or the revision is outdated.
     pub(super) async fn acquire(
         &self,
         lease: Duration,
     ) -> Result<Option<(i64, State)>, StoreError> {
         let sql = "UPDATE stanchion_events.subscriptions SET holder = $2, fence = fence + 1, lease_ends_at = now() + $3
-            WHERE name = $1 AND (holder = $2 OR lease_ends_at NOT BETWEEN now() AND now() + $4)
+            WHERE name = $1 AND revision = $5 AND (holder = $2 OR lease_ends_at NOT BETWEEN now() AND now() + $4)
             RETURNING fence, state";
         let acquire = self
             .query("subscription_acquire", sql)
-            .bind(self.holder.to_owned())
+            .bind(self.holder.clone())
             .bind_duration(lease)
             .bind_duration(MAX_LEASE)
-            .write(self.store, |row| {
+            .bind(self.revision.clone())
+            .write(&self.store, |row| {
                 Ok((row.get("fence")?, row.get::<String>("state")?))
             });
         match acquire.await?.pop() {
@@ -102,7 +233,7 @@ impl Row<'_> {
         }
     }
 
-    /// Saves the state and renews the lease. Returns `false` and changes nothing if the fence is outdated.
+    /// Saves the state and renews the lease. Returns `false` and changes nothing if the fence or the revision is outdated.
     pub(super) async fn save(
         &self,
         fence: i64,
@@ -110,22 +241,68 @@ impl Row<'_> {
         lease: Duration,
     ) -> Result<bool, StoreError> {
         let sql = "UPDATE stanchion_events.subscriptions SET state = $2, lease_ends_at = now() + $3
-            WHERE name = $1 AND fence = $4 AND holder = $5 RETURNING fence";
+            WHERE name = $1 AND fence = $4 AND holder = $5 AND revision = $6 RETURNING fence";
         let save = self
             .query("subscription_save", sql)
             .bind(state.to_json())
             .bind_duration(lease)
             .bind(fence)
-            .bind(self.holder.to_owned());
-        Ok(!save.write(self.store, |_| Ok(())).await?.is_empty())
+            .bind(self.holder.clone())
+            .bind(self.revision.clone());
+        Ok(!save.write(&self.store, |_| Ok(())).await?.is_empty())
     }
 
     /// Replaces the state, also while another process holds the lease. The lease stays, so that no other server starts before the holder
     /// has noticed the new fence.
     pub(super) async fn replace(&self, state: &State) -> Result<(), StoreError> {
-        let sql = "UPDATE stanchion_events.subscriptions SET state = $2, fence = fence + 1 WHERE name = $1";
-        let replace = self.query("subscription_replace", sql);
-        replace.bind(state.to_json()).execute(self.store).await
+        let sql = "UPDATE stanchion_events.subscriptions SET state = $2, fence = fence + 1 WHERE name = $1 AND id = $3";
+        let replace = self
+            .query("subscription_replace", sql)
+            .bind(state.to_json());
+        replace.bind(self.id.clone()).execute(&self.store).await
+    }
+
+    /// Stores the pause that the receiver has asked for, unless a longer one is running.
+    pub(super) async fn postpone(&self, wait: Duration) -> Result<(), StoreError> {
+        let sql = "UPDATE stanchion_events.subscriptions SET retry_at = now() + $2
+            WHERE name = $1 AND revision = $3 AND (retry_at IS NULL OR retry_at < now() + $2)";
+        let postpone = self.query("subscription_postpone", sql).bind_duration(wait);
+        postpone
+            .bind(self.revision.clone())
+            .execute(&self.store)
+            .await
+    }
+
+    /// Returns the version of the log, and its attempts.
+    pub(super) async fn attempts(&self) -> Result<(i64, Vec<Attempt>), StoreError> {
+        let sql =
+            "SELECT version, entries FROM stanchion_events.attempts WHERE name = $1 AND id = $2";
+        let read = self
+            .query("subscription_attempts", sql)
+            .bind(self.id.clone());
+        let read = read.read(&self.store, |row| {
+            let entries = serde_json::from_str(&row.lossy_text("entries")?);
+            Ok((row.get("version")?, entries.unwrap_or_default()))
+        });
+        Ok(read.await?.pop().unwrap_or_default())
+    }
+
+    /// Replaces the log. Returns `false` if it has changed since `version`, or the subscription is gone.
+    pub(super) async fn replace_attempts(
+        &self,
+        version: i64,
+        attempts: &[Attempt],
+    ) -> Result<bool, StoreError> {
+        let sql = "INSERT INTO stanchion_events.attempts AS log (name, id, version, entries)
+            SELECT name, id, $3 + 1, $4 FROM stanchion_events.subscriptions WHERE name = $1 AND id = $2
+            ON CONFLICT (name) DO UPDATE SET id = $2, version = $3 + 1, entries = $4 WHERE log.version = $3 OR log.id <> $2
+            RETURNING version";
+        let replace = self
+            .query("subscription_log", sql)
+            .bind(self.id.clone())
+            .bind(version)
+            .bind(serde_json::to_string(attempts).expect("all keys are strings"));
+        Ok(!replace.write(&self.store, |_| Ok(())).await?.is_empty())
     }
 
     /// Creates a query whose `$1` is the name of this subscription.
@@ -139,7 +316,7 @@ impl Row<'_> {
             Ok(state) => Ok(state),
             Err(error) => {
                 tracing::warn!(subscription = self.name, %error, "the state of a subscription is unreadable; it continues with `feed.gap`");
-                Ok(State::at(Cursor::after_gap(self.store).await?))
+                Ok(State::at(Cursor::after_gap(&self.store).await?))
             }
         }
     }
@@ -148,6 +325,11 @@ impl Row<'_> {
 impl State {
     fn to_json(&self) -> String {
         serde_json::to_string(self).expect("all keys are strings")
+    }
+
+    fn starting(position: ClientPosition) -> Self {
+        let gap = None;
+        Self::at(Cursor { position, gap })
     }
 
     fn at(cursor: Cursor) -> Self {

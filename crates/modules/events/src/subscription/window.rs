@@ -1,13 +1,18 @@
 //! The events that have been read and not confirmed, and the choice of those to send next. No I/O.
 //!
-//! Only the oldest event of each key is sent, which keeps the order. A failure can mean two things. If nothing passes, the destination is
-//! down, and the whole window backs off. If an event keeps failing while others pass, that event is the cause, and it is set aside.
+//! Only the oldest event of each subject is sent, which keeps the order. A failure can mean three things:
+//!
+//! * **The event is the cause.** A receiver answers 400 to `product.*` and accepts the rest. A rejection therefore never delays the first
+//!   attempt of another event. Once a later event has passed, the rejected one gets its remaining attempts and is set aside.
+//! * **Everything is rejected**, for example after a wrong secret. It looks the same, except that no later event passes. So nothing is set
+//!   aside, and the retries share one backoff.
+//! * **The destination is down or overloaded.** The whole window backs off, and then grows again from one request.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_brokers::{BrokerError, Event};
+use stanchion_brokers::Event;
 use stanchion_jobs::{Backoff, Jitter};
 use stanchion_kernel::Timestamp;
 
@@ -16,43 +21,70 @@ const BACKOFF: Backoff = Backoff {
     cap: Duration::from_mins(5),
     jitter: Jitter::None,
 };
-/// Time after its first failure from which an event is retried as soon as another one has passed.
-const BRIEF_FAILURE: Duration = Duration::from_millis(750);
-/// Number of failures after which an event can be set aside.
-const MAX_FAILURES: u32 = 3;
-/// Time for which an event must have failed in addition, if the destination has not rejected it. A rate limit or an overload hits some
-/// requests and not others.
+/// Number of attempts after which an event can be set aside.
+const MAX_ATTEMPTS: u32 = 3;
+/// Time for which an event must have failed in addition, if the destination has not rejected it. An overload hits some requests and not
+/// others.
 const OVERLOAD: Duration = Duration::from_secs(30);
 
-/// An event with the cursor `C` from which it would be read again.
-pub(super) struct Pending<C> {
+/// Result of an attempt. In a batch, they are settled in this order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Outcome {
+    /// The destination has asked for a lower rate, which is never the fault of the event.
+    Throttled,
+    /// No response, or one that suggests an overload.
+    Unavailable,
+    Rejected,
+    Passed,
+}
+
+/// An event with its origin in the change feed.
+pub(super) struct Item {
     pub(super) event: Event,
+    /// Number of its entry; 0 for `feed.gap`.
+    pub(super) seq: i64,
     pub(super) committed_at: Timestamp,
+    /// Whether a [`Scout`](super::scout::Scout) has found it. It is read again later, so a rejection just removes it.
+    pub(super) is_probe: bool,
+}
+
+/// An event with the cursor `C` from which it would be read again.
+struct Pending<C> {
+    item: Item,
     cursor: Arc<C>,
     failures: u32,
     failing_since: Duration,
+    /// Rejections since a later event has passed, and one for all before that.
+    rejections: u32,
+    is_rejected: bool,
     due: Duration,
-    /// Whether another event has passed since this one first failed, without a sign of an outage afterwards.
-    is_overtaken: bool,
+    /// Whether the present attempt has started right after another event passed.
+    follows_a_pass: bool,
 }
 
 pub(super) struct Window<C> {
+    /// All events, numbered in the order of reading.
     events: BTreeMap<u64, Pending<C>>,
     next_number: u64,
-    /// Batches in a row in which nothing has passed.
-    failed_batches: u32,
-    /// Those of them with a new event. After only one, the cause can still be that event, so the next new one does not wait.
-    failed_trials: u32,
+    /// The numbers for each subject. The first is in flight, in `untried` or in `failed`.
+    subjects: HashMap<String, VecDeque<u64>>,
+    untried: BTreeSet<u64>,
+    /// By the time at which they are due, so that they take turns.
+    failed: BTreeSet<(Duration, u64)>,
+    in_flight: usize,
+    /// Largest `in_flight`. Unavailability halves it, and every other response adds one.
+    limit: usize,
+    /// Highest `seq` that has passed.
+    passed_seq: i64,
+    has_just_passed: bool,
+    /// Number of pauses since an event has passed.
+    pauses: u32,
+    /// End of the pause for retries.
+    retry_at: Duration,
+    /// End of the pause for all events.
     paused_until: Duration,
-    /// An event to send at once, although an older one with its key is failing. It is the only way to tell the two kinds of failure apart
-    /// if there is no other key.
-    probe: Option<u64>,
-}
-
-/// Events that have left the window.
-pub(super) struct Settled<C> {
-    pub(super) delivered: Vec<Pending<C>>,
-    pub(super) set_aside: Vec<Pending<C>>,
+    /// The event that has last found the destination unavailable. As long as it is the only one, it can be the cause.
+    last_unavailable: Option<u64>,
 }
 
 impl<C> Window<C> {
@@ -60,10 +92,17 @@ impl<C> Window<C> {
         Self {
             events: BTreeMap::new(),
             next_number: 0,
-            failed_batches: 0,
-            failed_trials: 0,
+            subjects: HashMap::new(),
+            untried: BTreeSet::new(),
+            failed: BTreeSet::new(),
+            in_flight: 0,
+            limit: usize::MAX,
+            passed_seq: 0,
+            has_just_passed: true,
+            pauses: 0,
+            retry_at: Duration::ZERO,
             paused_until: Duration::ZERO,
-            probe: None,
+            last_unavailable: None,
         }
     }
 
@@ -76,149 +115,145 @@ impl<C> Window<C> {
         self.events.values().next().map(|pending| &*pending.cursor)
     }
 
-    pub(super) fn push(&mut self, event: Event, committed_at: Timestamp, cursor: &Arc<C>) {
-        let (cursor, zero) = (Arc::clone(cursor), Duration::ZERO);
-        let pending = Pending {
-            event,
-            committed_at,
-            cursor,
-            failures: 0,
-            failing_since: zero,
-            due: zero,
-            is_overtaken: false,
-        };
-        self.events.insert(self.next_number, pending);
+    pub(super) fn subjects(&self) -> impl Iterator<Item = &str> {
+        self.subjects.keys().map(String::as_str)
+    }
+
+    /// Whether the last attempt has failed.
+    pub(super) fn is_failing(&self) -> bool {
+        !self.has_just_passed
+    }
+
+    /// Whether every subject waits behind a rejected event, so that only an event from outside the window can tell why.
+    pub(super) fn is_stuck(&self, now: Duration) -> bool {
+        let mut failed = self.failed.iter().map(|(_, number)| &self.events[number]);
+        self.in_flight == 0
+            && self.untried.is_empty()
+            && now >= self.paused_until
+            && failed.all(|pending| pending.is_rejected && !self.is_overtaken(pending))
+    }
+
+    pub(super) fn push(&mut self, item: Item, cursor: &Arc<C>) {
+        let number = self.next_number;
         self.next_number += 1;
-    }
-
-    /// Returns up to `size` events to send now, with their numbers.
-    pub(super) fn batch(&self, now: Duration, size: usize) -> (Vec<u64>, Vec<Event>) {
-        let mut keys = HashSet::new();
-        let is_paused = |pending: &Pending<C>| {
-            now < self.paused_until && (pending.failures > 0 || self.failed_trials != 1)
+        let subject = self.subjects.entry(item.event.key.clone()).or_default();
+        if subject.is_empty() {
+            self.untried.insert(number);
+        }
+        subject.push_back(number);
+        let pending = Pending {
+            item,
+            cursor: Arc::clone(cursor),
+            failures: 0,
+            failing_since: Duration::ZERO,
+            rejections: 0,
+            is_rejected: false,
+            due: Duration::ZERO,
+            follows_a_pass: false,
         };
-        let oldest = self
-            .events
-            .iter()
-            .filter(|(_, pending)| keys.insert(&pending.event.key));
-        let due = oldest.filter(|(_, pending)| pending.due <= now && !is_paused(pending));
-        let mut batch: Vec<_> = match (self.probe, self.failed_batches) {
-            (Some(probe), _) => self.events.range(probe..=probe).collect(),
-            (None, 0) => due.take(size).collect(),
-            (None, _) => due.collect(),
-        };
-        // While nothing passes, the events take turns, because the first ones could all be bad.
-        batch.sort_by_key(|(_, pending)| pending.failures);
-        let batch = batch.into_iter().take(size);
-        batch
-            .map(|(number, pending)| (*number, pending.event.clone()))
-            .unzip()
+        self.events.insert(number, pending);
     }
 
-    /// Records the results of a batch.
-    pub(super) fn settle(
-        &mut self,
-        now: Duration,
-        batch: &[u64],
-        results: &[Result<(), BrokerError>],
-    ) -> Settled<C> {
-        let (mut delivered, mut failed) = (Vec::new(), Vec::new());
-        for (number, result) in batch.iter().zip(results) {
-            match (result, self.events.get_mut(number)) {
-                (Err(error), Some(pending)) => {
-                    pending.fail(now);
-                    failed.push((*number, matches!(error, BrokerError::Rejected(_))));
-                }
-                _ => delivered.extend(self.events.remove(number)),
-            }
+    /// Returns the events to send now, with their numbers. At most `capacity` are in flight afterwards.
+    pub(super) fn take(&mut self, now: Duration, capacity: usize) -> Vec<(u64, Event)> {
+        self.limit = self.limit.min(capacity);
+        if now < self.paused_until {
+            return Vec::new();
         }
-        let was_probe = self.probe.take().is_some();
-        let has_passed = !delivered.is_empty();
-        if has_passed {
-            (self.failed_batches, self.failed_trials, self.paused_until) = (0, 0, Duration::ZERO);
-            for pending in self
-                .events
-                .values_mut()
-                .filter(|pending| pending.failures > 0)
-            {
-                pending.is_overtaken = true;
-                pending.due = pending.due.min(pending.failing_since + BRIEF_FAILURE);
-            }
-        }
-        let is_unavailable = failed.iter().any(|(_, is_rejected)| !is_rejected);
-        let is_bad =
-            |(number, is_rejected): &mut (u64, bool)| self.events[number].is_bad(now, *is_rejected);
-        let bad: Vec<_> = failed.extract_if(.., is_bad).collect();
-        let set_aside = bad
-            .iter()
-            .filter_map(|(number, _)| self.events.remove(number))
-            .collect();
-        if !has_passed {
-            self.back_off(now, &failed, is_unavailable, was_probe);
-        } else if is_unavailable {
-            // The destination is overloaded.
-            self.paused_until = now + BACKOFF.base;
-        }
-        Settled {
-            delivered,
-            set_aside,
-        }
-    }
-
-    /// Handles a batch in which nothing has passed. `failed` has the number of each remaining event, and whether it was rejected.
-    fn back_off(
-        &mut self,
-        now: Duration,
-        failed: &[(u64, bool)],
-        is_unavailable: bool,
-        was_probe: bool,
-    ) {
-        let has_new = failed
-            .iter()
-            .any(|(number, _)| self.events[number].failures == 1);
-        // An outage that begins within a batch makes its first victims look like bad events.
-        if has_new || is_unavailable {
-            self.events
-                .values_mut()
-                .for_each(|pending| pending.is_overtaken = false);
-        }
-        let failed = failed
-            .iter()
-            .map(|(number, is_rejected)| (*number, &self.events[number], *is_rejected));
-        if was_probe || failed.clone().all(|(_, pending, _)| pending.is_overtaken) {
-            return;
-        }
-        self.paused_until = now + BACKOFF.pause(self.failed_batches, 0);
-        self.failed_batches = self.failed_batches.saturating_add(1);
-        // The failure of an old event counts as the first trial too.
-        self.failed_trials = self.failed_trials.saturating_add(has_new.into()).max(1);
-        let mut stubborn = failed
-            .filter(|(_, pending, is_rejected)| *is_rejected && pending.failures > MAX_FAILURES);
-        self.probe = stubborn.find_map(|(number, pending, _)| {
-            let later = self
-                .events
-                .range(number + 1..)
-                .filter(|(_, later)| later.event.key == pending.event.key);
-            later
-                .min_by_key(|(_, later)| later.failures)
-                .map(|(number, _)| *number)
+        let free = self.limit.saturating_sub(self.in_flight);
+        let due = self.failed.range(..=(now, u64::MAX)).map(|(_, it)| *it);
+        let retries = due.filter(|number| {
+            let pending = &self.events[number];
+            now >= self.retry_at || (pending.is_rejected && self.is_overtaken(pending))
         });
+        let untried = self.untried.iter().copied();
+        // Neither kind can starve the other: a pass gives the turn to a retry, and a failure to a new event.
+        let numbers: Vec<u64> = match self.has_just_passed {
+            true => retries.chain(untried).take(free).collect(),
+            false => untried.chain(retries).take(free).collect(),
+        };
+        self.in_flight += numbers.len();
+        let start = |number| {
+            let pending = self.events.get_mut(&number)?;
+            self.untried.remove(&number);
+            self.failed.remove(&(pending.due, number));
+            pending.follows_a_pass = self.has_just_passed;
+            Some((number, pending.item.event.clone()))
+        };
+        numbers.into_iter().filter_map(start).collect()
+    }
+
+    /// Records the result of an attempt. Returns the event if it has passed, or must be set aside.
+    pub(super) fn settle(&mut self, now: Duration, number: u64, outcome: Outcome) -> Option<Item> {
+        let is_overtaken = self.is_overtaken(self.events.get(&number)?);
+        self.in_flight -= 1;
+        self.adapt(now, number, outcome, is_overtaken);
+        let pending = self.events.get_mut(&number)?;
+        if outcome == Outcome::Passed {
+            self.passed_seq = self.passed_seq.max(pending.item.seq);
+        } else if outcome == Outcome::Rejected && pending.item.is_probe {
+            self.remove(number);
+            return None;
+        } else if !pending.fail(now, outcome, is_overtaken) {
+            self.failed.insert((pending.due, number));
+            return None;
+        }
+        self.remove(number)
+    }
+
+    /// Adapts the pauses and the limit to a result.
+    fn adapt(&mut self, now: Duration, number: u64, outcome: Outcome, is_overtaken: bool) {
+        self.has_just_passed = outcome == Outcome::Passed;
+        if self.has_just_passed {
+            (self.pauses, self.retry_at, self.last_unavailable) = (0, Duration::ZERO, None);
+        } else if now >= self.retry_at && !(outcome == Outcome::Rejected && is_overtaken) {
+            // Concurrent requests fail together, and count once.
+            self.retry_at = now + BACKOFF.pause(self.pauses, 0);
+            self.pauses = self.pauses.saturating_add(1);
+        }
+        if matches!(outcome, Outcome::Passed | Outcome::Rejected) {
+            self.limit = self.limit.saturating_add(1);
+        } else if self.last_unavailable.replace(number) != Some(number) {
+            self.paused_until = self.retry_at;
+            self.limit = self.limit.div_ceil(2);
+        }
+    }
+
+    fn is_overtaken(&self, pending: &Pending<C>) -> bool {
+        pending.item.seq < self.passed_seq
+    }
+
+    /// Removes the first event of a subject, which lets the next one go.
+    fn remove(&mut self, number: u64) -> Option<Item> {
+        let item = self.events.remove(&number)?.item;
+        let subject = self.subjects.get_mut(&item.event.key)?;
+        subject.pop_front();
+        self.untried.extend(subject.front());
+        if subject.is_empty() {
+            self.subjects.remove(&item.event.key);
+        }
+        Some(item)
     }
 }
 
 impl<C> Pending<C> {
-    fn fail(&mut self, now: Duration) {
+    /// Records a failure, and returns whether the event is its cause.
+    fn fail(&mut self, now: Duration, outcome: Outcome, is_overtaken: bool) -> bool {
         if self.failures == 0 {
             self.failing_since = now;
         }
-        self.due = now + BACKOFF.pause(self.failures, 0);
+        // Longer waits are up to the window, which ends them when another event passes.
+        self.due = now + BACKOFF.pause(self.failures.min(2), 0);
         self.failures = self.failures.saturating_add(1);
-    }
-
-    fn is_bad(&self, now: Duration, is_rejected: bool) -> bool {
-        self.is_overtaken
-            && self.failures >= MAX_FAILURES
-            && (is_rejected || now >= self.failing_since + OVERLOAD)
+        self.is_rejected = outcome == Outcome::Rejected;
+        if self.is_rejected {
+            self.rejections = if is_overtaken { self.rejections + 1 } else { 1 };
+            return self.rejections >= MAX_ATTEMPTS;
+        }
+        outcome == Outcome::Unavailable
+            && self.follows_a_pass
+            && self.failures >= MAX_ATTEMPTS
+            && now >= self.failing_since + OVERLOAD
     }
 }
 

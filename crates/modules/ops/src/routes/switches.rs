@@ -52,7 +52,7 @@ pub(crate) struct SwitchInput {
     responses((status = 200, description = "State of this server", body = SwitchList)))]
 pub(crate) async fn list_switches(State(ops): State<Arc<Ops>>) -> Json<SwitchList> {
     let mut switches = ops.host.guard.mitigations.switches();
-    switches.extend(ops.config.switches.iter().cloned());
+    switches.extend((ops.config.switches)());
     let items = switches.into_iter().map(|switch| {
         let state = ops.host.guard.mitigations.switch(&switch);
         SwitchView {

@@ -4,4 +4,5 @@ ALTER TABLE stanchion_web.keys ADD COLUMN team integer DEFAULT 42;
 CREATE TABLE stanchion_web.teams (id integer);
 INSERT INTO stanchion_web.teams VALUES (7);
 DROP TABLE stanchion_events.subscriptions;
+DROP TABLE stanchion_events.attempts;
 DELETE FROM stanchion_events.migrations;

@@ -22,6 +22,7 @@ async fn rabbitmq_loses_nothing() {
         tokio::join!(
             operations,
             cases::delayed_jobs_have_their_own_limit(broker),
+            cases::unroutable_events_are_dropped_only_on_request(broker),
             cases::malformed_messages_become_dead_letters(broker)
         );
     };

@@ -16,6 +16,7 @@ async fn a_wrong_setting_is_reported_with_its_section_and_without_secrets() {
     let short = format!("{hook}secrets = ['secret-path']");
     let mistyped = format!("{signed}types = ['products.*']");
     let slack = format!("{signed}format = 'slack'");
+    let dropping = format!("{signed}drop_unroutable = true");
     let cases = [
         (
             "incident.console_url = 'https://a:secret-path@host'",
@@ -56,6 +57,7 @@ async fn a_wrong_setting_is_reported_with_its_section_and_without_secrets() {
             &slack,
             "`slack` needs the URL of a webhook, and has no `secrets`",
         ),
+        (&dropping, "it needs the URL of a RabbitMQ exchange"),
         (&short, "`subscriptions.shop.secrets` is ***"),
         (
             &mistyped,

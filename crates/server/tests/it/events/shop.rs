@@ -105,6 +105,8 @@ type Rule = Box<dyn Fn(&Value) -> Option<u16> + Send>;
 pub(crate) struct Webhook {
     pub(crate) url: String,
     state: Arc<Mutex<(Rule, Vec<Request>)>>,
+    /// The header `Retry-After` of all responses.
+    retry_after: Arc<Mutex<Option<u32>>>,
     _server: AbortOnDropHandle<()>,
 }
 
@@ -113,7 +115,8 @@ impl Webhook {
     pub(crate) async fn start() -> Self {
         let accept: Rule = Box::new(|_| Some(204));
         let state = Arc::new(Mutex::new((accept, Vec::new())));
-        let shared = Arc::clone(&state);
+        let retry_after = Arc::new(Mutex::new(None::<u32>));
+        let (shared, wait) = (Arc::clone(&state), Arc::clone(&retry_after));
         let handle = async move |headers: HeaderMap, body: String| {
             let event = serde_json::from_str(&body).unwrap_or_default();
             let status = {
@@ -126,10 +129,17 @@ impl Webhook {
                 });
                 status
             };
+            let wait = *wait.lock().expect("a lock");
             match status {
                 Some(status) => (
                     StatusCode::from_u16(status).expect("a status"),
                     [("location", "/secret-path")],
+                    wait.map(|seconds| [("retry-after", seconds.to_string())]),
+                    if status == 204 {
+                        ""
+                    } else {
+                        "Cannot POST /secret-path"
+                    },
                 ),
                 None => std::future::pending().await,
             }
@@ -141,6 +151,7 @@ impl Webhook {
         Self {
             url: format!("http://{address}/secret-path"),
             state,
+            retry_after,
             _server: AbortOnDropHandle::new(server),
         }
     }
@@ -156,6 +167,10 @@ impl Webhook {
     /// Sets the status for each event; `None` lets its request hang.
     pub(crate) fn respond(&self, rule: impl Fn(&Value) -> Option<u16> + Send + 'static) {
         self.state.lock().expect("a lock").0 = Box::new(rule);
+    }
+
+    pub(crate) fn ask_to_wait(&self, seconds: u32) {
+        *self.retry_after.lock().expect("a lock") = Some(seconds);
     }
 
     pub(crate) fn requests(&self) -> Vec<Request> {

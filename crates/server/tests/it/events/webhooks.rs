@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{assert_contains, eventually, hold};
 
 use super::shop::{Request, Shop, Webhook};
@@ -27,11 +28,15 @@ macro_rules! on_both {
         }
     )*};
 }
+pub(super) use on_both;
 
 on_both!(
     changes_become_events,
     an_outage_and_a_crash_lose_nothing_and_keep_the_order,
     a_rejected_event_becomes_a_job_and_stops_no_other,
+    more_rejected_events_than_fit_in_memory_do_not_block_the_next_one,
+    a_wrong_secret_makes_no_jobs_and_ends_in_a_gap_after_the_retention,
+    a_receiver_can_ask_for_a_pause_that_keeps_the_cursor,
     a_hanging_endpoint_delays_nothing_else_and_can_be_skipped,
     a_restored_copy_is_paused_and_then_reports_a_gap
 );
@@ -176,6 +181,132 @@ async fn a_rejected_event_becomes_a_job_and_stops_no_other(start: impl AsyncFn(&
     assert_eq!(accepted, rejected.expect("a request").event);
 }
 
+async fn import(shop: &Shop, products: usize) {
+    let import = shop.command().args(["import", "-"]);
+    succeed(import.input(&product_lines(products))).await;
+}
+
+async fn more_rejected_events_than_fit_in_memory_do_not_block_the_next_one(
+    start: impl AsyncFn(&str) -> Shop,
+) {
+    let hook = Webhook::start().await;
+    hook.respond(|event| Some(if event["subject"] == "P-1" { 204 } else { 400 }));
+    let shop = start(&(hook.section("shop", "*") + "window = 64")).await;
+    import(&shop, 2_600).await;
+    shop.adjust("P-1", 1).await;
+    hook.event("stock.available", "P-1").await;
+    let has_jobs = |list: &Value| list["items"][0].is_object();
+    shop.until("/v1/jobs?kind=event.deliver", has_jobs).await;
+}
+
+async fn a_wrong_secret_makes_no_jobs_and_ends_in_a_gap_after_the_retention(
+    start: impl AsyncFn(&str) -> Shop,
+) {
+    let hook = Webhook::start().await;
+    hook.respond(|_| Some(401));
+    let shop = start(&hook.section("shop", "product.*")).await;
+    import(&shop, 10).await;
+    let attempts = async || hook.requests().len() >= 40;
+    eventually("all events are retried", DEADLINE, attempts).await;
+    assert_eq!(subscription(&shop, |_| true).await["backlog"], 10);
+
+    let file = format!("sqlite:{}", shop.directory.path().join("shop.db").display());
+    let mut config = StoreConfig::from(shop.database.as_ref().map_or(&*file, |it| it.url()));
+    config.feed_retention = Duration::ZERO;
+    let store = Store::connect(config).await.expect("the database");
+    assert!(store.prune_feed().await.expect("a shorter feed") > 0);
+    let has_gap = async || {
+        hook.requests()
+            .iter()
+            .any(|it| it.event["type"] == "feed.gap")
+    };
+    eventually("the gap is reported", DEADLINE, has_gap).await;
+    hook.respond(|_| Some(204));
+    hook.event("feed.gap", "feed").await;
+    assert_eq!(
+        shop.get("/v1/jobs?kind=event.deliver").await["items"],
+        json!([])
+    );
+}
+
+async fn a_receiver_can_ask_for_a_pause_that_keeps_the_cursor(start: impl AsyncFn(&str) -> Shop) {
+    let hook = Webhook::start().await;
+    hook.respond(|_| Some(429));
+    hook.ask_to_wait(120);
+    let mut shop = start(&hook.section("shop", "product.*")).await;
+    let first = shop.product("A").await;
+    subscription(&shop, |it| {
+        it["retry_at"].is_string() && it["connection"] == "failing"
+    })
+    .await;
+    shop.server.stop().await;
+    shop.server = shop.serve(shop.command()).await;
+    let second = shop.product("B").await;
+    hold("the pause outlasts a restart", Duration::from_secs(1)).await;
+    assert_eq!(hook.requests().len(), 1);
+
+    hook.respond(|_| Some(410));
+    shop.post("/v1/subscriptions/shop/resume", Value::Null)
+        .await;
+    let shown = subscription(&shop, |it| it["gone"] == true).await;
+    assert_eq!(shown["backlog"], 2);
+    hold(
+        "a receiver that is gone gets nothing",
+        Duration::from_secs(1),
+    )
+    .await;
+    assert!(hook.requests().len() <= 3);
+
+    // The configuration can have a new URL after a restart.
+    let requests = hook.requests().len();
+    shop.server.stop().await;
+    shop.server = shop.serve(shop.command()).await;
+    let is_tried = async || hook.requests().len() > requests;
+    eventually("the receiver is tried again", DEADLINE, is_tried).await;
+    subscription(&shop, |it| it["gone"] == true).await;
+
+    hook.ask_to_wait(1);
+    hook.respond(|_| Some(503));
+    succeed(
+        shop.command()
+            .args(["events", "resume", "--subscription", "shop"]),
+    )
+    .await;
+    subscription(&shop, |it| it["last_error"].to_string().contains("503")).await;
+    hook.respond(|_| Some(204));
+    for id in [first, second] {
+        hook.event("product.created", &id).await;
+    }
+}
+
+#[tokio::test]
+async fn a_slow_response_takes_one_place_of_the_window_and_holds_up_only_its_subject() {
+    let hook = Webhook::start().await;
+    let shop = Shop::on_sqlite(&(hook.section("shop", "stock.*") + "window = 3")).await;
+    import(&shop, 20).await;
+    hook.respond(|event| (event["subject"] != "P-1").then_some(204));
+    for number in [1].into_iter().chain(1..10) {
+        shop.adjust(&format!("P-{number}"), 1).await;
+    }
+    eventually("the others pass", DEADLINE, async || {
+        hook.accepted().len() == 8
+    })
+    .await;
+    hook.respond(|_| None);
+    for number in 10..15 {
+        shop.adjust(&format!("P-{number}"), 1).await;
+    }
+    let hanging = || {
+        hook.requests()
+            .iter()
+            .filter(|it| it.status.is_none())
+            .count()
+    };
+    eventually("the window fills", DEADLINE, async || hanging() >= 3).await;
+    hold("the window is full", Duration::from_millis(300)).await;
+    assert_eq!((hanging(), hook.requests().len()), (3, 11));
+}
+
 async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
     start: impl AsyncFn(&str) -> Shop,
 ) {
@@ -183,8 +314,7 @@ async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
     hanging.respond(|_| None);
     let mut shop =
         start(&(hanging.section("hanging", "*") + &other.section("other", "stock.*"))).await;
-    let lines = product_lines(10_000);
-    succeed(shop.command().args(["import", "-"]).input(&lines)).await;
+    import(&shop, 10_000).await;
     shop.adjust("P-1", 1).await;
     other.event("stock.available", "P-1").await;
     subscription(&shop, |it| it["backlog"] == 10_000).await;

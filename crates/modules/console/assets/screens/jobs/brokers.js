@@ -24,6 +24,7 @@ const COLUMNS = [
 /** @param {Link} row */
 function state(row) {
   if (row.paused) return badge("Stopped");
+  if ("gone" in row && row.gone) return badge("Receiver is gone", "bad");
   if ("queue_full" in row && row.queue_full) return badge("Queue is full", "warn");
   return stateBadge(row.connection, { connected: "good", failing: "bad" });
 }

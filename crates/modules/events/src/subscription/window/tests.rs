@@ -1,5 +1,6 @@
 use proptest::prelude::*;
 
+use super::Outcome::{Passed, Rejected, Throttled, Unavailable};
 use super::*;
 
 const STEP: Duration = Duration::from_millis(250);
@@ -8,17 +9,11 @@ const STEP: Duration = Duration::from_millis(250);
 struct Run {
     window: Window<usize>,
     now: Duration,
-    requests: usize,
+    /// The id of each request.
+    requests: Vec<usize>,
+    in_flight: VecDeque<u64>,
     delivered: Vec<usize>,
     set_aside: Vec<usize>,
-}
-
-fn rejected() -> Result<(), BrokerError> {
-    Err(BrokerError::Rejected("500".to_owned()))
-}
-
-fn unavailable() -> Result<(), BrokerError> {
-    Err(BrokerError::Unavailable("timeout".to_owned()))
 }
 
 impl Run {
@@ -27,7 +22,8 @@ impl Run {
         let mut run = Self {
             window: Window::new(),
             now: Duration::ZERO,
-            requests: 0,
+            requests: Vec::new(),
+            in_flight: VecDeque::new(),
             delivered: Vec::new(),
             set_aside: Vec::new(),
         };
@@ -43,125 +39,169 @@ impl Run {
             key: key.to_string(),
             body: String::new(),
         };
-        self.window.push(event, Timestamp::default(), &Arc::new(id));
+        let item = Item {
+            event,
+            seq: id as i64 + 1,
+            committed_at: Timestamp::default(),
+            is_probe: false,
+        };
+        self.window.push(item, &Arc::new(id));
     }
 
-    fn run(&mut self, seconds: u64, mut respond: impl FnMut(usize) -> Result<(), BrokerError>) {
+    fn start(&mut self) -> Vec<u64> {
+        let started = self.window.take(self.now, 8).into_iter();
+        started.map(|(number, _)| number).collect()
+    }
+
+    fn run(&mut self, seconds: u64, mut respond: impl FnMut(usize) -> Outcome) {
         let end = self.now + Duration::from_secs(seconds);
         let mut step = STEP;
         while self.now < end && self.window.len() > 0 {
-            let (numbers, _) = self.window.batch(self.now, 8);
-            if numbers.is_empty() {
+            let started = self.start();
+            self.in_flight.extend(started);
+            let Some(number) = self.in_flight.pop_front() else {
                 (self.now, step) = (self.now + step, (step * 5 / 4).min(STEP * 100));
                 continue;
-            }
+            };
             step = STEP;
-            self.requests += numbers.len();
-            let results: Vec<_> = numbers
-                .iter()
-                .map(|number| respond(*number as usize))
-                .collect();
-            let settled = self.window.settle(self.now, &numbers, &results);
-            self.delivered
-                .extend(settled.delivered.iter().map(|pending| *pending.cursor));
-            self.set_aside
-                .extend(settled.set_aside.iter().map(|pending| *pending.cursor));
+            let id = number as usize;
+            self.requests.push(id);
+            let outcome = respond(id);
+            match self.window.settle(self.now, number, outcome) {
+                Some(_) if outcome == Passed => self.delivered.push(id),
+                Some(_) => self.set_aside.push(id),
+                None => {}
+            }
         }
     }
 }
 
 #[test]
 fn an_outage_backs_off_to_five_minutes_and_sets_nothing_aside() {
-    for (failure, keys) in [
-        (rejected(), 1),
-        (rejected(), 500),
-        (unavailable(), 1),
-        (unavailable(), 500),
-    ] {
-        let mut run = Run::new((0..1_000).map(|id| id % keys));
-        run.run(7_200, |_| failure.clone());
-        assert!(run.requests < 400, "{} requests", run.requests);
-        assert_eq!(run.window.cursor(), Some(&0));
-        run.run(330, |_| Ok(()));
-        assert_eq!((run.delivered.len(), run.set_aside.len()), (1_000, 0));
-        assert!(
-            run.delivered
-                .iter()
-                .filter(|id| *id % keys == 0)
-                .is_sorted()
-        );
+    for failure in [Rejected, Unavailable, Throttled] {
+        for keys in [1, 500] {
+            let mut run = Run::new((0..1_000).map(|id| id % keys));
+            run.run(7_200, |_| failure);
+            // A rejection does not delay the first attempt of another subject.
+            let first_attempts = if failure == Rejected { keys } else { 0 };
+            let requests = run.requests.len();
+            assert!(requests < first_attempts + 400, "{requests} requests");
+            assert_eq!(run.window.cursor(), Some(&0));
+            run.run(330, |_| Passed);
+            assert_eq!((run.delivered.len(), run.set_aside.len()), (1_000, 0));
+            let first_subject = run.delivered.iter().filter(|id| *id % keys == 0);
+            assert!(first_subject.is_sorted());
+        }
     }
 }
 
 #[test]
-fn bad_events_at_the_front_are_set_aside() {
-    for (bad, keys) in [(1, 1), (2, 1), (1, 100), (20, 100)] {
-        let mut run = Run::new((0..100).map(|id| id % keys));
-        run.run(120, |id| if id < bad { rejected() } else { Ok(()) });
-        run.set_aside.sort_unstable();
-        assert_eq!(
-            (run.set_aside, run.delivered.len()),
-            (Vec::from_iter(0..bad), 100 - bad),
-            "{bad} of {keys} keys"
-        );
-    }
-}
-
-#[test]
-fn a_single_failing_event_does_not_delay_the_next_one() {
-    for failure in [rejected(), unavailable()] {
-        let respond = |id| if id == 0 { failure.clone() } else { Ok(()) };
-        let mut run = Run::new([0]);
+fn rejected_events_do_not_delay_the_one_behind_them() {
+    for rejected in [1, 200, 2_000] {
+        let respond = |id| if id < rejected { Rejected } else { Passed };
+        let mut run = Run::new(0..rejected);
         run.run(3_600, respond);
-        run.push(1);
-        run.run(1, respond);
-        assert_eq!((run.delivered, run.set_aside), (vec![1], vec![0]));
+        assert!(run.set_aside.is_empty() && run.window.is_stuck(run.now));
+        run.push(rejected);
+        run.requests.clear();
+        run.run(2, respond);
+        assert_eq!((run.requests[0], run.delivered), (rejected, vec![rejected]));
+        assert_eq!(run.set_aside.len(), rejected);
     }
+}
+
+#[test]
+fn a_subject_waits_until_its_rejected_event_has_had_three_attempts_while_others_pass() {
+    let respond = |id| if id == 0 { Rejected } else { Passed };
+    let mut run = Run::new([0, 0]);
+    run.run(3_600, respond);
+    assert!(run.requests.iter().all(|id| *id == 0));
+
+    let mut run = Run::new([0, 0, 1]);
+    run.run(2, respond);
+    assert_eq!(run.requests, [0, 2, 0, 0, 1]);
+    assert_eq!((run.delivered, run.set_aside), (vec![2, 1], vec![0]));
+}
+
+#[test]
+fn a_slow_response_holds_up_only_its_subject() {
+    let mut run = Run::new((0..100).chain([0]));
+    assert_eq!(run.start(), Vec::from_iter(0..8));
+    run.in_flight.extend(1..8);
+    run.run(1, |_| Passed);
+    assert_eq!(run.delivered, Vec::from_iter(1..100));
+    assert_eq!(run.window.cursor(), Some(&0));
+    run.window.settle(run.now, 0, Passed);
+    assert_eq!(run.start(), [100]);
+}
+
+#[test]
+fn a_single_event_that_times_out_does_not_delay_the_next_one() {
+    let respond = |id| if id == 0 { Unavailable } else { Passed };
+    let mut run = Run::new([0]);
+    run.run(3_600, respond);
+    run.push(1);
+    run.run(2, respond);
+    assert_eq!((run.delivered, run.set_aside), (vec![1], vec![0]));
+}
+
+#[test]
+fn a_rate_limit_shrinks_the_window_and_sets_nothing_aside() {
+    let mut run = Run::new(0..1_000);
+    run.run(60, |_| Throttled);
+    run.now += BACKOFF.cap;
+    let started = run.start();
+    assert_eq!(started.len(), 1);
+    run.in_flight.extend(started);
+    run.run(3_600, |id| if id == 0 { Throttled } else { Passed });
+    assert_eq!((run.delivered.len(), run.set_aside.len()), (999, 0));
 }
 
 #[test]
 fn an_outage_that_begins_within_a_batch_sets_nothing_aside() {
-    for failure in [rejected(), unavailable()] {
+    for failure in [Rejected, Unavailable] {
         let mut run = Run::new((0..100).map(|id| id % 10));
-        run.run(7_200, |id| if id < 3 { Ok(()) } else { failure.clone() });
+        run.run(7_200, |id| if id < 3 { Passed } else { failure });
         assert_eq!((run.delivered.len(), run.set_aside.len()), (3, 0));
     }
 }
 
 #[test]
+fn a_wrong_secret_sets_aside_only_the_events_that_were_overtaken() {
+    let mut run = Run::new(0..1_000);
+    run.run(7_200, |id| if id == 7 { Passed } else { Rejected });
+    run.set_aside.sort_unstable();
+    assert_eq!(run.set_aside, Vec::from_iter(0..7));
+    assert_eq!(run.window.cursor(), Some(&8));
+}
+
+#[test]
 fn a_short_recovery_costs_the_order_of_one_batch_at_most() {
     let mut run = Run::new(0..100);
-    run.run(7_200, |_| unavailable());
-    let mut left = 8_u32;
-    run.run(7_200, |_| {
-        left.checked_sub(1).map_or_else(unavailable, |rest| {
-            left = rest;
-            Ok(())
-        })
-    });
+    run.run(7_200, |_| Unavailable);
+    let mut responses = [Passed; 8].into_iter();
+    run.run(7_200, |_| responses.next().unwrap_or(Unavailable));
     assert_eq!(run.delivered.len(), 8);
     assert!(run.set_aside.len() <= 8, "{:?}", run.set_aside);
 }
 
 proptest! {
     #[test]
-    fn every_event_leaves_once_and_only_one_that_has_failed_is_overtaken(
+    fn every_event_leaves_once_and_each_subject_keeps_its_order(
         keys in prop::collection::vec(0..12_usize, 1..60),
-        responses in prop::collection::vec(0..3_u8, 0..200),
+        responses in prop::collection::vec(0..4_usize, 0..200),
     ) {
         let mut run = Run::new(keys.clone());
-        let (mut responses, mut failures) = (responses.into_iter(), vec![0; keys.len()]);
-        run.run(1_000_000, |id| {
-            let result = [Ok(()), rejected(), unavailable()][usize::from(responses.next().unwrap_or(0))].clone();
-            failures[id] += u32::from(result.is_err());
-            result
-        });
-        let mut all = [run.delivered.clone(), run.set_aside].concat();
+        let mut responses = responses.into_iter();
+        run.run(1_000_000, |_| [Passed, Rejected, Unavailable, Throttled][responses.next().unwrap_or(0)]);
+        let mut all = [run.delivered.clone(), run.set_aside.clone()].concat();
         all.sort_unstable();
         prop_assert_eq!(all, Vec::from_iter(0..keys.len()));
-        for (at, id) in run.delivered.iter().enumerate() {
-            let is_overtaken = run.delivered[..at].iter().any(|other| keys[*other] == keys[*id] && other > id);
-            prop_assert!(!is_overtaken || failures[*id] > 0);
+        for key in 0..12 {
+            prop_assert!(run.requests.iter().filter(|id| keys[**id] == key).is_sorted());
+        }
+        for id in &run.set_aside {
+            prop_assert!(run.requests.iter().filter(|it| *it == id).count() >= 3);
         }
     }
 }

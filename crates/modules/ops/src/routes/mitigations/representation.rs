@@ -133,9 +133,9 @@ pub(crate) async fn apply(
         ..
     }) = &action
         && matches!(switch, Switch::Source(_) | Switch::Subscription(_))
-        && !ops.config.switches.contains(switch)
+        && !(ops.config.switches)().contains(switch)
     {
-        let detail = format!("`{switch}` is not in the configuration of this server");
+        let detail = format!("this server has no source or subscription for `{switch}`");
         return Err(Problem::new(ProblemKind::NOT_FOUND).detail(detail));
     }
     let mitigations = &ops.host.guard.mitigations;

@@ -201,3 +201,17 @@ pub(super) async fn a_blocked_publisher_delays_nothing_else(broker: &Broker, sho
         .await
         .expect("nothing waits for the broker");
 }
+
+pub(super) async fn unroutable_events_are_dropped_only_on_request(broker: &Broker) {
+    let url = broker.url("amq.topic").replace("queue", "exchange");
+    let section = |name| format!("[subscriptions.{name}]\nurl = '{url}'\ntypes = ['product.*']\n");
+    let config = section("keeps") + &section("drops") + "drop_unroutable = true";
+    let shop = Shop::on_sqlite(&config).await;
+    shop.product("A").await;
+    let dropped = r#"subscription="drops",outcome="dropped""#;
+    assert_eq!(shop.metric(dropped, 1.0).await, 1.0);
+    shop.subscription(|it| it["backlog"] == 0).await;
+    let failed = r#"subscription="keeps",outcome="failed""#;
+    shop.metric(failed, 4.0).await;
+    assert_eq!(shop.get("/v1/subscriptions/keeps").await["backlog"], 1);
+}

@@ -1,4 +1,5 @@
 //! The fault suite of all brokers. Messages become jobs and events leave, while the server and the broker are killed once each.
+//! Meanwhile a webhook is created, changed and deleted through that server and a second one.
 //!
 //! `cargo xtask soak brokers` sets `STANCHION_BROKER_MESSAGES`, which gives more rounds of pauses and cut connections.
 
@@ -6,11 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use stanchion_testkit::{Broker, Clock, Direction, hold};
 
 use super::fixtures::{Queue, RECOVERY, has_id, is_invalid, reports, until};
-use crate::events::shop::Shop;
+use crate::events::managed::ALLOWED;
+use crate::events::shop::{Shop, Webhook};
+use crate::server::Server;
 
 /// Number of messages between two disturbances.
 const ROUND: u64 = 1_000;
@@ -27,7 +30,8 @@ pub(super) async fn run(
     let (input, output) = tokio::join!(Queue::create(broker, "in"), Queue::create(broker, "out"));
     let (url, mut outcome) = (&output.url, Outcome::default());
     let subscription = format!("[subscriptions.out]\nurl = '{url}'\ntypes = ['product.created']");
-    let mut shop = start(&input.source(&subscription)).await;
+    let mut shop = start(&(ALLOWED.to_owned() + &input.source(&subscription))).await;
+    let partner = Partner::create(&shop).await;
     let (first, half, rest) = (50, count / 2, count / 2 + 50);
     input.publish(0..first).await;
     outcome.create_products(&shop, count / 40).await;
@@ -42,6 +46,7 @@ pub(super) async fn run(
     outcome.create_products(&shop, count / 40).await;
     // The error is saved together with the cursor.
     shop.subscription(|it| it["connection"] == "failing").await;
+    partner.change().await;
     shop.crash().await;
     broker.proxy().heal();
 
@@ -61,6 +66,7 @@ pub(super) async fn run(
         let numbers = from..count.min(from + ROUND);
         disturb(broker, (&shop, &input), &mut outcome, round, numbers).await;
     }
+    partner.delete(&shop, &mut outcome).await;
     outcome.assert_events(&output).await;
     shop.metric(r#"outcome="duplicate""#, 1.0).await;
     shop.source("in", |it| it["backlog"] == 0).await;
@@ -75,6 +81,55 @@ pub(super) async fn run(
         "{count} messages, {invalid} dead letters, {copies} repeated jobs without an id, {events} events"
     );
     shop
+}
+
+/// A webhook of the API. The second server has no brokers, so that all messages go through the server that is killed.
+struct Partner {
+    second: Server,
+    old: Webhook,
+    new: Webhook,
+}
+
+impl Partner {
+    const PATH: &str = "/v1/subscriptions/partner";
+
+    async fn create(shop: &Shop) -> Self {
+        std::fs::write(shop.directory.path().join("second.toml"), ALLOWED).expect("a file");
+        let second = shop.command().env("STANCHION_CONFIG", "second.toml");
+        let (old, new) = (Webhook::start().await, Webhook::start().await);
+        let second = shop.serve(second).await;
+        let input = json!({"url": old.url, "types": ["product.created"]});
+        shop.put(Self::PATH, input).await;
+        Self { second, old, new }
+    }
+
+    async fn change(&self) {
+        self.old.respond(|_| Some(503));
+        let input = json!({"url": self.new.url, "types": ["product.*"], "window": 2});
+        self.second.put(Self::PATH, input).await;
+    }
+
+    /// Checks that every product has reached one of the URLs, and that none does after the deletion.
+    async fn delete(self, shop: &Shop, outcome: &mut Outcome) {
+        let missing = async || {
+            let mut missing = outcome.products.clone();
+            for event in [self.old.accepted(), self.new.accepted()].concat() {
+                missing.remove(event["subject"].as_str().expect("a subject"));
+            }
+            missing
+        };
+        until("the webhook has lost events", missing, BTreeSet::is_empty).await;
+        self.second.until(Self::PATH, |it| it["backlog"] == 0).await;
+        shop.delete(Self::PATH).await;
+        assert_eq!(
+            self.second.get("/v1/subscriptions").await["items"],
+            json!([])
+        );
+        let requests = self.new.requests().len();
+        outcome.create_products(shop, 1).await;
+        hold("a deleted webhook gets nothing", Duration::from_secs(1)).await;
+        assert_eq!(self.new.requests().len(), requests);
+    }
 }
 
 async fn commits_fail(shop: &Shop, count: usize) {

@@ -140,7 +140,7 @@ impl Shop {
         until("the source", read, condition).await
     }
 
-    /// Waits until the only subscription fulfills a condition.
+    /// Waits until the first subscription fulfills a condition.
     pub(super) async fn subscription(&self, condition: impl FnMut(&Value) -> bool) -> Value {
         let read = async || self.items("/v1/subscriptions").await.remove(0);
         until("the subscription", read, condition).await

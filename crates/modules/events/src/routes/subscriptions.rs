@@ -1,0 +1,301 @@
+//! Endpoints of `/v1/subscriptions`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::http::header::CACHE_CONTROL;
+use axum::response::{IntoResponse as _, Response};
+use serde::{Deserialize, Serialize};
+use stanchion_guard::Name;
+use stanchion_kernel::Timestamp;
+use stanchion_web::auth::{Caller, Scope, forbidden};
+use stanchion_web::extract::{Named, Optional, Strict};
+use stanchion_web::{Problem, ProblemKind};
+use utoipa::{IntoParams, ToSchema};
+
+use crate::problems::{ChangeProblems, FindProblems};
+use crate::registry::{MAX_OVERLAP, WebhookInput};
+use crate::subscription::Subscription;
+use crate::{Attempt, Events, SubscriptionStatus};
+
+const DEFAULT_OVERLAP: Duration = Duration::from_hours(24);
+
+#[derive(IntoParams)]
+#[into_params(parameter_in = Path)]
+#[expect(dead_code, reason = "the field is read by the derive")]
+struct InPath {
+    /// Name of the subscription
+    #[param(pattern = "^[a-z][a-z0-9._-]{0,63}$", example = "storefront")]
+    name: String,
+}
+
+/// Subscriptions, by name.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct SubscriptionList {
+    items: Vec<SubscriptionStatus>,
+}
+
+/// A subscription that was created or replaced.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct StoredSubscription {
+    subscription: SubscriptionStatus,
+    /// The secret that signs the requests. It is shown only once, so it is `null` if the subscription keeps its secret.
+    secret: Option<String>,
+}
+
+/// Rotation of a secret.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RotationInput {
+    /// Time for which requests are also signed with the earlier secrets; default one day. Use 0 after a leak.
+    #[schema(minimum = 0, maximum = 604_800)]
+    overlap_seconds: Option<u32>,
+}
+
+/// A new secret.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct WebhookSecret {
+    /// The secret that signs the requests. It is shown only once.
+    secret: String,
+}
+
+/// Recent requests to a webhook.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct DeliveryAttemptList {
+    /// The last 50 successes and the last 50 failures, the newest first.
+    items: Vec<Attempt>,
+}
+
+/// Start of a replay.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct EventReplayInput {
+    /// Time of the first change to send again. It must be within `feed.retention_seconds`.
+    #[schema(value_type = String, format = DateTime)]
+    since: Timestamp,
+}
+
+/// Returns a subscription as the database has it now, because another server may just have changed it.
+async fn find(events: &Events, name: &str) -> Result<Arc<Subscription>, Problem> {
+    events.registry.refresh().await?;
+    let found = events.registry.get(name);
+    found.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))
+}
+
+/// Configured subscriptions belong to the operators, so other callers can only read them.
+fn require_operator_if_configured(it: &Subscription, caller: &Caller) -> Result<(), Problem> {
+    match it.spec.is_configured() && !caller.scopes.allows(Scope::Ops) {
+        true => Err(forbidden(Scope::Ops)),
+        false => Ok(()),
+    }
+}
+
+fn with_secret(status: StatusCode, body: impl Serialize) -> Response {
+    (status, [(CACHE_CONTROL, "no-store")], Json(body)).into_response()
+}
+
+/// List the subscriptions
+///
+/// Without `ops`, the list has only the subscriptions for whose event types the caller has the scopes. To pause a subscription, disable
+/// the switch `subscription.NAME`. Its events then wait in the change feed.
+#[utoipa::path(get, path = "/v1/subscriptions", tag = "events",
+    responses((status = 200, description = "The subscriptions", body = SubscriptionList)))]
+pub(crate) async fn list_subscriptions(
+    State(events): State<Arc<Events>>,
+    caller: Caller,
+) -> Result<Json<SubscriptionList>, Problem> {
+    events.registry.refresh().await?;
+    let mut items = Vec::new();
+    for it in events.registry.all() {
+        if it.spec.types.authorize_unless_operator(&caller).is_ok() {
+            items.extend(it.status(&events.services).await?);
+        }
+    }
+    Ok(Json(SubscriptionList { items }))
+}
+
+async fn status(events: &Events, it: &Subscription) -> Result<SubscriptionStatus, Problem> {
+    let status = it.status(&events.services).await?;
+    status.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))
+}
+
+/// Get a subscription
+///
+/// Without `ops`, it also requires the scopes of the event types.
+#[utoipa::path(get, path = "/v1/subscriptions/{name}", tag = "events", params(InPath),
+    responses((status = 200, description = "The subscription", body = SubscriptionStatus), FindProblems))]
+pub(crate) async fn get_subscription(
+    State(events): State<Arc<Events>>,
+    caller: Caller,
+    Named(name): Named<String>,
+) -> Result<Json<SubscriptionStatus>, Problem> {
+    let subscription = find(&events, &name).await?;
+    subscription.spec.types.authorize_unless_operator(&caller)?;
+    status(&events, &subscription).await.map(Json)
+}
+
+/// Create or replace a webhook
+///
+/// A new subscription gets all changes after this request. A replaced one keeps its secret and its waiting events. The caller also needs
+/// the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories, `stock:read` for
+/// stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the response with the secret
+/// was lost, rotate the secret.
+#[utoipa::path(put, path = "/v1/subscriptions/{name}", tag = "events", params(InPath), request_body = WebhookInput,
+    responses(
+        (status = 201, description = "Created", body = StoredSubscription),
+        (status = 200, description = "Replaced", body = StoredSubscription),
+        ChangeProblems,
+    ))]
+pub(crate) async fn put_subscription(
+    State(events): State<Arc<Events>>,
+    caller: Caller,
+    Named(name): Named<Name>,
+    Strict { value: input, .. }: Strict<WebhookInput>,
+) -> Result<Response, Problem> {
+    let (is_new, secret) = events.registry.put(&name, input, &caller).await?;
+    tracing::info!(subscription = %name, by = caller.key(), "stored a subscription");
+    let stored = find(&events, &name.to_string()).await?;
+    let body = StoredSubscription {
+        subscription: status(&events, &stored).await?,
+        secret,
+    };
+    Ok(match is_new {
+        true => with_secret(StatusCode::CREATED, body),
+        false => with_secret(StatusCode::OK, body),
+    })
+}
+
+/// Delete a webhook
+///
+/// Its waiting events and its log are dropped. Without `ops`, it also requires the scopes of the event types.
+#[utoipa::path(delete, path = "/v1/subscriptions/{name}", tag = "events", params(InPath),
+    responses((status = 204, description = "Deleted"), ChangeProblems))]
+pub(crate) async fn delete_subscription(
+    State(events): State<Arc<Events>>,
+    caller: Caller,
+    Named(name): Named<Name>,
+) -> Result<StatusCode, Problem> {
+    events.registry.delete(&name.to_string(), &caller).await?;
+    tracing::info!(subscription = %name, by = caller.key(), "deleted a subscription");
+    let _repeated_within_a_second = events.registry.refresh().await;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Rotate the secret of a webhook
+///
+/// During the overlap, each request has a signature for the new secret and for the earlier ones, so the receiver can switch at any time.
+/// It also requires the scopes of the event types.
+#[utoipa::path(post, path = "/v1/subscriptions/{name}/rotate-secret", tag = "events", params(InPath),
+    request_body = Option<RotationInput>,
+    responses((status = 200, description = "The new secret", body = WebhookSecret), ChangeProblems))]
+pub(crate) async fn rotate_subscription_secret(
+    State(events): State<Arc<Events>>,
+    caller: Caller,
+    Named(name): Named<Name>,
+    Optional { value: input, .. }: Optional<RotationInput>,
+) -> Result<Response, Problem> {
+    let seconds = input.and_then(|input| input.overlap_seconds);
+    let overlap = seconds.map_or(DEFAULT_OVERLAP, |it| Duration::from_secs(it.into()));
+    if overlap > MAX_OVERLAP {
+        let why = format!("must be at most {}", MAX_OVERLAP.as_secs());
+        return Err(Problem::invalid("/overlap_seconds", why));
+    }
+    let name = name.to_string();
+    let secret = events.registry.rotate(&name, overlap, &caller).await?;
+    tracing::info!(subscription = %name, by = caller.key(), "rotated the secret of a subscription");
+    let _repeated_within_a_second = events.registry.refresh().await;
+    Ok(with_secret(StatusCode::OK, WebhookSecret { secret }))
+}
+
+/// Send a test event
+///
+/// Sends one event of the type `subscription.test`, and returns the result, also if the receiver fails. The event is not retried. It also
+/// requires the scopes of the event types, and `ops` for a configured webhook.
+#[utoipa::path(post, path = "/v1/subscriptions/{name}/test", tag = "events", params(InPath),
+    responses((status = 200, description = "The attempt", body = Attempt), ChangeProblems))]
+pub(crate) async fn test_subscription(
+    State(events): State<Arc<Events>>,
+    caller: Caller,
+    Named(name): Named<String>,
+) -> Result<Json<Attempt>, Problem> {
+    let subscription = find(&events, &name).await?;
+    subscription.spec.types.authorize(&caller)?;
+    require_operator_if_configured(&subscription, &caller)?;
+    subscription.test(&events.services).await.map(Json)
+}
+
+/// List the recent attempts of a webhook
+///
+/// An attempt appears within about a second. Brokers have no log. It also requires the scopes of the event types.
+#[utoipa::path(get, path = "/v1/subscriptions/{name}/attempts", tag = "events", params(InPath),
+    responses((status = 200, description = "The attempts", body = DeliveryAttemptList), FindProblems))]
+pub(crate) async fn list_subscription_attempts(
+    State(events): State<Arc<Events>>,
+    caller: Caller,
+    Named(name): Named<String>,
+) -> Result<Json<DeliveryAttemptList>, Problem> {
+    let subscription = find(&events, &name).await?;
+    subscription.spec.types.authorize(&caller)?;
+    let items = subscription.attempts().await?;
+    Ok(Json(DeliveryAttemptList { items }))
+}
+
+/// Replay events
+///
+/// Sends the events since a point in time again, with their original ids. A few earlier ones can be among them, and events that are still
+/// waiting are never skipped. It also requires the scopes of the event types, and `ops` for a configured subscription.
+#[utoipa::path(post, path = "/v1/subscriptions/{name}/replay", tag = "events", params(InPath), request_body = EventReplayInput,
+    responses((status = 200, description = "The subscription", body = SubscriptionStatus), FindProblems))]
+pub(crate) async fn replay_events(
+    State(events): State<Arc<Events>>,
+    caller: Caller,
+    Named(name): Named<String>,
+    Strict { value: input, .. }: Strict<EventReplayInput>,
+) -> Result<Json<SubscriptionStatus>, Problem> {
+    let subscription = find(&events, &name).await?;
+    subscription.spec.types.authorize(&caller)?;
+    require_operator_if_configured(&subscription, &caller)?;
+    subscription.replay(input.since).await?;
+    tracing::info!(subscription = name, since = %input.since, by = caller.key(), "replaying events");
+    status(&events, &subscription).await.map(Json)
+}
+
+/// Resume a subscription
+///
+/// Ends the pause that the receiver has asked for with `410` or `Retry-After`, and retries failed events at once. It changes no switch, so
+/// the pause of an operator remains. Without `ops`, it also requires the scopes of the event types.
+#[utoipa::path(post, path = "/v1/subscriptions/{name}/resume", tag = "events", params(InPath),
+    responses((status = 200, description = "The subscription", body = SubscriptionStatus), FindProblems))]
+pub(crate) async fn resume_subscription(
+    State(events): State<Arc<Events>>,
+    caller: Caller,
+    Named(name): Named<String>,
+) -> Result<Json<SubscriptionStatus>, Problem> {
+    let subscription = find(&events, &name).await?;
+    subscription.spec.types.authorize_unless_operator(&caller)?;
+    require_operator_if_configured(&subscription, &caller)?;
+    crate::resume(&events.services.host, &name).await?;
+    tracing::info!(subscription = %name, by = caller.key(), "resumed a subscription");
+    let resumed = find(&events, &name).await?;
+    status(&events, &resumed).await.map(Json)
+}
+
+/// Move a subscription to the present
+///
+/// The waiting events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
+/// subscription stays paused.
+#[utoipa::path(post, path = "/v1/subscriptions/{name}/skip", tag = "events", params(InPath),
+    responses((status = 200, description = "The subscription", body = SubscriptionStatus), FindProblems))]
+pub(crate) async fn skip_events(
+    State(events): State<Arc<Events>>,
+    caller: Caller,
+    Named(name): Named<String>,
+) -> Result<Json<SubscriptionStatus>, Problem> {
+    let subscription = find(&events, &name).await?;
+    subscription.skip().await?;
+    tracing::info!(subscription = %name, by = caller.key(), "moved a subscription to the present");
+    status(&events, &subscription).await.map(Json)
+}

@@ -1,0 +1,84 @@
+//! A subscription of the API, as the database stores it.
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use serde::{Deserialize, Serialize};
+use stanchion_kernel::Timestamp;
+use stanchion_store::Store;
+
+use crate::cloud_event::Types;
+use crate::settings::DEFAULT_WINDOW;
+
+/// Purpose of the key that is derived from `auth.secret`.
+const CONTEXT: &str = "stanchion 2026-12 webhook secrets";
+
+#[derive(Deserialize, Serialize)]
+pub(crate) struct Definition {
+    /// Names without patterns, so that a later release adds no type whose scope was never checked.
+    pub(crate) types: Vec<String>,
+    pub(crate) window: u16,
+    pub(crate) created_by: String,
+    /// The part of the URL that responses show.
+    pub(crate) origin: String,
+    /// The encrypted [`Secrets`].
+    pub(crate) sealed: String,
+}
+
+/// The secret part of a definition. The URL belongs to it, because its path or query is often a password.
+#[derive(Deserialize, Serialize)]
+pub(crate) struct Secrets {
+    pub(crate) url: String,
+    pub(crate) current: String,
+    /// Earlier secrets, with the times until which they sign too.
+    pub(crate) old: Vec<(String, Timestamp)>,
+}
+
+impl Definition {
+    /// Parses a stored definition. An unreadable one has no secrets, so that its events wait until it is replaced.
+    pub(crate) fn parse(json: &str) -> Self {
+        serde_json::from_str(json).unwrap_or_else(|_| Self {
+            types: Types::all().names(),
+            window: DEFAULT_WINDOW,
+            created_by: "unknown".to_owned(),
+            origin: String::new(),
+            sealed: String::new(),
+        })
+    }
+
+    pub(crate) fn to_json(&self) -> String {
+        serde_json::to_string(self).expect("all keys are strings")
+    }
+
+    /// Decrypts the secrets of the subscription `id`; `None` after a change of `auth.secret`.
+    pub(crate) fn secrets(&self, store: &Store, id: &str) -> Option<Secrets> {
+        let mut bytes = BASE64_STANDARD.decode(&self.sealed).ok()?;
+        let (nonce, text) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
+        let nonce = Nonce::assume_unique_for_key(*nonce);
+        let json = key(store).open_in_place(nonce, Aad::from(id), text).ok()?;
+        serde_json::from_slice(json).ok()
+    }
+}
+
+impl Secrets {
+    /// Creates a secret in the format of Standard Webhooks.
+    pub(crate) fn generate(store: &Store) -> String {
+        let bytes: [u8; 32] = store.entropy().bytes();
+        format!("whsec_{}", BASE64_STANDARD.encode(bytes))
+    }
+
+    /// Encrypts the secrets, so that only the subscription `id` can use them.
+    pub(crate) fn seal(&self, store: &Store, id: &str) -> String {
+        let random: [u8; NONCE_LEN] = store.entropy().bytes();
+        let mut text = serde_json::to_vec(self).expect("all keys are strings");
+        let nonce = Nonce::assume_unique_for_key(random);
+        let sealed = key(store).seal_in_place_append_tag(nonce, Aad::from(id), &mut text);
+        sealed.expect("the text is short");
+        BASE64_STANDARD.encode([&random[..], &text].concat())
+    }
+}
+
+fn key(store: &Store) -> LessSafeKey {
+    let key = UnboundKey::new(&CHACHA20_POLY1305, &store.instance().derive_key(CONTEXT));
+    LessSafeKey::new(key.expect("the key has 32 bytes"))
+}

@@ -1,0 +1,324 @@
+//! Webhooks that are created through the API.
+
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use reqwest::Method;
+use ring::hmac;
+use serde_json::{Value, json};
+use stanchion_testkit::{Clock, TempDir, assert_contains, assert_lacks, eventually, hold};
+
+use super::shop::{Request, Shop, Webhook};
+use super::webhooks::on_both;
+use crate::process::{DEADLINE, finish, new_key, succeed};
+use crate::server::{Fetch as _, Server};
+
+pub(super) const ALLOWED: &str = "webhooks.allowed_networks = ['127.0.0.1/32']\n";
+const ERP: &str = "/v1/subscriptions/erp";
+
+on_both!(
+    a_webhook_is_created_changed_and_deleted_while_two_servers_run,
+    a_replay_sends_events_again_and_skips_none,
+    the_number_of_subscriptions_is_bounded,
+    a_restored_webhook_is_paused_and_needs_its_auth_secret
+);
+
+fn input(url: &str, types: &str) -> Value {
+    json!({"url": url, "types": [types]})
+}
+
+/// Creates the subscription `erp`, and returns its secret.
+async fn create(server: &Server, hook: &Webhook, types: &str) -> Value {
+    let (status, mut created) = server
+        .call(Method::PUT, ERP, &input(&hook.url, types))
+        .await;
+    assert_eq!(status, 201, "{created}");
+    created["secret"].take()
+}
+
+async fn action(server: &Server, name: &str, body: Value) -> Value {
+    server.post(&format!("{ERP}/{name}"), body).await
+}
+
+fn is_signed(request: &Request, secret: &Value) -> bool {
+    let header = |name: &str| request.headers[name].to_str().unwrap();
+    let key = BASE64_STANDARD.decode(&secret.as_str().unwrap()["whsec_".len()..]);
+    let key = hmac::Key::new(hmac::HMAC_SHA256, &key.unwrap());
+    let (id, time) = (header("webhook-id"), header("webhook-timestamp"));
+    let tag = hmac::sign(&key, format!("{id}.{time}.{}", request.event).as_bytes());
+    header("webhook-signature").contains(&format!("v1,{}", BASE64_STANDARD.encode(tag)))
+}
+
+/// Sends a test event, and returns which of the secrets have signed it.
+async fn signers(server: &Server, hook: &Webhook, secrets: &[&Value]) -> Vec<bool> {
+    let attempt = action(server, "test", Value::Null).await;
+    let mut requests = hook.requests().into_iter();
+    let request = requests.find(|it| it.event["id"] == attempt["event_id"]);
+    let request = request.expect("a request");
+    secrets.iter().map(|it| is_signed(&request, it)).collect()
+}
+
+async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(
+    start: impl AsyncFn(&str) -> Shop,
+) {
+    let (old, new) = (Webhook::start().await, Webhook::start().await);
+    let shop = start(ALLOWED).await;
+    let other = shop.serve(shop.command()).await;
+    shop.product("EARLIER").await;
+    let secret = create(&shop, &old, "product.*").await;
+    old.event("product.created", &other.product("A").await)
+        .await;
+    assert!(is_signed(&old.requests()[0], &secret));
+    assert_eq!(old.requests().len(), 1);
+    let shown = other.get(ERP).await;
+    assert_contains(&shown["created_by"].to_string(), "key:");
+    for hidden in ["secret-path", "whsec_"] {
+        assert_lacks(&shown.to_string(), hidden);
+    }
+
+    // The receiver fails, and the log says why. Its successor gets the waiting event, with the same secret.
+    old.respond(|_| Some(404));
+    let waiting = shop.product("B").await;
+    let path = format!("{ERP}/attempts");
+    let log = other.until(&path, |it| it["items"][0]["status"] == 404);
+    let failure = log.await["items"][0].take();
+    assert_eq!(failure["response"], "Cannot POST ***");
+    assert_eq!(failure["subject"], waiting);
+    assert!(failure["duration_ms"].is_u64());
+    let wider = json!({"url": new.url, "types": ["product.*", "stock.*"], "window": 2});
+    let (status, changed) = other.call(Method::PUT, ERP, &wider).await;
+    assert_eq!((status, &changed["secret"]), (200, &Value::Null));
+    shop.adjust("A", 1).await;
+    new.event("stock.available", "A").await;
+    new.event("product.created", &waiting).await;
+    assert!(new.requests().iter().all(|it| is_signed(it, &secret)));
+    other.set_switch("subscription.erp", false).await;
+    succeed(
+        shop.command()
+            .args(["events", "resume", "--subscription", "erp"]),
+    )
+    .await;
+
+    // A subscription with the same name inherits nothing.
+    new.respond(|_| Some(503));
+    let dropped = shop.product("C").await;
+    other.delete(ERP).await;
+    assert_eq!(shop.call(Method::GET, ERP, &Value::Null).await.0, 404);
+    old.respond(|_| Some(204));
+    assert_ne!(create(&shop, &old, "product.*").await, secret);
+    assert_eq!(other.get(&path).await["items"], json!([]));
+    old.event("product.created", &shop.product("D").await).await;
+    assert!(!old.accepted().iter().any(|it| it["subject"] == dropped));
+}
+
+#[tokio::test]
+async fn old_secrets_sign_until_the_overlap_ends() {
+    let (shop, hook) = (Shop::on_sqlite(ALLOWED).await, Webhook::start().await);
+    let rotate = async |body| action(&shop, "rotate-secret", body).await["secret"].take();
+    let first = create(&shop, &hook, "product.*").await;
+    // The response to the first rotation could be lost, so a second one keeps the secret that is in use.
+    let (second, third) = (rotate(Value::Null).await, rotate(Value::Null).await);
+    let secrets = [&first, &second, &third];
+    assert_eq!(signers(&shop, &hook, &secrets).await, [true; 3]);
+    let fourth = rotate(json!({"overlap_seconds": 1})).await;
+    eventually("the overlap ends", DEADLINE, || async {
+        signers(&shop, &hook, &[&first, &third, &fourth]).await == [false, false, true]
+    })
+    .await;
+    let fifth = rotate(json!({"overlap_seconds": 0})).await;
+    let signed = signers(&shop, &hook, &[&fourth, &fifth]).await;
+    assert_eq!(signed, [false, true]);
+
+    let file = rusqlite::Connection::open(shop.directory.path().join("shop.db")).unwrap();
+    let sql = "SELECT definition FROM stanchion_events_subscriptions";
+    let stored: String = file.query_row(sql, [], |row| row.get(0)).unwrap();
+    for hidden in ["secret-path", fifth.as_str().unwrap()] {
+        assert_lacks(&stored, hidden);
+        assert_lacks(&shop.running.stderr(), hidden);
+    }
+}
+
+async fn a_replay_sends_events_again_and_skips_none(start: impl AsyncFn(&str) -> Shop) {
+    let (shop, hook) = (start(ALLOWED).await, Webhook::start().await);
+    let (clock, path) = (Clock::system(), format!("{ERP}/replay"));
+    let count = |id: &str| {
+        hook.accepted()
+            .iter()
+            .filter(|it| it["subject"] == id)
+            .count()
+    };
+    let earlier = shop.product("A").await;
+    let since = clock.now();
+    let missed = shop.product("B").await;
+    create(&shop, &hook, "product.*").await;
+    let sent = shop.product("C").await;
+    let original = hook.event("product.created", &sent).await;
+    action(&shop, "replay", json!({"since": since})).await;
+    let is_replayed = async || (count(&missed), count(&sent)) == (1, 2);
+    eventually("the replay", DEADLINE, is_replayed).await;
+    assert_eq!(
+        hook.accepted().iter().filter(|it| **it == original).count(),
+        2
+    );
+    assert_eq!(count(&earlier), 0);
+
+    hook.respond(|_| Some(503));
+    let waiting = shop.product("D").await;
+    action(&shop, "replay", json!({"since": clock.now()})).await;
+    hook.respond(|_| Some(204));
+    hook.event("product.created", &waiting).await;
+    let days = Duration::from_hours(48);
+    for since in [since.saturating_sub(days), since.saturating_add(days)] {
+        let body = json!({"since": since});
+        assert_eq!(shop.call(Method::POST, &path, &body).await.0, 422);
+    }
+}
+
+#[tokio::test]
+async fn only_public_and_allowed_addresses_are_called() {
+    let (proxy, hook) = (Webhook::start().await, Webhook::start().await);
+    let variables = vec![("http_proxy".to_owned(), proxy.url.clone())];
+    let shop = Shop::start("media.allowed_networks = ['127.0.0.0/8']", None, variables).await;
+    let own = format!("{}/demo/webhook", shop.base);
+    let others =
+        "http://0x7f.1/ http://[::ffff:10.0.0.1]/ http://169.254.169.254/ amqp://host?queue=q";
+    for url in others.split(' ').chain([&*hook.url, &own]) {
+        let (status, problem) = shop.call(Method::PUT, ERP, &input(url, "job.dead")).await;
+        assert_eq!(
+            (status, &problem["errors"][0]["pointer"]),
+            (422, &json!("/url"))
+        );
+        assert_lacks(&problem.to_string(), "secret-path");
+    }
+    let wrong = json!({"url": "", "types": ["products.*"], "window": 0});
+    let (_, problem) = shop.call(Method::PUT, ERP, &wrong).await;
+    assert_eq!(problem["errors"].as_array().unwrap().len(), 3, "{problem}");
+
+    // A name can point anywhere, so it is checked at each connection.
+    let by_name = hook.url.replace("127.0.0.1", "localhost");
+    shop.put(ERP, input(&by_name, "product.*")).await;
+    shop.product("A").await;
+    let has_failed = |it: &Value| {
+        it["last_error"]
+            .to_string()
+            .contains("webhooks.allowed_networks")
+    };
+    shop.until(ERP, has_failed).await;
+    for url in [&*by_name, "http://hooks.invalid/"] {
+        shop.put(ERP, input(url, "product.*")).await;
+        let attempt = action(&shop, "test", Value::Null).await;
+        assert!(attempt["status"].is_null() && attempt["error"].is_string());
+    }
+    assert!(hook.requests().is_empty() && proxy.requests().is_empty());
+}
+
+#[tokio::test]
+async fn a_demo_allows_only_its_own_receiver() {
+    let directory = TempDir::new().unwrap();
+    let demo = Server::demo(directory.path()).await;
+    let url = |path| input(&format!("{}{path}", demo.base), "job.dead");
+    assert_eq!(demo.call(Method::PUT, ERP, &url("/metrics")).await.0, 422);
+    demo.put(ERP, url("/demo/webhook")).await;
+    assert_eq!(
+        action(&demo, "test", Value::Null).await["response"],
+        "received"
+    );
+}
+
+#[tokio::test]
+async fn a_caller_needs_the_scopes_of_the_types_and_cannot_change_the_configuration() {
+    let hook = Webhook::start().await;
+    hook.respond(|_| Some(307));
+    let shop = Shop::on_sqlite(&(ALLOWED.to_owned() + &hook.section("file", "product.*"))).await;
+    let key = new_key(shop.command(), "subscriptions:admin,catalog:read").await;
+    let call = async |method: &str, path: &str, body: &Value| {
+        let path = format!("/v1/subscriptions{path}");
+        let request = shop.with(&key, method.parse().unwrap(), &path);
+        request.json(body).status_and_json().await
+    };
+    let (status, problem) = call("PUT", "/erp", &input(&hook.url, "*")).await;
+    assert_eq!(status, 403);
+    assert_contains(
+        &problem.to_string(),
+        "catalog:write, stock:read, jobs:read, ops",
+    );
+
+    create(&shop, &hook, "stock.*").await;
+    let (products, none) = (input(&hook.url, "product.*"), json!({}));
+    let since = json!({"since": Clock::system().now()});
+    for (method, path, body, on_configured) in [
+        ("GET", "", &none, 200),
+        ("GET", "/attempts", &none, 200),
+        ("PUT", "", &products, 409),
+        ("DELETE", "", &none, 409),
+        ("POST", "/rotate-secret", &none, 409),
+        ("POST", "/test", &none, 403),
+        ("POST", "/replay", &since, 403),
+        ("POST", "/resume", &none, 403),
+    ] {
+        for (name, expected) in [("erp", 403), ("file", on_configured)] {
+            let (status, _) = call(method, &format!("/{name}{path}"), body).await;
+            assert_eq!(status, expected, "{method} {name}{path}");
+        }
+    }
+    let (_, list) = call("GET", "", &none).await;
+    assert_eq!(list["items"].as_array().unwrap().len(), 1, "{list}");
+
+    // The redirect is not followed, and only the webhook of the API shows its body.
+    assert!(action(&shop, "test", Value::Null).await["response"].is_string());
+    shop.post("/v1/subscriptions/file/test", Value::Null).await;
+    let (_, log) = call("GET", "/file/attempts", &none).await;
+    assert_eq!(log["items"][0]["status"], 307);
+    assert_eq!(log["items"][0]["response"], Value::Null);
+    assert_eq!(hook.requests().len(), 2);
+}
+
+async fn the_number_of_subscriptions_is_bounded(start: impl AsyncFn(&str) -> Shop) {
+    let shop = start("").await;
+    let body = input("https://erp.example/", "job.dead");
+    let put = async |number: u32| {
+        let path = format!("/v1/subscriptions/erp-{number}");
+        shop.call(Method::PUT, &path, &body).await.0
+    };
+    let mut statuses = futures_util::future::join_all((0..12).map(put)).await;
+    statuses.sort_unstable();
+    assert_eq!(statuses, [&[201; 10][..], &[409; 2]].concat());
+    let key = new_key(shop.command(), "subscriptions:admin,jobs:read").await;
+    let request = shop.with(&key, Method::PUT, ERP).json(&body);
+    assert_eq!(request.status_and_json().await.0, 201);
+}
+
+async fn a_restored_webhook_is_paused_and_needs_its_auth_secret(start: impl AsyncFn(&str) -> Shop) {
+    let (mut shop, hook) = (start(ALLOWED).await, Webhook::start().await);
+    let secret = create(&shop, &hook, "product.*").await;
+    succeed(shop.command().args(["backup", "monday"])).await;
+    shop.server.stop().await;
+    let (_, restore) = finish(shop.on_copy().args(["restore", "monday"])).await;
+    assert_contains(&restore.stdout(), "erp");
+    shop.server = shop.serve(shop.on_copy()).await;
+    let test = format!("{ERP}/test");
+    assert_eq!(action(&shop, "resume", Value::Null).await["paused"], true);
+    assert_eq!(shop.call(Method::POST, &test, &Value::Null).await.0, 409);
+    hold("a paused copy sends nothing", Duration::from_secs(1)).await;
+    assert!(hook.requests().is_empty());
+    succeed(shop.on_copy().args(["events", "resume"])).await;
+    hook.event("feed.gap", "feed").await;
+    assert!(is_signed(&hook.requests()[0], &secret));
+
+    shop.server.stop().await;
+    let adopted = || shop.on_copy().env("STANCHION_AUTH__SECRET", "s".repeat(32));
+    succeed(adopted().args(["key", "adopt-secret", "--revoke-keys"])).await;
+    let server = Server::with_key(crate::process::Arguments::serving(adopted())).await;
+    let waiting = server.product("A").await;
+    assert_contains(
+        &server.get(ERP).await.to_string(),
+        "`auth.secret` has changed",
+    );
+    let repaired = server.put(ERP, input(&hook.url, "product.*")).await;
+    hook.event("product.created", &waiting).await;
+    assert!(is_signed(
+        &hook.requests().pop().unwrap(),
+        &repaired["secret"]
+    ));
+}
