@@ -1,5 +1,7 @@
 //! Delivery rate of one subscription.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio_util::task::AbortOnDropHandle;
@@ -14,10 +16,47 @@ const DELIVERED: &str =
     r#"stanchion_subscription_events_total{subscription="lab",outcome="delivered"}"#;
 const SECRET: &str = "whsec_c3RhbmNoaW9uLXRlc3Qtc2VjcmV0LTMyLWJ5dGVzISE=";
 const WARM_UP: u64 = 220;
-const BACKLOG: u64 = 10_000;
+
+/// An endpoint, and the subscription that calls it.
+struct Case {
+    title: &'static str,
+    delay: Duration,
+    window: &'static str,
+    backlog: u64,
+    target: (&'static str, f64),
+}
+
+const CASES: [Case; 2] = [
+    Case {
+        title: "webhooks of one subscription",
+        delay: Duration::ZERO,
+        window: "8",
+        backlog: 10_000,
+        target: ("≥ 1000/s", 1_000.0),
+    },
+    Case {
+        title: "webhooks that take 200 ms, window of 64",
+        delay: Duration::from_millis(200),
+        window: "64",
+        backlog: 5_000,
+        target: ("≥ 250/s", 250.0),
+    },
+];
 
 pub(super) async fn measure(bench: &Bench, database: Database) -> anyhow::Result<()> {
-    let accept = |_event: String| async {};
+    for case in &CASES {
+        measure_case(bench, database, case).await?;
+    }
+    Ok(())
+}
+
+async fn measure_case(bench: &Bench, database: Database, case: &Case) -> anyhow::Result<()> {
+    let (delay, total) = (case.delay, WARM_UP + case.backlog);
+    let accept = move |_event: String| async move {
+        if !delay.is_zero() {
+            tokio::time::sleep(delay).await;
+        }
+    };
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let url = format!("http://{}", listener.local_addr()?);
     let endpoint = axum::serve(listener, axum::Router::new().fallback(accept));
@@ -26,6 +65,7 @@ pub(super) async fn measure(bench: &Bench, database: Database) -> anyhow::Result
         ("STANCHION_SUBSCRIPTIONS__LAB__URL", url.as_str()),
         ("STANCHION_SUBSCRIPTIONS__LAB__TYPES", "product.created"),
         ("STANCHION_SUBSCRIPTIONS__LAB__SECRETS", SECRET),
+        ("STANCHION_SUBSCRIPTIONS__LAB__WINDOW", case.window),
     ];
     let shop = Shop::start(bench, database, variables).await?;
 
@@ -36,12 +76,12 @@ pub(super) async fn measure(bench: &Bench, database: Database) -> anyhow::Result
 
     shop.set_switch(SWITCH, false).await?;
     let file = bench.directory.path().join("products.jsonl");
-    let lines = (WARM_UP..WARM_UP + BACKLOG).map(|number| product(number).to_string() + "\n");
+    let lines = (WARM_UP..total).map(|number| product(number).to_string() + "\n");
     std::fs::write(&file, lines.collect::<String>())?;
     bench.binary.import(&shop.database.url, &file).await?;
-    let rate = shop.drain(SWITCH, DELIVERED, WARM_UP + BACKLOG).await?;
-    let what = format!("{}, webhooks of one subscription", database.title());
-    let target = Some(("≥ 1000/s", rate >= 1_000.0));
+    let rate = shop.drain(SWITCH, DELIVERED, total).await?;
+    let what = format!("{}, {}", database.title(), case.title);
+    let target = Some((case.target.0, rate >= case.target.1));
     bench.row(&what, format!("{rate:.0}/s"), String::new(), target);
     Ok(())
 }
