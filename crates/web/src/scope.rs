@@ -52,7 +52,7 @@ pub struct UnknownScope(pub String);
 
 impl Scope {
     /// All scopes.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::CatalogRead,
         Self::CatalogWrite,
         Self::StockRead,
@@ -123,7 +123,7 @@ impl ToSchema for Scope {}
 
 /// Set of scopes. Writing includes reading, `jobs:admin` includes `jobs:read`, and `telemetry:peer` includes `telemetry:write`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ScopeSet(u16);
+pub struct ScopeSet(u32);
 
 impl ScopeSet {
     /// Set with all scopes.
@@ -152,7 +152,7 @@ impl ScopeSet {
     }
 }
 
-const fn bit(scope: Scope) -> u16 {
+const fn bit(scope: Scope) -> u32 {
     1 << scope as u8
 }
 
