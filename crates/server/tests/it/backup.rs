@@ -23,7 +23,8 @@ const SCOPES: &str = "catalog:read,catalog:write,stock:read,stock:write,jobs:adm
 const SHOP: &str = "sqlite:shop.db";
 
 /// Tables without rows in each backup.
-const NOT_IN_BACKUPS: [&str; 10] = [
+const NOT_IN_BACKUPS: [&str; 11] = [
+    "stanchion_events_attempts",
     "stanchion_guard_servers",
     "stanchion_incident_incidents",
     "stanchion_incident_lease",

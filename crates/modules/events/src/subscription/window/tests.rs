@@ -140,6 +140,8 @@ fn a_single_event_that_times_out_does_not_delay_the_next_one() {
     let respond = |id| if id == 0 { Unavailable } else { Passed };
     let mut run = Run::new([0]);
     run.run(3_600, respond);
+    // The next event arrives between two retries.
+    run.run(1, respond);
     run.push(1);
     run.run(2, respond);
     assert_eq!((run.delivered, run.set_aside), (vec![1], vec![0]));
