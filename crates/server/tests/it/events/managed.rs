@@ -42,9 +42,9 @@ async fn action(server: &Server, name: &str, body: Value) -> Value {
 }
 
 fn is_signed(request: &Request, secret: &Value) -> bool {
-    let header = |name: &str| request.headers[name].to_str().unwrap();
-    let key = BASE64_STANDARD.decode(&secret.as_str().unwrap()["whsec_".len()..]);
-    let key = hmac::Key::new(hmac::HMAC_SHA256, &key.unwrap());
+    let header = |name: &str| request.headers[name].to_str().expect("ASCII");
+    let key = BASE64_STANDARD.decode(&secret.as_str().expect("a secret")["whsec_".len()..]);
+    let key = hmac::Key::new(hmac::HMAC_SHA256, &key.expect("Base64"));
     let (id, time) = (header("webhook-id"), header("webhook-timestamp"));
     let tag = hmac::sign(&key, format!("{id}.{time}.{}", request.event).as_bytes());
     header("webhook-signature").contains(&format!("v1,{}", BASE64_STANDARD.encode(tag)))
@@ -318,7 +318,7 @@ async fn a_restored_webhook_is_paused_and_needs_its_auth_secret(start: impl Asyn
     let repaired = server.put(ERP, input(&hook.url, "product.*")).await;
     hook.event("product.created", &waiting).await;
     assert!(is_signed(
-        &hook.requests().pop().unwrap(),
+        &hook.requests().pop().expect("a request"),
         &repaired["secret"]
     ));
 }

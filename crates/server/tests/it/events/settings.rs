@@ -5,18 +5,18 @@ use stanchion_testkit::{TempDir, assert_contains, assert_lacks, free_address};
 use super::shop::{SECRET, Webhook, configured};
 use crate::process::{fail, succeed};
 
+/// Checks that each configuration is refused with its message, and that no message has a secret.
+async fn assert_refused(cases: &[(&str, &str)]) {
+    let directory = TempDir::new().expect("a directory");
+    for (config, expected) in cases {
+        let error = fail(configured(&directory, config).args(["serve", "--check"])).await;
+        assert_contains(&error, expected);
+        assert_lacks(&error, "secret-path");
+    }
+}
+
 #[tokio::test]
 async fn a_wrong_setting_is_reported_with_its_section_and_without_secrets() {
-    let directory = TempDir::new().expect("a directory");
-    let hook = format!(
-        "[subscriptions.shop]\nurl = 'http://{}/secret-path'\n",
-        free_address()
-    );
-    let signed = format!("{hook}secrets = ['{SECRET}']\n");
-    let short = format!("{hook}secrets = ['secret-path']");
-    let mistyped = format!("{signed}types = ['products.*']");
-    let slack = format!("{signed}format = 'slack'");
-    let dropping = format!("{signed}drop_unroutable = true");
     let cases = [
         (
             "incident.console_url = 'https://a:secret-path@host'",
@@ -49,6 +49,22 @@ async fn a_wrong_setting_is_reported_with_its_section_and_without_secrets() {
             "[sources.a]\nurl = 'kafka://host:1/topic'",
             "`sources.a.url`: invalid Kafka URL: add `start=earliest`",
         ),
+    ];
+    assert_refused(&cases).await;
+}
+
+#[tokio::test]
+async fn a_wrong_subscription_is_reported_without_its_secrets() {
+    let hook = format!(
+        "[subscriptions.shop]\nurl = 'http://{}/secret-path'\n",
+        free_address()
+    );
+    let signed = format!("{hook}secrets = ['{SECRET}']\n");
+    let short = format!("{hook}secrets = ['secret-path']");
+    let mistyped = format!("{signed}types = ['products.*']");
+    let slack = format!("{signed}format = 'slack'");
+    let dropping = format!("{signed}drop_unroutable = true");
+    let cases: [(&str, &str); _] = [
         (
             &hook,
             "`subscriptions.shop.secrets`: a webhook needs a secret",
@@ -65,11 +81,7 @@ async fn a_wrong_setting_is_reported_with_its_section_and_without_secrets() {
         ),
         (&signed, "`subscriptions.shop`: error sending request"),
     ];
-    for (config, expected) in cases {
-        let error = fail(configured(&directory, config).args(["serve", "--check"])).await;
-        assert_contains(&error, expected);
-        assert_lacks(&error, "secret-path");
-    }
+    assert_refused(&cases).await;
 }
 
 #[tokio::test]
