@@ -16,8 +16,18 @@ problem_sets! {
     pub(crate) struct;
     /// Problems of finding a subscription.
     FindProblems = [ProblemKind::NOT_FOUND];
-    /// Problems of changing or testing a subscription.
-    ChangeProblems = [ProblemKind::NOT_FOUND, EventProblem::SUBSCRIPTION_CONFLICT];
+    /// Problems of deleting or testing a subscription.
+    ActionProblems = [ProblemKind::NOT_FOUND, EventProblem::SUBSCRIPTION_CONFLICT];
+    /// Problems of storing a subscription or rotating its secret.
+    ChangeProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, EventProblem::SUBSCRIPTION_CONFLICT, ProblemKind::PAYLOAD_TOO_LARGE,
+        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
+    ];
+    /// Problems of a replay.
+    ReplayProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::VALIDATION,
+    ];
 }
 
 pub(crate) fn conflict(detail: impl Into<String>) -> Problem {

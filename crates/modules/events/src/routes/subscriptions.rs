@@ -16,7 +16,7 @@ use stanchion_web::extract::{Named, Optional, Strict};
 use stanchion_web::{Problem, ProblemKind};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::problems::{ChangeProblems, FindProblems};
+use crate::problems::{ActionProblems, ChangeProblems, FindProblems, ReplayProblems};
 use crate::registry::{MAX_OVERLAP, WebhookInput};
 use crate::subscription::Subscription;
 use crate::{Attempt, Events, SubscriptionStatus};
@@ -172,7 +172,7 @@ pub(crate) async fn put_subscription(
 ///
 /// Its waiting events and its log are dropped. Without `ops`, it also requires the scopes of the event types.
 #[utoipa::path(delete, path = "/v1/subscriptions/{name}", tag = "events", params(InPath),
-    responses((status = 204, description = "Deleted"), ChangeProblems))]
+    responses((status = 204, description = "Deleted"), ActionProblems))]
 pub(crate) async fn delete_subscription(
     State(events): State<Arc<Events>>,
     caller: Caller,
@@ -215,7 +215,7 @@ pub(crate) async fn rotate_subscription_secret(
 /// Sends one event of the type `subscription.test`, and returns the result, also if the receiver fails. The event is not retried. It also
 /// requires the scopes of the event types, and `ops` for a configured webhook.
 #[utoipa::path(post, path = "/v1/subscriptions/{name}/test", tag = "events", params(InPath),
-    responses((status = 200, description = "The attempt", body = Attempt), ChangeProblems))]
+    responses((status = 200, description = "The attempt", body = Attempt), ActionProblems))]
 pub(crate) async fn test_subscription(
     State(events): State<Arc<Events>>,
     caller: Caller,
@@ -248,7 +248,7 @@ pub(crate) async fn list_subscription_attempts(
 /// Sends the events since a point in time again, with their original ids. A few earlier ones can be among them, and events that are still
 /// waiting are never skipped. It also requires the scopes of the event types, and `ops` for a configured subscription.
 #[utoipa::path(post, path = "/v1/subscriptions/{name}/replay", tag = "events", params(InPath), request_body = EventReplayInput,
-    responses((status = 200, description = "The subscription", body = SubscriptionStatus), FindProblems))]
+    responses((status = 200, description = "The subscription", body = SubscriptionStatus), ReplayProblems))]
 pub(crate) async fn replay_events(
     State(events): State<Arc<Events>>,
     caller: Caller,
