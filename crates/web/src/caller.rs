@@ -93,6 +93,18 @@ impl Caller {
             .with("queue", queue.to_owned()))
     }
 
+    /// Checks that the credentials are not limited to some queues, for data that cannot be filtered by queue.
+    ///
+    /// # Errors
+    /// `forbidden`.
+    pub fn require_all_queues(&self) -> Result<(), Problem> {
+        let detail = "events about jobs cover all queues, and the credentials are limited to some";
+        match self.queues.names() {
+            None => Ok(()),
+            Some(_) => Err(Problem::new(ProblemKind::FORBIDDEN).detail(detail)),
+        }
+    }
+
     /// The caller as the creator of an API key.
     pub fn creator(&self) -> Option<KeyCreator> {
         match &self.identity {

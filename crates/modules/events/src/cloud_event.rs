@@ -127,8 +127,11 @@ impl Types {
         self.0.contains(&r#type)
     }
 
-    /// Checks that a caller has the scopes of all these types.
+    /// Checks that a caller may see all these types.
     pub(crate) fn authorize(&self, caller: &Caller) -> Result<(), Problem> {
+        if self.contains(JOB_DEAD) {
+            caller.require_all_queues()?;
+        }
         let needed = Vec::from_iter(self.0.iter().filter_map(|it| scope(it)));
         let is_missing = |it: &Scope| needed.contains(it) && !caller.scopes.allows(*it);
         let missing = Vec::from_iter(Scope::ALL.into_iter().filter(is_missing));

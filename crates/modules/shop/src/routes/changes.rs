@@ -52,12 +52,18 @@ impl Topic {
         (stanchion_catalog::backend::CATEGORY_TOPIC, Self::Category),
     ];
 
-    /// Returns the further scope that a topic needs. The keys of these two name drafts and hidden categories, whereas ids reveal nothing.
-    fn scope(self) -> Option<Scope> {
-        match self {
-            Self::Stock => Some(Scope::StockRead),
-            Self::Category => Some(Scope::CatalogWrite),
-            Self::Product | Self::Image | Self::Job | Self::Reservation => None,
+    /// Checks what a topic needs in addition to the scope of the route. The keys of stock and categories name drafts and hidden
+    /// categories, whereas ids reveal nothing.
+    fn authorize(self, caller: &Caller) -> Result<(), Problem> {
+        let scope = match self {
+            Self::Stock => Scope::StockRead,
+            Self::Category => Scope::CatalogWrite,
+            Self::Job => return caller.require_all_queues(),
+            Self::Product | Self::Image | Self::Reservation => return Ok(()),
+        };
+        match caller.scopes.allows(scope) {
+            true => Ok(()),
+            false => Err(forbidden(scope)),
         }
     }
 
@@ -109,7 +115,7 @@ pub(crate) struct ChangePage {
     params(
         ("after" = String, Query, description = "`next_cursor` of the previous response, or `now` for a cursor at the newest change"),
         ("topic" = Option<Vec<Topic>>, Query, description = "One or more topics; default all that the caller may read. `stock` \
-            also requires the scope `stock:read`, and `category` requires `catalog:write`."),
+            also requires the scope `stock:read`, `category` requires `catalog:write`, and `job` requires credentials for all queues."),
         ("wait_seconds" = Option<u32>, Query, description = "Maximum time to wait for a change; default 20. The response can be \
             empty even before this time is over.", minimum = 0, maximum = 20),
     ),
@@ -232,13 +238,12 @@ impl Request {
 
     /// Refuses a topic that the caller may not read, or selects all that it may.
     fn restrict(&mut self, caller: &Caller) -> Result<(), Problem> {
-        let missing = |topic: &Topic| topic.scope().filter(|scope| !caller.scopes.allows(*scope));
-        if let Some(scope) = self.topics.iter().find_map(missing) {
-            return Err(forbidden(scope));
+        for topic in &self.topics {
+            topic.authorize(caller)?;
         }
         if self.topics.is_empty() {
             self.topics.extend(Topic::ALL.map(|(_, topic)| topic));
-            self.topics.retain(|topic| missing(topic).is_none());
+            self.topics.retain(|topic| topic.authorize(caller).is_ok());
         }
         Ok(())
     }

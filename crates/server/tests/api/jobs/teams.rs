@@ -120,6 +120,7 @@ async fn a_limited_key_can_name_only_its_own_queue(client: Client) {
         ),
         (get("/v1/jobs?queue=mail"), 403, "forbidden"),
         (get("/v1/queues?queue=mail"), 403, "forbidden"),
+        (get("/v1/changes?after=now&topic=job"), 403, "forbidden"),
         (
             post("/v1/jobs/cancel", json!({"filter": {"queue": "mail"}})),
             403,

@@ -274,6 +274,19 @@ async fn a_caller_needs_the_scopes_of_the_types_and_cannot_change_the_configurat
     assert_eq!(hook.requests().len(), 2);
 }
 
+#[tokio::test]
+async fn a_key_for_some_queues_cannot_subscribe_to_the_dead_letters_of_all() {
+    let shop = Shop::on_sqlite("").await;
+    let scopes = ["subscriptions:admin", "jobs:read", "catalog:read"];
+    let new = json!({"name": "billing", "scopes": scopes, "queues": ["billing"]});
+    let created = shop.post("/v1/keys", new).await;
+    for (types, expected) in [("job.dead", 403), ("product.*", 201)] {
+        let request = shop.with(created["key"].as_str().unwrap(), Method::PUT, ERP);
+        let request = request.json(&input("https://erp.example/", types));
+        assert_eq!(request.status_and_json().await.0, expected, "{types}");
+    }
+}
+
 async fn the_number_of_subscriptions_is_bounded(start: impl AsyncFn(&str) -> Shop) {
     let shop = start("").await;
     let body = input("https://erp.example/", "job.dead");
