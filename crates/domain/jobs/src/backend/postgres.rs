@@ -30,6 +30,7 @@ use crate::model::{
     Worker,
 };
 use convert::committed;
+use enqueue::Wait;
 use scan_ranges::{End, Index, Position, ScanRanges};
 
 const FIRE: &str = "UPDATE stanchion_jobs.schedules SET fired = $2 WHERE name = $1 AND fired < $2";
@@ -112,13 +113,25 @@ impl JobStore for PostgresJobs {
 
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
         let is_due = jobs.iter().any(|job| job.run_at == RunAt::Now);
-        let enqueue = async {
+        let enqueue = || async {
             let mut tx = self.postgres.begin().await?;
-            let enqueued = enqueue::enqueue(&mut tx, &jobs).await?;
+            let enqueued = enqueue::enqueue(&mut tx, &jobs, Wait::Brief).await?;
             self.postgres.commit(tx).await?;
             Ok(enqueued)
         };
-        let enqueued = self.commit("jobs_enqueue", enqueue).await?;
+        // An application's transaction can hold a unique key for long. Duplicates that waited for it in the database would take all
+        // connections, so they wait here.
+        let (clock, mut pause) = (self.store.clock(), Duration::from_millis(100));
+        let end = clock.monotonic() + self.store.config().lock_timeout;
+        let enqueued = loop {
+            match self.commit("jobs_enqueue", enqueue()).await {
+                Err(StoreError::Busy(_)) if clock.monotonic() < end => {
+                    tokio::time::sleep(pause.min(end.saturating_sub(clock.monotonic()))).await;
+                    pause *= 3;
+                }
+                result => break result?,
+            }
+        };
         self.hint_if(is_due);
         Ok(enqueued)
     }
@@ -187,7 +200,7 @@ impl JobStore for PostgresJobs {
         tx: &mut dyn Transaction,
         jobs: Vec<NewJob>,
     ) -> Result<Vec<Enqueued>, StoreError> {
-        enqueue::enqueue(tx.postgres()?, &jobs).await
+        enqueue::enqueue(tx.postgres()?, &jobs, Wait::Usual).await
     }
 
     async fn settle_in(
@@ -443,7 +456,8 @@ impl JobStore for PostgresJobs {
             if fire.execute(&mut *tx).await?.rows_affected() == 0 {
                 return Ok(None);
             }
-            let enqueued = enqueue::enqueue(&mut tx, std::slice::from_ref(&job)).await?;
+            let enqueued =
+                enqueue::enqueue(&mut tx, std::slice::from_ref(&job), Wait::Usual).await?;
             self.postgres.commit(tx).await?;
             Ok(enqueued.first().copied())
         };

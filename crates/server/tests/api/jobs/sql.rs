@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use stanchion_kernel::Uuid;
@@ -273,8 +274,14 @@ async fn an_open_transaction_stalls_nothing_and_its_job_is_next_after_the_commit
     let open = hold("the transaction stays open", Duration::from_secs(11));
     // Only an enqueue with the same key has to wait for the outcome, and not for long.
     let same = json!({"kind": "greet", "queue": "mail", "unique": {"key": "slow"}});
-    let ((), refused) = tokio::join!(open, client.post("/v1/jobs", same));
-    assert_eq!(refused.status(), 503);
+    // There are more of them than connections, and none may use one for all that time.
+    let duplicates = join_all((0..40).map(|_| client.post("/v1/jobs", same.clone())));
+    let unrelated = async {
+        hold("the duplicates arrive", Duration::from_millis(500)).await;
+        client.enqueue(json!({"queue": "other"})).await;
+    };
+    let ((), refused, ()) = tokio::join!(open, duplicates, unrelated);
+    assert!(refused.iter().all(|it| it.status() == 503));
     let others = async {
         let (id, _) = enqueue(&mut other, &unique("other")).await.unwrap();
         assert_eq!(client.take(json!({})).await["id"], id);

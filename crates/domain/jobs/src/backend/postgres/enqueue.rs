@@ -15,15 +15,25 @@ pub(super) const OWNERS: &str =
 /// Maximum number of attempts to get a unique key that its owner frees at the same time.
 const ATTEMPTS: usize = 5;
 
+/// How long to wait for another transaction that has taken a unique key.
+#[derive(Clone, Copy)]
+pub(super) enum Wait {
+    /// For the lock timeout of the connection's transaction.
+    Usual,
+    /// For 50 ms, which then applies to the rest of the transaction.
+    Brief,
+}
+
 /// Enqueues jobs in the transaction of the connection.
 pub(super) async fn enqueue(
     connection: &mut PgConnection,
     jobs: &[NewJob],
+    wait: Wait,
 ) -> Result<Vec<Enqueued>, StoreError> {
     let mut results: HashMap<JobId, Enqueued> = HashMap::with_capacity(jobs.len());
     let mut left: Vec<&NewJob> = jobs.iter().collect();
     for _ in 0..ATTEMPTS {
-        let inserted = insert(connection, &left).await?;
+        let inserted = insert(connection, &left, wait).await?;
         results.extend(inserted.iter().map(|id| (*id, Enqueued::New(*id))));
         left.retain(|job| !inserted.contains(&job.id));
         if !left.is_empty() {
@@ -49,9 +59,14 @@ pub(super) async fn enqueue(
 async fn insert(
     connection: &mut PgConnection,
     jobs: &[&NewJob],
+    wait: Wait,
 ) -> Result<HashSet<JobId>, StoreError> {
     let unique = jobs.iter().any(|job| job.unique.is_some());
-    let features: &[&'static str] = if unique { &["unique"] } else { &[] };
+    let features: &[&'static str] = match (unique, wait) {
+        (false, _) => &[],
+        (true, Wait::Usual) => &["unique"],
+        (true, Wait::Brief) => &["unique", "brief"],
+    };
     let query = sqlx::query(ENQUEUE.postgres(features).sql)
         .bind(all(jobs, |job| job.id.0))
         .bind(all(jobs, |job| job.queue.as_str().to_owned()))

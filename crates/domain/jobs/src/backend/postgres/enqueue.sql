@@ -13,7 +13,9 @@ WITH given AS (
     )
 ), taken AS ( --? unique
     INSERT INTO stanchion_jobs.uniques (key, job) --? unique
-    SELECT DISTINCT ON (unique_key) unique_key, id FROM given WHERE unique_key IS NOT NULL ORDER BY unique_key, n --? unique
+    SELECT DISTINCT ON (unique_key) unique_key, id FROM given WHERE unique_key IS NOT NULL --? unique
+        AND (SELECT set_config('lock_timeout', '50ms', true)) IS NOT NULL --? brief
+    ORDER BY unique_key, n --? unique
     ON CONFLICT (key) DO NOTHING --? unique
     RETURNING job --? unique
 )

@@ -7,6 +7,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use serde::Serialize;
 use stanchion_jobs::{Enqueued, JobId, NewJob, Traceparent};
+use stanchion_store::Tx;
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IdempotencyKey;
 use stanchion_web::extract::Strict;
@@ -67,14 +68,25 @@ pub(crate) async fn enqueue_job(
     let key = idempotency::key(&caller, "POST /v1/jobs", None, &headers, &input.bytes)?;
     let job = new_job(&api, &caller, trace.as_deref(), Ok(input.value))?;
     idempotency::once(&api.host, key, async |tx| {
-        respond(
-            &api.jobs
-                .enqueue_all(tx.map(|tx| tx as _), vec![job])
-                .await
-                .map_err(to_problem)?,
-        )
+        respond(&enqueue(&api, tx, vec![job]).await?)
     })
     .await
+}
+
+/// Enqueues jobs, in the transaction of the request's idempotency key if it has one.
+pub(super) async fn enqueue(
+    api: &JobsApi,
+    mut tx: Option<&mut Tx>,
+    jobs: Vec<NewJob>,
+) -> Result<Vec<Enqueued>, Problem> {
+    // An application's transaction can hold a unique key for long, and waiting for it takes a connection from other requests.
+    if let Some(tx) = &mut tx
+        && jobs.iter().any(|job| job.unique.is_some())
+    {
+        tx.shorten_lock_timeout().await?;
+    }
+    let enqueued = api.jobs.enqueue_all(tx.map(|tx| tx as _), jobs).await;
+    enqueued.map_err(to_problem)
 }
 
 /// Creates a job that continues the trace of the request.

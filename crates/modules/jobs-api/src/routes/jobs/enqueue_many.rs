@@ -14,10 +14,10 @@ use stanchion_web::problem::{NestedProblem, Problem, ProblemSchema};
 use stanchion_web::trace_context::TraceText;
 use utoipa::ToSchema;
 
-use super::enqueue::{EnqueuedView, new_job};
+use super::enqueue::{EnqueuedView, enqueue, new_job};
 use crate::JobsApi;
 use crate::job_input::JobInput;
-use crate::problems::{EnqueueProblems, to_problem};
+use crate::problems::EnqueueProblems;
 
 /// Maximum number of jobs in a request.
 const MAX_JOBS: usize = 1000;
@@ -87,12 +87,7 @@ pub(crate) async fn enqueue_jobs(
         problems.push(job.map(|job| valid.push(job)).err());
     }
     idempotency::once(&api.host, key, async |tx| {
-        let mut enqueued = api
-            .jobs
-            .enqueue_all(tx.map(|tx| tx as _), valid)
-            .await
-            .map_err(to_problem)?
-            .into_iter();
+        let mut enqueued = enqueue(&api, tx, valid).await?.into_iter();
         let result = |(index, problem): (usize, Option<Problem>)| match problem {
             None => enqueued.next().map(|job| ResultView::Enqueued(job.into())),
             Some(problem) => Some(ResultView::Invalid {
