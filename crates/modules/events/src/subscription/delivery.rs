@@ -25,6 +25,10 @@ use crate::{ConnectionState, LastError, Services, handlers};
 const PAGE: usize = 500;
 /// Number of unconfirmed events at which only a scout reads on.
 const MAX_PENDING: usize = 2_000;
+/// Number of unconfirmed events at which a scout adds only probes, and at which it stops.
+const MAX_SCOUTED: [usize; 2] = [2 * MAX_PENDING, 3 * MAX_PENDING];
+/// Largest number of events that are sent ahead of the ordinary reader.
+const MAX_AHEAD: usize = 200_000;
 /// Shortest interval between two reads that reach the end of the feed. It bounds the load of the database while writes never stop.
 const READ_INTERVAL: Duration = Duration::from_millis(5);
 /// Longest wait before the next read, and so the precision of retries.
@@ -39,7 +43,8 @@ type Finished = (Vec<(u64, Sent)>, Option<Box<dyn Sender>>);
 struct Page {
     items: Vec<Item>,
     next: Cursor,
-    is_full: bool,
+    /// Number of changes, also those of other types.
+    changes: usize,
 }
 
 /// Result of a read.
@@ -61,8 +66,8 @@ pub(super) struct Delivery<'a> {
     /// Cursor after the events in the window.
     unread: Cursor,
     scout: Option<Scout<Cursor>>,
-    /// Entries after `unread` that have been sent as probes.
-    probed: HashSet<i64>,
+    /// Entries after `unread` that the scout has added to the window; a probe counts only once it has left it for good.
+    ahead: HashSet<i64>,
     /// The requests in flight. They are tasks, so that a slow database does not make them time out.
     requests: JoinSet<Finished>,
     sender: Option<Box<dyn Sender>>,
@@ -85,7 +90,7 @@ impl<'a> Delivery<'a> {
             window: Window::new(),
             unread,
             scout: None,
-            probed: HashSet::new(),
+            ahead: HashSet::new(),
             requests: JoinSet::new(),
             sender: None,
             checked_at: subscription.clock().monotonic(),
@@ -140,11 +145,11 @@ impl<'a> Delivery<'a> {
     }
 
     fn can_read(&self) -> bool {
-        self.window.len() < MAX_PENDING
-            || (self.window.is_stuck(self.now()) && self.subscription.wait().is_none())
+        let can_scout = self.window.len() < MAX_SCOUTED[1] && self.ahead.len() < MAX_AHEAD;
+        self.window.len() < MAX_PENDING || (can_scout && self.window.is_held_up())
     }
 
-    /// Adds the next page to the window, or only its probes if the window is full.
+    /// Adds the next page to the window, or lets the scout read one if the window is full.
     async fn read(&mut self) -> Result<Read, StoreError> {
         if self.has_expired().await? {
             return self.skip_gap().await;
@@ -153,27 +158,37 @@ impl<'a> Delivery<'a> {
             return Ok(Read::More);
         }
         let from = Arc::new(self.unread.clone());
-        if self.window.len() < MAX_PENDING {
-            self.scout = None;
-        } else if self.scout.is_none() {
-            self.scout = Some(Scout::new(self.unread.clone(), self.window.subjects()));
-        }
-        let cursor = self.scout.as_ref().map_or(&*from, |scout| &scout.unread);
+        let new_scout = || Scout::new((*from).clone());
+        let is_full = self.window.len() >= MAX_PENDING;
+        let scout = is_full.then(|| self.scout.get_or_insert_with(new_scout));
+        let cursor = scout.as_ref().map_or(&*from, |scout| &scout.unread);
         let Some(mut page) = read_page(self.subscription, &self.services.host, cursor).await?
         else {
             return self.skip_gap().await;
         };
-        if let Some(scout) = &mut self.scout {
-            page.items.retain(|item| !self.probed.contains(&item.seq));
-            (page.items, scout.unread) = (scout.probes(page.items), page.next);
+        if let Some(scout) = scout {
+            page.items.retain(|item| !self.ahead.contains(&item.seq));
+            let has_room = self.window.len() < MAX_SCOUTED[0];
+            page.items = scout.pick(page.items, &self.window, has_room);
+            (scout.unread, scout.lead) = (page.next, scout.lead + page.changes);
+            let kept = page.items.iter().filter(|item| !item.is_probe);
+            self.ahead.extend(kept.map(|item| item.seq));
         } else {
-            page.items.retain(|item| !self.probed.remove(&item.seq));
+            page.items.retain(|item| !self.ahead.remove(&item.seq));
             self.unread = page.next;
+            self.scout.take_if(|scout| {
+                scout.lead = scout.lead.saturating_sub(page.changes);
+                scout.lead == 0
+            });
         }
         for item in page.items {
             self.window.push(item, &from);
         }
-        Ok(if page.is_full { Read::More } else { Read::End })
+        Ok(if page.changes == PAGE {
+            Read::More
+        } else {
+            Read::End
+        })
     }
 
     /// Whether failing events have outlived the change feed. A restart would lose them then, so they do not stay in memory either.
@@ -244,7 +259,7 @@ impl<'a> Delivery<'a> {
             let Some(item) = self.window.settle(self.now(), number, sent.outcome) else {
                 continue;
             };
-            self.probed.extend(item.is_probe.then_some(item.seq));
+            self.ahead.extend(item.is_probe.then_some(item.seq));
             if sent.outcome == Outcome::Passed {
                 let now = self.subscription.clock().now();
                 self.latency.record(now.since(item.committed_at));
@@ -313,7 +328,7 @@ async fn read_page(
     }
     Ok(Some(Page {
         items,
-        is_full: page.entries.len() == PAGE,
+        changes: page.entries.len(),
         next: Cursor {
             position: page.next,
             gap: None,

@@ -1,86 +1,115 @@
-//! Looks for an acceptable event beyond a window that is full of rejected ones. No I/O.
+//! Reads on beyond a window that is full of failing events, and finds those that can pass. No I/O.
 //!
 //! After an import of 100,000 products, a receiver that rejects `product.*` fills the window, and the next stock event is far behind it.
-//! A wrong secret fills it too, so the events can be neither set aside nor all kept in memory. The scout reads on, and picks one event of
-//! each type from every page. If such a probe passes, the events before it are at fault, and the window moves again.
+//! A wrong secret fills it too, so the events can be neither set aside nor all kept in memory. The scout skips the types that fail, and
+//! brings the others into the window. A receiver may reject only some events of a type, so it also picks one of each skipped type from
+//! every page as a probe. The ordinary reader follows, and adds the skipped events as the window empties.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hasher as _};
 
 use fixedbitset::FixedBitSet;
 
-use super::window::Item;
+use super::window::{Item, Window};
 
-/// Size of the set of subjects: 1 MiB. After a million subjects, one in nine new ones is mistaken for a known one and makes no probe.
+/// Size of the set of subjects: 1 MiB. After a million subjects, one in nine new ones is mistaken for a skipped one and waits too.
 const BITS: usize = 1 << 23;
 
 pub(super) struct Scout<C> {
     /// Cursor after the last page.
     pub(super) unread: C,
-    /// Hashes of the subjects that have an earlier undelivered event, which a probe must not overtake.
-    waiting: FixedBitSet,
+    /// Number of changes that it has read and the ordinary reader has not.
+    pub(super) lead: usize,
+    /// Hashes of the subjects with a skipped event, which no later one may overtake.
+    skipped: FixedBitSet,
 }
 
 impl<C> Scout<C> {
-    /// Starts at the end of a window with these subjects.
-    pub(super) fn new<'a>(unread: C, subjects: impl Iterator<Item = &'a str>) -> Self {
-        let mut scout = Self {
+    /// Starts at the end of the window.
+    pub(super) fn new(unread: C) -> Self {
+        Self {
             unread,
-            waiting: FixedBitSet::with_capacity(BITS),
-        };
-        for subject in subjects {
-            scout.is_first(subject);
+            lead: 0,
+            skipped: FixedBitSet::with_capacity(BITS),
         }
-        scout
     }
 
-    /// Returns the probes of the next page.
-    pub(super) fn probes(&mut self, page: Vec<Item>) -> Vec<Item> {
-        let mut by_type = BTreeMap::new();
+    /// Returns the events of the next page that belong in the window. Without `has_room`, they are only probes.
+    pub(super) fn pick(
+        &mut self,
+        page: Vec<Item>,
+        window: &Window<C>,
+        has_room: bool,
+    ) -> Vec<Item> {
+        let (mut picked, mut probes) = (Vec::new(), BTreeMap::new());
         for mut item in page {
-            if self.is_first(&item.event.key) {
+            let mut hasher = DefaultHasher::new();
+            hasher.write(item.event.key.as_bytes());
+            let subject = hasher.finish() as usize % BITS;
+            if self.skipped.contains(subject) {
+                continue;
+            }
+            if has_room && window.is_promising(&item.event) {
+                picked.push(item);
+                continue;
+            }
+            self.skipped.insert(subject);
+            if !window.would_wait(&item.event) {
                 item.is_probe = true;
-                by_type.insert(item.event.r#type.clone(), item);
+                probes.insert(item.event.r#type.clone(), item);
             }
         }
-        by_type.into_values().collect()
-    }
-
-    /// Remembers a subject, and returns whether it is new.
-    fn is_first(&mut self, subject: &str) -> bool {
-        let mut hasher = DefaultHasher::new();
-        hasher.write(subject.as_bytes());
-        !self.waiting.put(hasher.finish() as usize % BITS)
+        picked.extend(probes.into_values());
+        picked
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+    use std::time::Duration;
+
     use stanchion_brokers::Event;
 
+    use super::super::window::Outcome;
     use super::*;
 
+    fn item(r#type: &str, key: &str) -> Item {
+        Item {
+            event: Event {
+                id: String::new(),
+                r#type: r#type.to_owned(),
+                key: key.to_owned(),
+                body: String::new(),
+            },
+            seq: 0,
+            committed_at: Default::default(),
+            is_probe: false,
+        }
+    }
+
     #[test]
-    fn a_probe_never_overtakes_an_event_of_its_subject() {
-        let mut scout = Scout::new((), ["in the window"].into_iter());
-        let mut probes = |page: &[(&str, &str)]| {
-            let item = |(r#type, key): &(&str, &str)| Item {
-                event: Event {
-                    id: String::new(),
-                    r#type: (*r#type).to_owned(),
-                    key: (*key).to_owned(),
-                    body: String::new(),
-                },
-                seq: 0,
-                committed_at: Default::default(),
-                is_probe: false,
-            };
-            let probes = scout.probes(page.iter().map(item).collect());
-            Vec::from_iter(probes.into_iter().map(|it| it.event.key))
+    fn nothing_overtakes_a_skipped_event_of_its_subject() {
+        let (mut scout, mut window) = (Scout::new(()), Window::new());
+        window.push(item("created", "in the window"), &Arc::new(()));
+        window.take(Duration::ZERO, 1);
+        window.settle(Duration::ZERO, 0, Outcome::Rejected);
+        let mut pick = |page: &[(&str, &str)], has_room| {
+            let page = page.iter().map(|(r#type, key)| item(r#type, key));
+            let picked = scout.pick(page.collect(), &window, has_room).into_iter();
+            let name = |it: Item| it.event.key + if it.is_probe { "?" } else { "" };
+            Vec::from_iter(picked.map(name)).join(" ")
         };
-        let first = [("created", "a"), ("created", "b"), ("low", "c")];
-        assert_eq!(probes(&first), ["b", "c"]);
-        let second = [("out", "d"), ("out", "in the window"), ("deleted", "a")];
-        assert_eq!(probes(&second), ["d"]);
+        let first = [
+            ("created", "a"),
+            ("created", "b"),
+            ("low", "c"),
+            ("low", "d"),
+        ];
+        assert_eq!(pick(&first, true), "c d b?");
+        let second = [("out", "c"), ("created", "in the window"), ("deleted", "a")];
+        assert_eq!(pick(&second, true), "c");
+        assert_eq!(pick(&[("low", "c"), ("low", "e")], false), "e?");
+        assert_eq!(pick(&[("out", "c"), ("out", "d")], true), "d");
     }
 }

@@ -6,7 +6,10 @@
 //!   attempt of another event. Once a later event has passed, the rejected one gets its remaining attempts and is set aside.
 //! * **Everything is rejected**, for example after a wrong secret. It looks the same, except that no later event passes. So nothing is set
 //!   aside, and the retries share one backoff.
-//! * **The destination is down or overloaded.** The whole window backs off, and then grows again from one request.
+//! * **The destination is down or overloaded.** The window backs off, and then grows again from one request.
+//!
+//! Receivers often treat the types of events differently, for example behind a gateway with one dead backend. So while something fails,
+//! the types take turns, and only a request for a lower rate pauses a type that has not failed itself.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
@@ -27,6 +30,9 @@ const MAX_ATTEMPTS: u32 = 3;
 /// others.
 const OVERLOAD: Duration = Duration::from_secs(30);
 
+/// Number of consecutive failures after which a type can hold up the events behind it.
+const STREAK: u32 = 3;
+
 /// Result of an attempt. In a batch, they are settled in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Outcome {
@@ -44,7 +50,7 @@ pub(super) struct Item {
     /// Number of its entry; 0 for `feed.gap`.
     pub(super) seq: i64,
     pub(super) committed_at: Timestamp,
-    /// Whether a [`Scout`](super::scout::Scout) has found it. It is read again later, so a rejection just removes it.
+    /// Whether a [`Scout`](super::scout::Scout) has picked it as a sample. It is read again later, so a rejection just removes it.
     pub(super) is_probe: bool,
 }
 
@@ -62,13 +68,28 @@ struct Pending<C> {
     follows_a_pass: bool,
 }
 
+/// The state of one type of event.
+#[derive(Default)]
+struct Lane {
+    /// The events that are the first of their subject, and have had no attempt.
+    untried: BTreeSet<u64>,
+    /// Number of first attempts of all types when this one last had its turn.
+    turn: u64,
+    /// Number of failures since an event of this type has passed.
+    failures: u32,
+    /// Whether the last attempt has neither passed nor been rejected.
+    is_unavailable: bool,
+    paused_until: Duration,
+}
+
 pub(super) struct Window<C> {
     /// All events, numbered in the order of reading.
     events: BTreeMap<u64, Pending<C>>,
     next_number: u64,
-    /// The numbers for each subject. The first is in flight, in `untried` or in `failed`.
+    /// The numbers for each subject. The first is in flight, in its lane or in `failed`.
     subjects: HashMap<String, VecDeque<u64>>,
-    untried: BTreeSet<u64>,
+    lanes: BTreeMap<String, Lane>,
+    turns: u64,
     /// By the time at which they are due, so that they take turns.
     failed: BTreeSet<(Duration, u64)>,
     in_flight: usize,
@@ -81,7 +102,7 @@ pub(super) struct Window<C> {
     pauses: u32,
     /// End of the pause for retries.
     retry_at: Duration,
-    /// End of the pause for all events.
+    /// End of the pause for all types.
     paused_until: Duration,
     /// The event that has last found the destination unavailable. As long as it is the only one, it can be the cause.
     last_unavailable: Option<u64>,
@@ -93,7 +114,8 @@ impl<C> Window<C> {
             events: BTreeMap::new(),
             next_number: 0,
             subjects: HashMap::new(),
-            untried: BTreeSet::new(),
+            lanes: BTreeMap::new(),
+            turns: 0,
             failed: BTreeSet::new(),
             in_flight: 0,
             limit: usize::MAX,
@@ -115,30 +137,36 @@ impl<C> Window<C> {
         self.events.values().next().map(|pending| &*pending.cursor)
     }
 
-    pub(super) fn subjects(&self) -> impl Iterator<Item = &str> {
-        self.subjects.keys().map(String::as_str)
-    }
-
     /// Whether the last attempt has failed.
     pub(super) fn is_failing(&self) -> bool {
         !self.has_just_passed
     }
 
-    /// Whether every subject waits behind a rejected event, so that only an event from outside the window can tell why.
-    pub(super) fn is_stuck(&self, now: Duration) -> bool {
-        let mut failed = self.failed.iter().map(|(_, number)| &self.events[number]);
-        self.in_flight == 0
-            && self.untried.is_empty()
-            && now >= self.paused_until
-            && failed.all(|pending| pending.is_rejected && !self.is_overtaken(pending))
+    /// Whether a failing type may hold up other events, and the other types have nothing to send.
+    pub(super) fn is_held_up(&self) -> bool {
+        let mut working = self.lanes.values().filter(|lane| lane.failures == 0);
+        self.lanes.values().any(|lane| lane.failures >= STREAK)
+            && working.all(|lane| lane.untried.is_empty())
+    }
+
+    /// Whether the last attempt with the type of an event has passed, or there was none.
+    pub(super) fn is_promising(&self, event: &Event) -> bool {
+        (self.lanes.get(&event.r#type)).is_none_or(|lane| lane.failures == 0)
+    }
+
+    /// Whether an event would wait for its subject, or behind others of its type for the end of an outage.
+    pub(super) fn would_wait(&self, event: &Event) -> bool {
+        let is_down = |lane: &Lane| lane.is_unavailable && !lane.untried.is_empty();
+        self.subjects.contains_key(&event.key) || self.lanes.get(&event.r#type).is_some_and(is_down)
     }
 
     pub(super) fn push(&mut self, item: Item, cursor: &Arc<C>) {
         let number = self.next_number;
         self.next_number += 1;
         let subject = self.subjects.entry(item.event.key.clone()).or_default();
+        let lane = self.lanes.entry(item.event.r#type.clone()).or_default();
         if subject.is_empty() {
-            self.untried.insert(number);
+            lane.untried.insert(number);
         }
         subject.push_back(number);
         let pending = Pending {
@@ -160,34 +188,56 @@ impl<C> Window<C> {
         if now < self.paused_until {
             return Vec::new();
         }
-        let free = self.limit.saturating_sub(self.in_flight);
-        let due = self.failed.range(..=(now, u64::MAX)).map(|(_, it)| *it);
-        let retries = due.filter(|number| {
-            let pending = &self.events[number];
-            now >= self.retry_at || (pending.is_rejected && self.is_overtaken(pending))
-        });
-        let untried = self.untried.iter().copied();
-        // Neither kind can starve the other: a pass gives the turn to a retry, and a failure to a new event.
-        let numbers: Vec<u64> = match self.has_just_passed {
-            true => retries.chain(untried).take(free).collect(),
-            false => untried.chain(retries).take(free).collect(),
-        };
-        self.in_flight += numbers.len();
-        let start = |number| {
-            let pending = self.events.get_mut(&number)?;
-            self.untried.remove(&number);
-            self.failed.remove(&(pending.due, number));
+        let mut started = Vec::new();
+        while self.in_flight < self.limit {
+            // Neither kind can starve the other: a pass gives the turn to a retry, and a failure to a new event.
+            let next = match self.has_just_passed {
+                true => self.next_retry(now).or_else(|| self.next_untried(now)),
+                false => self.next_untried(now).or_else(|| self.next_retry(now)),
+            };
+            let Some((number, pending)) = next.and_then(|it| Some((it, self.events.get_mut(&it)?)))
+            else {
+                break;
+            };
+            self.in_flight += 1;
             pending.follows_a_pass = self.has_just_passed;
-            Some((number, pending.item.event.clone()))
+            started.push((number, pending.item.event.clone()));
+        }
+        started
+    }
+
+    fn next_retry(&mut self, now: Duration) -> Option<u64> {
+        let can_start = |pending: &Pending<C>| {
+            (now >= self.retry_at || (pending.is_rejected && self.is_overtaken(pending)))
+                && now >= self.lanes[&pending.item.event.r#type].paused_until
         };
-        numbers.into_iter().filter_map(start).collect()
+        let mut due = self.failed.range(..=(now, u64::MAX)).copied();
+        let next = due.find(|(_, number)| can_start(&self.events[number]))?;
+        self.failed.take(&next).map(|(_, number)| number)
+    }
+
+    /// Takes the oldest event, or while something fails, the oldest of the type whose turn it is.
+    fn next_untried(&mut self, now: Duration) -> Option<u64> {
+        let take_turns = !self.failed.is_empty();
+        let lanes = self.lanes.values_mut();
+        let lane = lanes
+            .filter(|lane| now >= lane.paused_until && !lane.untried.is_empty())
+            .min_by_key(|lane| {
+                (
+                    take_turns.then_some(lane.turn),
+                    lane.untried.first().copied(),
+                )
+            })?;
+        self.turns += 1;
+        lane.turn = self.turns;
+        lane.untried.pop_first()
     }
 
     /// Records the result of an attempt. Returns the event if it has passed, or must be set aside.
     pub(super) fn settle(&mut self, now: Duration, number: u64, outcome: Outcome) -> Option<Item> {
         let is_overtaken = self.is_overtaken(self.events.get(&number)?);
         self.in_flight -= 1;
-        self.adapt(now, number, outcome, is_overtaken);
+        self.adapt(now, number, outcome, is_overtaken)?;
         let pending = self.events.get_mut(&number)?;
         if outcome == Outcome::Passed {
             self.passed_seq = self.passed_seq.max(pending.item.seq);
@@ -202,7 +252,13 @@ impl<C> Window<C> {
     }
 
     /// Adapts the pauses and the limit to a result.
-    fn adapt(&mut self, now: Duration, number: u64, outcome: Outcome, is_overtaken: bool) {
+    fn adapt(
+        &mut self,
+        now: Duration,
+        number: u64,
+        outcome: Outcome,
+        is_overtaken: bool,
+    ) -> Option<()> {
         self.has_just_passed = outcome == Outcome::Passed;
         if self.has_just_passed {
             (self.pauses, self.retry_at, self.last_unavailable) = (0, Duration::ZERO, None);
@@ -211,12 +267,25 @@ impl<C> Window<C> {
             self.retry_at = now + BACKOFF.pause(self.pauses, 0);
             self.pauses = self.pauses.saturating_add(1);
         }
-        if matches!(outcome, Outcome::Passed | Outcome::Rejected) {
+        let lane = self
+            .lanes
+            .get_mut(&self.events.get(&number)?.item.event.r#type)?;
+        lane.failures = if self.has_just_passed {
+            0
+        } else {
+            lane.failures.saturating_add(1)
+        };
+        lane.is_unavailable = matches!(outcome, Outcome::Throttled | Outcome::Unavailable);
+        if !lane.is_unavailable {
             self.limit = self.limit.saturating_add(1);
         } else if self.last_unavailable.replace(number) != Some(number) {
-            self.paused_until = self.retry_at;
             self.limit = self.limit.div_ceil(2);
+            match outcome {
+                Outcome::Throttled => self.paused_until = self.retry_at,
+                _ => lane.paused_until = self.retry_at,
+            }
         }
+        Some(())
     }
 
     fn is_overtaken(&self, pending: &Pending<C>) -> bool {
@@ -228,8 +297,12 @@ impl<C> Window<C> {
         let item = self.events.remove(&number)?.item;
         let subject = self.subjects.get_mut(&item.event.key)?;
         subject.pop_front();
-        self.untried.extend(subject.front());
-        if subject.is_empty() {
+        if let Some(next) = subject.front() {
+            let lane = self
+                .lanes
+                .get_mut(&self.events.get(next)?.item.event.r#type)?;
+            lane.untried.insert(*next);
+        } else {
             self.subjects.remove(&item.event.key);
         }
         Some(item)

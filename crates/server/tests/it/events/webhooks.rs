@@ -35,6 +35,7 @@ on_both!(
     an_outage_and_a_crash_lose_nothing_and_keep_the_order,
     a_rejected_event_becomes_a_job_and_stops_no_other,
     more_rejected_events_than_fit_in_memory_do_not_block_the_next_one,
+    a_type_with_a_dead_backend_holds_up_no_later_event,
     a_wrong_secret_makes_no_jobs_and_ends_in_a_gap_after_the_retention,
     a_receiver_can_ask_for_a_pause_that_keeps_the_cursor,
     a_hanging_endpoint_delays_nothing_else_and_can_be_skipped,
@@ -197,6 +198,18 @@ async fn more_rejected_events_than_fit_in_memory_do_not_block_the_next_one(
     hook.event("stock.available", "P-1").await;
     let has_jobs = |list: &Value| list["items"][0].is_object();
     shop.until("/v1/jobs?kind=event.deliver", has_jobs).await;
+}
+
+/// The products never leave the window, so every stock event has to pass them.
+async fn a_type_with_a_dead_backend_holds_up_no_later_event(start: impl AsyncFn(&str) -> Shop) {
+    let hook = Webhook::start().await;
+    hook.respond(|event| Some(if event["subject"] == "P-1" { 204 } else { 502 }));
+    let shop = start(&hook.section("shop", "*")).await;
+    import(&shop, 2_600).await;
+    for (change, expected) in [(1, "stock.available"), (-1, "stock.out")] {
+        shop.adjust("P-1", change).await;
+        hook.event(expected, "P-1").await;
+    }
 }
 
 async fn a_wrong_secret_makes_no_jobs_and_ends_in_a_gap_after_the_retention(

@@ -32,10 +32,14 @@ impl Run {
     }
 
     fn push(&mut self, key: usize) {
+        self.push_as("product", key);
+    }
+
+    fn push_as(&mut self, r#type: &str, key: usize) {
         let id = self.window.next_number as usize;
         let event = Event {
             id: id.to_string(),
-            r#type: String::new(),
+            r#type: r#type.to_owned(),
             key: key.to_string(),
             body: String::new(),
         };
@@ -101,13 +105,36 @@ fn rejected_events_do_not_delay_the_one_behind_them() {
         let respond = |id| if id < rejected { Rejected } else { Passed };
         let mut run = Run::new(0..rejected);
         run.run(3_600, respond);
-        assert!(run.set_aside.is_empty() && run.window.is_stuck(run.now));
+        assert!(run.set_aside.is_empty() && run.window.is_held_up());
         run.push(rejected);
         run.requests.clear();
         run.run(2, respond);
         assert_eq!((run.requests[0], run.delivered), (rejected, vec![rejected]));
         assert_eq!(run.set_aside.len(), rejected);
     }
+}
+
+#[test]
+fn a_failing_type_delays_no_other() {
+    for failure in [Rejected, Unavailable] {
+        let respond = |id| if id < 200 { failure } else { Passed };
+        let mut run = Run::new(0..200);
+        run.push_as("stock", 200);
+        run.run(2, respond);
+        assert!(run.requests.iter().take(20).any(|id| *id == 200));
+        run.run(3_600, respond);
+        run.push_as("stock", 200);
+        run.run(1, respond);
+        assert_eq!(run.delivered, [200, 201]);
+    }
+}
+
+#[test]
+fn a_request_for_a_lower_rate_pauses_all_types() {
+    let mut run = Run::new(0..200);
+    run.run(600, |_| Throttled);
+    run.push_as("stock", 200);
+    assert!(run.start().is_empty());
 }
 
 #[test]
@@ -193,7 +220,10 @@ proptest! {
         keys in prop::collection::vec(0..12_usize, 1..60),
         responses in prop::collection::vec(0..4_usize, 0..200),
     ) {
-        let mut run = Run::new(keys.clone());
+        let mut run = Run::new([]);
+        for (id, key) in keys.iter().enumerate() {
+            run.push_as(["a", "b", "c"][id % 3], *key);
+        }
         let mut responses = responses.into_iter();
         run.run(1_000_000, |_| [Passed, Rejected, Unavailable, Throttled][responses.next().unwrap_or(0)]);
         let mut all = [run.delivered.clone(), run.set_aside.clone()].concat();
