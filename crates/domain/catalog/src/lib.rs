@@ -37,9 +37,9 @@ pub use migrations::MIGRATIONS;
 pub use model::{
     ATTRIBUTE_NAME_RULE, AddedImage, AttributeValue, Attributes, AttributesJson, Category,
     CategoryEdit, CategoryInput, CategoryLink, Component, FieldError, Image, ImageEdit, ImageList,
-    ImagePatch, ImageState, ImportedImages, InboxImage, InboxOrigin, ListedImage, NewImage,
-    NewProduct, Price, PriceInput, PrivateAttributes, Product, ProductInput, Rendition, Revision,
-    SavedCategory, Scalar, Status, check_sku, is_attribute_name, is_slug, normalize_sku,
+    ImagePatch, ImageState, ImportedImages, InboxImage, InboxOrigin, InboxPlace, ListedImage,
+    NewImage, NewProduct, Price, PriceInput, PrivateAttributes, Product, ProductInput, Rendition,
+    Revision, SavedCategory, Scalar, Status, check_sku, is_attribute_name, is_slug, normalize_sku,
 };
 pub use query::{DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_PAGE_BYTES, Page, Sort, sort_key};
 pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH, MAX_FEATURED};

@@ -17,7 +17,7 @@ pub use image::{
     AddedImage, Image, ImageEdit, ImageList, ImagePatch, ImageState, ImportedImages, ListedImage,
     NewImage, Rendition,
 };
-pub use inbox::{InboxImage, InboxOrigin};
+pub use inbox::{InboxImage, InboxOrigin, InboxPlace};
 pub use input::{
     ATTRIBUTE_NAME_RULE, Component, FieldError, NewProduct, PriceInput, ProductInput, check_sku,
     is_attribute_name, is_slug, normalize_sku,

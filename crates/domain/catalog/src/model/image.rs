@@ -209,13 +209,19 @@ impl ImageEdit {
         if !errors.is_empty() {
             return Err(CatalogError::Invalid(errors));
         }
-        Ok(Self::unchecked(fields))
+        let has_alt = fields.alt.is_some();
+        Ok(Self { has_alt, fields })
     }
 
-    /// Creates an edit from the fields of a stored image, whose position can be beyond those that clients may choose.
-    pub fn unchecked(fields: ImagePatch) -> Self {
-        let has_alt = fields.alt.is_some();
-        Self { has_alt, fields }
+    /// Creates an edit that gives an image the position and the text of a place, also if that has none. The position can be beyond those
+    /// that clients may choose.
+    pub fn moving_to(place: &super::InboxPlace) -> Self {
+        let (alt, position) = (place.alt.clone(), Some(place.position));
+        let fields = ImagePatch { alt, position };
+        Self {
+            has_alt: true,
+            fields,
+        }
     }
 
     /// Whether the edit sets the position.

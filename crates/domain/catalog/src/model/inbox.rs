@@ -23,6 +23,22 @@ pub struct InboxOrigin {
     pub files: BTreeMap<String, Uuid>,
     /// The position that the image has got for its file name; `None` if a client has chosen its position.
     pub sorted_position: Option<i64>,
+    /// Whether the product had the image before any file had its bytes. No file replaces it then.
+    pub is_upload: bool,
+    /// The former places of those files that have lost their own image by being overwritten with the bytes of this one. That is the first
+    /// half of a swap of two files, or of a renumbering.
+    pub displaced: BTreeMap<String, InboxPlace>,
+}
+
+/// What the image of a file passes on to the image of its next content.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InboxPlace {
+    /// Alternative text.
+    pub alt: Option<String>,
+    /// Position among the images of the product.
+    pub position: i64,
+    /// Whether the file name has decided the position, and not a client.
+    pub is_sorted: bool,
 }
 
 impl InboxImage {

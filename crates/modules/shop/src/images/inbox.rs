@@ -11,13 +11,13 @@ mod names;
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use stanchion_catalog::{ImageEdit, ImagePatch};
+use stanchion_catalog::ImageEdit;
 use stanchion_jobs::{Context, Failure, Job as _};
 use stanchion_kernel::Uuid;
 use stanchion_store::Tx;
 use stanchion_store::objects::{Inbox, Objects, ObjectsError};
 
-use self::folder::Folder;
+use self::folder::{Folder, OldImage};
 pub use self::names::is_ignored;
 use super::import::failure;
 use super::shared::Shared;
@@ -110,23 +110,36 @@ impl Images {
             return Ok(false);
         }
         folder.keep_chosen_order();
-        let replaced = folder.overwrite(file.key, file.content_hash);
+        let (old, place) = folder.overwrite(file.key, file.content_hash, &before);
         // The old image goes first, to make room in a full gallery.
-        if let Some(old) = &replaced {
-            catalog.remove_image(Some(tx), old.id).await?;
-            Objects::release(tx, old.id).await?;
+        match old {
+            OldImage::Stays => {}
+            OldImage::Removed(old) => {
+                catalog.remove_image(Some(tx), old).await?;
+                Objects::release(tx, old).await?;
+            }
+            OldImage::Moved(old, to) => {
+                catalog
+                    .edit_image(Some(tx), old, ImageEdit::moving_to(&to))
+                    .await?;
+            }
         }
         let id = self.add_shared(tx, product, &file.shared, false).await?;
-        let is_new = before.iter().all(|it| it.id != id);
-        let old = (replaced.as_ref()).and_then(|old| before.iter().find(|it| it.id == old.id));
-        if let Some(old) = old.filter(|_| is_new) {
-            let (alt, position) = (old.alt.clone(), Some(old.position));
-            let inherited = ImageEdit::unchecked(ImagePatch { alt, position });
-            catalog.edit_image(Some(tx), id, inherited).await?;
-        }
-        let is_sorted = replaced.is_none_or(|old| old.origin.sorted_position.is_some());
+        let is_sorted = place.as_ref().is_none_or(|it| it.is_sorted);
         let origin = folder.origin(id, file.content_hash, is_sorted);
-        origin.files.retain(|key, _| !file.renamed.contains(key));
+        if let Some(place) = place {
+            if before.iter().all(|it| it.id != id) {
+                catalog
+                    .edit_image(Some(tx), id, ImageEdit::moving_to(&place))
+                    .await?;
+            } else {
+                origin.displaced.insert(file.key.to_owned(), place);
+            }
+        }
+        for key in &file.renamed {
+            origin.files.remove(key);
+            origin.displaced.remove(key);
+        }
         (origin.files).insert(file.key.to_owned(), self.jobs.next_id().0);
         if edit.has_position() {
             origin.sorted_position = None;

@@ -111,6 +111,7 @@ async fn behaves_like_a_folder(shop: &Shop) {
         files_are_sorted_and_replaced(Folder::new(shop, "A").await),
         copies_and_renamed_files_share_an_image(Folder::new(shop, "B").await),
         a_chosen_order_stays(Folder::new(shop, "C").await),
+        an_upload_is_never_replaced(Folder::new(shop, "E").await),
     );
     the_newest_content_wins(Folder::new(shop, "D").await).await;
 }
@@ -186,6 +187,33 @@ async fn a_chosen_order_stays(folder: Folder<'_>) {
     folder.put("0.gif", 10).await;
     folder.put("2.gif", 22).await;
     folder.shows(&[8, 3, 22, 10, 1]).await;
+
+    // Two files exchange their contents, and keep their places and texts.
+    folder.edit(0, json!({"alt": "Cover"})).await;
+    folder.put("cover.gif", 22).await;
+    folder.put("2.gif", 8).await;
+    folder.shows(&[22, 3, 8, 10, 1]).await;
+    let images = folder.images().await;
+    assert_eq!(
+        [&images[0]["alt"], &images[2]["alt"]],
+        [&json!("Cover"), &Value::Null]
+    );
+}
+
+async fn an_upload_is_never_replaced(folder: Folder<'_>) {
+    let path = format!("{}/images", folder.product);
+    let upload = folder.shop.request(Method::POST, &path).body(photo(1));
+    assert!(
+        upload
+            .send()
+            .await
+            .expect("a response")
+            .status()
+            .is_success()
+    );
+    folder.put("1.gif", 1).await;
+    folder.put("1.gif", 2).await;
+    folder.shows(&[1, 2]).await;
 }
 
 /// The job that has read the old content needs much longer than the one for the new content.

@@ -1,12 +1,20 @@
 //! Which file each image of a product comes from, and where it belongs in the gallery. No I/O.
 
-use stanchion_catalog::{Image, InboxImage, InboxOrigin};
+use stanchion_catalog::{Image, InboxImage, InboxOrigin, InboxPlace};
 use stanchion_kernel::Uuid;
 
 use super::names::natural_order;
 
 /// All images of a product, also those that have no file in the inbox.
 pub(super) struct Folder(pub(super) Vec<InboxImage>);
+
+/// What becomes of the image of an overwritten file.
+pub(super) enum OldImage {
+    Stays,
+    Removed(Uuid),
+    /// It goes to the former place of another file with its bytes.
+    Moved(Uuid, InboxPlace),
+}
 
 impl Folder {
     /// Returns the id of the last import of a file.
@@ -34,14 +42,43 @@ impl Folder {
         }
     }
 
-    /// Takes a file with new bytes from its image. Returns that image if no other file has its bytes, so that it must be removed.
-    pub(super) fn overwrite(&mut self, key: &str, content_hash: [u8; 32]) -> Option<InboxImage> {
+    /// Takes a file with new bytes from its image. Returns the fate of that image, and the place that the file keeps.
+    pub(super) fn overwrite(
+        &mut self,
+        key: &str,
+        content_hash: [u8; 32],
+        gallery: &[Image],
+    ) -> (OldImage, Option<InboxPlace>) {
         let is_outdated =
             |it: &InboxImage| it.content_hash != content_hash && it.origin.files.contains_key(key);
-        let index = self.0.iter().position(is_outdated)?;
-        let files = &mut self.0[index].origin.files;
-        files.remove(key);
-        files.is_empty().then(|| self.0.remove(index))
+        let Some(index) = self.0.iter().position(is_outdated) else {
+            return (OldImage::Stays, None);
+        };
+        let InboxImage { id, origin, .. } = &mut self.0[index];
+        let id = *id;
+        let present = gallery.iter().find(|it| it.id == id).map(|it| InboxPlace {
+            alt: it.alt.clone(),
+            position: it.position,
+            is_sorted: origin.sorted_position.is_some(),
+        });
+        origin.files.remove(key);
+        let former = origin.displaced.remove(key);
+        if origin.is_upload {
+            return (OldImage::Stays, former);
+        }
+        if origin.files.is_empty() {
+            self.0.remove(index);
+            return (OldImage::Removed(id), former.or(present));
+        }
+        // The image belongs to the next file only if this one has owned it, and no plain copy is left.
+        if former.is_none()
+            && origin.files.len() == origin.displaced.len()
+            && let Some((_, place)) = origin.displaced.pop_first()
+        {
+            origin.sorted_position = place.is_sorted.then_some(place.position);
+            return (OldImage::Moved(id, place), present);
+        }
+        (OldImage::Stays, former)
     }
 
     /// Returns the origin of the image with these bytes, after adding the image if it is new.
@@ -53,7 +90,9 @@ impl Folder {
     ) -> &mut InboxOrigin {
         let index = self.0.iter().position(|it| it.id == id);
         let index = index.unwrap_or(self.0.len());
-        if index == self.0.len() {
+        if let Some(known) = self.0.get_mut(index) {
+            known.origin.is_upload |= known.origin.files.is_empty();
+        } else {
             // `sort` sets both positions.
             self.0.push(InboxImage {
                 id,
