@@ -241,6 +241,7 @@ async fn the_demo_runs_on_postgres() {
         .env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
     let server = Server::start_demo(migrating).await;
     assert_eq!(server.create(&server.key, "MINE-1").await.status(), 201);
+    server.wait_for_status("/v1/search", 200).await;
     let found = server.json("/v1/products?q=teap").await;
     assert!(
         !found["items"].as_array().expect("a list").is_empty(),

@@ -1,6 +1,6 @@
 //! The example workers in `docs/examples/jobs`.
 
-use serde_json::json;
+use serde_json::{Value, json};
 use stanchion_testkit::{Process, assert_contains};
 
 use crate::jobs::JobsClient;
@@ -43,10 +43,10 @@ async fn assert_processes_jobs(process: &str, file: &str) {
     };
     let lost = begin(2).await;
     worker.pause().await;
-    assert_eq!(
-        client.job_in_state(&lost, "waiting").await["lost_leases"],
-        1
-    );
+    // The state `waiting` can be too short to see, because the worker's open claim takes the job again.
+    let has_lost = |job: &Value| job["lost_leases"] == 1;
+    let path = format!("/v1/jobs/{lost}");
+    client.server.until(&path, has_lost).await;
     worker.resume();
     let line = format!("slow {lost}: lease lost");
     worker.wait_for_line(&line, DEADLINE).await;
