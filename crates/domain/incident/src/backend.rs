@@ -8,7 +8,7 @@ use stanchion_store::feed::{Change, Kind, append_postgres, append_sqlite};
 use stanchion_store::query::Query;
 use stanchion_store::{Backend, Migration, Migrations, Reserved, Store, StoreError};
 
-use crate::Incident;
+use crate::{Incident, IncidentEvent, IncidentEventKind};
 
 /// Tables of this crate.
 pub const MIGRATIONS: Migrations = Migrations {
@@ -25,30 +25,40 @@ pub const MIGRATIONS: Migrations = Migrations {
     }],
 };
 
-/// Topic of incidents in the change feed. Their states are `opened` and `resolved`.
+/// Topic of incidents in the change feed. Their states are `opened`, `mitigation_started`, `mitigation_ended` and `resolved`.
 pub const TOPIC: &str = "incident";
 
 const LIST: &str = "SELECT id, incident FROM stanchion_incident.incidents WHERE id <= $1 ORDER BY id DESC LIMIT $2";
 
-/// Creates or replaces an incident, announces its start and its end once, and deletes incidents that are older than the newest 1,000.
+/// Returns the entry of the change feed for an announced event.
+fn change(id: Uuid, event: &IncidentEvent) -> Option<Change> {
+    let (kind, state) = match event.kind {
+        IncidentEventKind::Detected => (Kind::Created, "opened"),
+        IncidentEventKind::Relapse => (Kind::Updated, "opened"),
+        IncidentEventKind::MitigationStarted => (Kind::Updated, "mitigation_started"),
+        IncidentEventKind::MitigationEnded => (Kind::Updated, "mitigation_ended"),
+        IncidentEventKind::Recovered | IncidentEventKind::Unverified => (Kind::Updated, "resolved"),
+        _ => return None,
+    };
+    Some(Change {
+        topic: TOPIC.into(),
+        key: id.to_string(),
+        version: event.announcement?.into(),
+        kind,
+        state: Some(state.into()),
+    })
+}
+
+/// Creates or replaces an incident, sends each announcement of its timeline once, and deletes incidents that are older than the newest 1,000.
 pub async fn save(store: &Store, incident: &Incident) -> Result<(), StoreError> {
     let id = incident.id;
     let json = serde_json::to_string(incident).expect("all keys are strings");
-    let due = 1 + i32::from(incident.status.is_final());
+    let mut changes = Vec::from_iter(incident.timeline.iter().filter_map(|it| change(id, it)));
+    changes.sort_by_key(|change| change.version);
+    let due = changes.last().map_or(0, |change| change.version as i32);
     let news = move |announced: Option<i32>| -> Vec<Change> {
-        let all = [(1, Kind::Created, "opened"), (2, Kind::Updated, "resolved")];
-        let is_new = |version: i32| version > announced.unwrap_or(0) && version <= due;
-        let change = |(version, kind, state): (i32, Kind, &'static str)| Change {
-            topic: TOPIC.into(),
-            key: id.to_string(),
-            version: version.into(),
-            kind,
-            state: Some(state.into()),
-        };
-        all.into_iter()
-            .filter(|new| is_new(new.0))
-            .map(change)
-            .collect()
+        let is_new = |change: &&Change| change.version > announced.unwrap_or(0).into();
+        changes.iter().filter(is_new).cloned().collect()
     };
     let has_news = match store.backend() {
         Backend::Sqlite(sqlite) => {

@@ -11,8 +11,8 @@ use crate::detect::{ranked, silence};
 use crate::slo::SloHistory;
 use crate::verify::VERIFICATION;
 use crate::{
-    BurnRate, Detector, Incident, Micros, Name, Question, SECOND, Slo, Suggestion, SuggestionKind,
-    TrafficClass, Window,
+    BurnRate, Detector, Incident, IncidentEventKind, Micros, Name, Question, SECOND, Slo,
+    Suggestion, SuggestionKind, TrafficClass, Window,
 };
 pub use alert::{Alert, AlertOutcome};
 use case::Case;
@@ -69,10 +69,25 @@ impl InvestigatorConfig {
 pub struct ActiveMitigation {
     /// Name.
     pub name: String,
-    /// Start.
+    /// Start. A renewal by this server does not change it.
     pub since: Micros,
+    /// Time at which it expires.
+    pub until: Micros,
+    /// Whether it is a limit that hardly rejects requests, so that its end would change little.
+    pub is_idle: bool,
     /// Incident for which this investigator started it; `None` for all other mitigations.
     pub incident: Option<Uuid>,
+}
+
+impl ActiveMitigation {
+    /// Name of all automatic mitigations.
+    pub const AUTOMATIC: &str = "automatic";
+
+    /// Whether both are the same mitigation. A renewal by another server looks like a later start.
+    fn is(&self, other: &Self) -> bool {
+        (&self.name, self.incident) == (&other.name, other.incident)
+            && (self.since == other.since || self.name == Self::AUTOMATIC)
+    }
 }
 
 /// Action that the caller of [`Investigator::tick`] performs.
@@ -80,6 +95,8 @@ pub struct ActiveMitigation {
 pub enum Command {
     /// Start a mitigation for an incident.
     Start(Uuid, Suggestion),
+    /// Give the mitigation of an incident a new time to live.
+    Renew(Uuid),
     /// End the mitigation of an incident, because it has no effect.
     End(Uuid),
 }
@@ -130,8 +147,8 @@ impl Investigator {
         mitigations: &[ActiveMitigation],
     ) -> Vec<Command> {
         let shifts = self.detect(window, now);
-        let config = &self.config;
         for question in shifts {
+            let config = &self.config;
             let service = question.endpoint.as_ref().map(|it| &it.service);
             let is_trusted = service.is_some_and(|it| config.trusts(window, it));
             // An incident that another sender has opened must not keep this shift from its mitigation.
@@ -150,15 +167,15 @@ impl Investigator {
                     question,
                     now,
                 );
-                self.cases.extend(case.map(|mut case| {
+                if let Some(mut case) = case {
                     case.is_trusted = is_trusted;
-                    case
-                }));
+                    self.admit(window, case, now);
+                }
             } else {
                 self.dropped += 1;
             }
         }
-        let mut commands = Vec::new();
+        let (config, mut commands) = (&self.config, Vec::new());
         for case in self.cases.iter_mut().filter(|case| case.is_open()) {
             let evidence = window.select(case.is_trusted);
             let end = case.watermark(evidence, now);
@@ -179,6 +196,23 @@ impl Investigator {
             self.cases.remove(oldest);
         }
         commands
+    }
+
+    /// Adds a new case, or merges it into the incident of the same problem. Returns the incident, and whether it was not open before.
+    fn admit(&mut self, window: &Window, new: Case, now: Micros) -> (Uuid, bool) {
+        let Some(known) = self.cases.iter_mut().rfind(|it| it.is_continued_by(&new)) else {
+            let id = new.incident.id;
+            self.cases.push(new);
+            return (id, true);
+        };
+        let was_open = known.is_open();
+        known.merge(self.config.detector, window, new, now);
+        (known.incident.id, !was_open)
+    }
+
+    /// Makes the next fault a new incident even if it looks like a relapse, as a repeated drill does.
+    pub fn expect_new_fault(&mut self) {
+        self.cases.iter_mut().for_each(Case::rule_out_relapse);
     }
 
     /// Whether a service can have another open incident. Other services cannot take the room of the own one.
@@ -226,9 +260,9 @@ impl Investigator {
     }
 
     /// Adds an event to the timeline of an incident, for example the failure of a command.
-    pub fn note(&mut self, incident: Uuid, now: Micros, text: String) {
+    pub fn note(&mut self, incident: Uuid, now: Micros, kind: IncidentEventKind, text: String) {
         if let Some(case) = self.cases.iter_mut().find(|it| it.incident.id == incident) {
-            case.note(now, text);
+            case.note(now, kind, text);
         }
     }
 

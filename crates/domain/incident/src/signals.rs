@@ -112,7 +112,11 @@ impl Signal {
             Formula::Gauge => format!("sum by (instance, {}) ({source})", self.by),
             Formula::Rate => rate(""),
             Formula::Mean => format!("{} / {}", rate("_sum"), rate("_count")),
-            Formula::Share(part) => format!("{} / {}", rate(&format!("{{{part}}}")), rate("")),
+            // A counter of failures has no series before the first failure.
+            Formula::Share(part) => {
+                let (part, whole) = (rate(&format!("{{{part}}}")), rate(""));
+                format!("({part} or 0 * {whole}) / {whole}")
+            }
             Formula::Per(whole) => format!("{source} / {whole}"),
             Formula::Rest(whole) => format!("1 - {source} / {whole}"),
         }

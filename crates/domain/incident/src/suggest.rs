@@ -92,6 +92,9 @@ pub(crate) fn suggest(
         target,
         per_second: each,
         affected_share,
+        name,
+        ttl_seconds,
+        reason: reason.to_owned(),
         command,
     })
 }

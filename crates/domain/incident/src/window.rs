@@ -121,6 +121,8 @@ pub struct Window {
     pub(crate) templates: Templates,
     /// Pairs of caller and callee, for telemetry without traces.
     pub(crate) calls: BTreeSet<(Name, Name)>,
+    /// PromQL query of each series that was read from Prometheus.
+    pub queries: BTreeMap<SeriesKey, String>,
     /// Numbers of lost and of received items. They decay, so that they describe the last minutes.
     pub(crate) losses: (f64, f64),
     /// Second window with only the telemetry from [`Window::add_own`].
@@ -140,6 +142,7 @@ impl Window {
             traces: Traces::new(config.max_bytes / 2),
             templates: Templates::default(),
             calls: BTreeSet::new(),
+            queries: BTreeMap::new(),
             losses: (0.0, 0.0),
             trusted: None,
             config,

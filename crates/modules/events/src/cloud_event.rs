@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use stanchion_brokers::Event;
 use stanchion_catalog::backend::{CATEGORY_TOPIC, IMAGE_TOPIC, TOPIC as PRODUCT_TOPIC};
+use stanchion_incident::Incident;
 use stanchion_incident::backend::TOPIC as INCIDENT_TOPIC;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, Entry, Kind};
@@ -25,7 +26,7 @@ enum When {
 }
 
 /// Event types with their topics in the change feed.
-const TYPES: [(&str, &str, When); 17] = [
+const TYPES: [(&str, &str, When); 19] = [
     ("product.created", PRODUCT_TOPIC, When::Kind(Kind::Created)),
     ("product.updated", PRODUCT_TOPIC, When::Kind(Kind::Updated)),
     ("product.deleted", PRODUCT_TOPIC, When::Kind(Kind::Deleted)),
@@ -66,6 +67,16 @@ const TYPES: [(&str, &str, When); 17] = [
     ),
     (JOB_DEAD, stanchion_jobs::TOPIC, When::Always),
     ("incident.opened", INCIDENT_TOPIC, When::State("opened")),
+    (
+        "incident.mitigation_started",
+        INCIDENT_TOPIC,
+        When::State("mitigation_started"),
+    ),
+    (
+        "incident.mitigation_ended",
+        INCIDENT_TOPIC,
+        When::State("mitigation_ended"),
+    ),
     ("incident.resolved", INCIDENT_TOPIC, When::State("resolved")),
 ];
 
@@ -183,7 +194,11 @@ impl Encoder {
         let change = &entry.change;
         let mut data = json!({"key": change.key, "version": change.version});
         if change.topic == INCIDENT_TOPIC {
-            data["finding"] = finding(store, change.key.parse().unwrap_or_default()).await?;
+            let incident = read_incident(store, change.key.parse().unwrap_or_default()).await?;
+            data["finding"] = incident.as_ref().map(finding).into();
+            if let Some(mitigation) = incident.and_then(|it| mitigation(&it, change.version)) {
+                data["mitigation"] = mitigation;
+            }
             if let Some(console) = &self.console {
                 data["url"] = format!("{console}/#/incidents/{}", change.key).into();
             }
@@ -220,16 +235,34 @@ impl Encoder {
     }
 }
 
-/// Returns the present finding of an incident; `null` if it was deleted.
-async fn finding(store: &Store, id: Uuid) -> Result<Value, StoreError> {
+/// Reads the present state of an incident; `None` if it was deleted.
+async fn read_incident(store: &Store, id: Uuid) -> Result<Option<Incident>, StoreError> {
     let stored = stanchion_incident::backend::list(store, id, 1).await?;
-    let incident = stored
-        .into_iter()
-        .find_map(|(_, incident)| incident.filter(|incident| incident.id == id));
-    Ok(incident.map_or(Value::Null, |incident| {
+    let mut incidents = stored.into_iter().filter_map(|(_, incident)| incident);
+    Ok(incidents.find(|incident| incident.id == id))
+}
+
+/// Returns the fields of an incident that may leave the server. Each is listed here, because others contain the error messages and
+/// log lines of services, which can have personal data.
+fn finding(incident: &Incident) -> Value {
+    let cause = incident.cause.as_ref().map(|it| {
         json!({
-            "title": incident.title, "status": incident.status, "onset": incident.onset,
-            "summary": stanchion_incident::report::verdict(&incident), "cause": incident.cause, "suggestion": incident.suggestion,
+            "kind": it.kind, "service": it.service, "subject": it.subject,
+            "confidence": it.confidence, "service_confidence": it.service_confidence,
         })
-    }))
+    });
+    json!({
+        "title": incident.title, "status": incident.status, "onset": incident.onset,
+        "summary": stanchion_incident::report::verdict(incident), "cause": cause, "suggestion": incident.suggestion,
+    })
+}
+
+/// Describes the start or the end of the mitigation that an event announces.
+fn mitigation(incident: &Incident, version: i64) -> Option<Value> {
+    let mut timeline = incident.timeline.iter();
+    let event = timeline.find(|it| it.announcement.map(i64::from) == Some(version))?;
+    let name = event.mitigation.as_ref()?;
+    Some(
+        json!({"name": name, "at": event.at, "end_reason": event.end_reason, "summary": event.text}),
+    )
 }

@@ -7,7 +7,10 @@ pub(crate) fn message(r#type: &str, key: &str, data: &Value) -> Value {
     let field = |name: &str| data["finding"][name].as_str().map(literal);
     let mut text = match (field("title"), field("status"), field("summary")) {
         (Some(title), Some(status), Some(cause)) => {
-            format!("*Incident* {status}: {title}\nCause: {cause}")
+            match data["mitigation"]["summary"].as_str().map(literal) {
+                Some(change) => format!("*Mitigation* {change}\nIncident: {title}\nCause: {cause}"),
+                None => format!("*Incident* {status}: {title}\nCause: {cause}"),
+            }
         }
         _ => format!("*{type}* {}", literal(key)),
     };

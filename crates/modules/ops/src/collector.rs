@@ -22,6 +22,7 @@ use crate::saturation::Saturation;
 const INTERVAL: Duration = Duration::from_secs(2);
 /// Interval at which changed incidents are stored.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
+const CLOSE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Starts the background tasks of the investigation.
 pub(crate) fn start(ops: &Ops) -> anyhow::Result<()> {
@@ -51,6 +52,7 @@ pub(crate) fn start(ops: &Ops) -> anyhow::Result<()> {
             }
         },
     );
+    background.run("abandoned-incidents", incidents.clone(), close_abandoned);
     if let Backend::Postgres(postgres) = host.store.backend() {
         background.run("database-probe", postgres.clone(), probe);
     }
@@ -61,6 +63,15 @@ pub(crate) fn start(ops: &Ops) -> anyhow::Result<()> {
 pub(crate) async fn save(incidents: &Incidents) {
     if let Err(error) = incidents.save().await {
         tracing::warn!(%error, "cannot store an incident");
+    }
+}
+
+async fn close_abandoned(incidents: Incidents) {
+    loop {
+        tokio::time::sleep(CLOSE_INTERVAL).await;
+        if let Err(error) = incidents.close_abandoned().await {
+            tracing::debug!(%error, "cannot close the incidents of stopped servers");
+        }
     }
 }
 

@@ -10,10 +10,10 @@ use metrics::{counter, gauge};
 use stanchion_guard::Mitigations;
 use stanchion_incident::ingest::Tap;
 use stanchion_incident::{
-    Activity, Alert, AlertOutcome, Batch, BurnRate, Defect, Incident, IncidentStatus, Investigator,
-    InvestigatorConfig, Name, Window, WindowConfig, backend, report,
+    Activity, Alert, AlertOutcome, Batch, BurnRate, Defect, Incident, IncidentEventKind,
+    IncidentStatus, Investigator, InvestigatorConfig, Name, Window, WindowConfig, backend, report,
 };
-use stanchion_kernel::{Ids, Uuid};
+use stanchion_kernel::{Ids, Timestamp, Uuid};
 use stanchion_store::{Store, StoreError};
 
 use actions::Actions;
@@ -22,6 +22,8 @@ use actions::Actions;
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// Time without an update after which the server of a stored incident counts as stopped.
 const ABANDONED: Duration = Duration::from_secs(120);
+/// Number of the newest incidents among which abandoned ones are closed.
+const MAX_ABANDONED: u32 = 32;
 
 /// Incidents of a server. Cheap to clone.
 ///
@@ -51,6 +53,10 @@ struct Published {
     burn_rates: Vec<BurnRate>,
     /// Failures of commands, for the timelines.
     failures: Vec<(Uuid, String)>,
+    /// Whether a drill was requested since the last step.
+    has_new_drill: bool,
+    /// Incidents that seemed abandoned in the last search, with their last updates.
+    abandoned: Vec<(Uuid, Timestamp)>,
 }
 
 /// A page of incidents.
@@ -185,6 +191,43 @@ impl Incidents {
         Ok(())
     }
 
+    /// Ends the stored incidents of stopped servers, so that subscriptions learn of it. Call it every minute.
+    ///
+    /// An incident must be abandoned in two calls in a row, because after an outage of the database its server needs time to store it.
+    ///
+    /// # Errors
+    /// Errors of the database.
+    pub async fn close_abandoned(&self) -> Result<(), StoreError> {
+        let (store, mut abandoned) = (&self.0.store, Vec::new());
+        let before = std::mem::take(&mut lock(&self.0.published).abandoned);
+        let stored = in_time(backend::list(store, Uuid::max(), MAX_ABANDONED)).await?;
+        for mut incident in stored.into_iter().filter_map(|(_, incident)| incident) {
+            let is_own = lock(&self.0.published).incidents.contains_key(&incident.id);
+            if is_own || !self.is_abandoned(&incident) {
+                continue;
+            }
+            let state = (incident.id, incident.updated_at);
+            // A mitigation outlives its server, and its end is announced with that of the incident.
+            if before.contains(&state) && !self.0.actions.is_any_active() {
+                incident.abandon(store.clock().now().as_micros());
+                in_time(backend::save(store, &incident)).await?;
+            } else {
+                abandoned.push(state);
+            }
+        }
+        lock(&self.0.published).abandoned = abandoned;
+        Ok(())
+    }
+
+    fn is_abandoned(&self, stored: &Incident) -> bool {
+        !stored.status.is_final() && self.0.store.clock().now().since(stored.updated_at) > ABANDONED
+    }
+
+    /// Gives the fault of a drill an incident of its own, even if the same drill has just ended.
+    pub(crate) fn expect_drill(&self) {
+        lock(&self.0.published).has_new_drill = true;
+    }
+
     /// Lists up to `limit` incidents of all servers, from the id `newest`.
     pub async fn list(&self, newest: Uuid, limit: u32) -> IncidentList {
         let (mut all, error): (BTreeMap<_, _>, _) =
@@ -193,9 +236,7 @@ impl Incidents {
                 Err(error) => (BTreeMap::new(), Some(error)),
             };
         for stored in all.values_mut().flatten() {
-            if !stored.status.is_final()
-                && self.0.store.clock().now().since(stored.updated_at) > ABANDONED
-            {
+            if self.is_abandoned(stored) {
                 stored.status = IncidentStatus::Unverified;
             }
         }
@@ -254,7 +295,10 @@ impl Published {
     /// Copies the changed incidents, and logs their new states.
     fn update(&mut self, investigator: &mut Investigator, now: i64) {
         for (incident, text) in self.failures.drain(..) {
-            investigator.note(incident, now, text);
+            investigator.note(incident, now, IncidentEventKind::ActionFailed, text);
+        }
+        if std::mem::take(&mut self.has_new_drill) {
+            investigator.expect_new_fault();
         }
         self.burn_rates = investigator.burn_rates(now);
         self.incidents
@@ -298,4 +342,73 @@ async fn in_time<T>(call: impl Future<Output = Result<T, StoreError>>) -> Result
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use stanchion_guard::MitigationsConfig;
+    use stanchion_incident::{IncidentEvent, Question, Slo, investigate};
+    use stanchion_kernel::{Clock, Entropy};
+    use stanchion_store::StoreConfig;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_incident_of_a_stopped_server_and_its_mitigation_end_once() {
+        use IncidentEventKind::*;
+        let file = stanchion_testkit::SqliteFile::temporary();
+        let (clock, time) = Clock::manual(Timestamp::from_micros(1 << 50));
+        let store = Store::open(
+            StoreConfig::new(file.url()),
+            clock.clone(),
+            Entropy::system(),
+        );
+        let store = store.await.unwrap();
+        let all = [
+            stanchion_store::MIGRATIONS,
+            stanchion_guard::MIGRATIONS,
+            stanchion_incident::MIGRATIONS,
+        ];
+        store.migrate(&all).await.unwrap();
+        let ids = Ids::new(clock.clone(), Entropy::system());
+        let question = Question {
+            endpoint: None,
+            baseline: 0..1,
+            incident: 1..2,
+            is_searched: false,
+        };
+        let mut incident = investigate(
+            &Window::new(WindowConfig::default()),
+            &question,
+            Slo::default(),
+        );
+        (incident.id, incident.status, incident.updated_at) =
+            (ids.next(), IncidentStatus::Open, clock.now());
+        incident.announce(IncidentEvent::new(1, Detected, ""));
+        incident.announce(IncidentEvent {
+            mitigation: Some("automatic".to_owned()),
+            ..IncidentEvent::new(2, MitigationStarted, "")
+        });
+        backend::save(&store, &incident).await.unwrap();
+        let mitigations = Mitigations::open(&store, ids.clone(), MitigationsConfig::new("b")).await;
+        let config = InvestigatorConfig::new("shop");
+        let incidents = Incidents::new(
+            &store,
+            mitigations.unwrap(),
+            ids,
+            Tap::default(),
+            WindowConfig::default(),
+            config,
+        );
+        let all = [Detected, MitigationStarted, MitigationEnded, Unverified];
+        for expected in [2, 2, 2, 4, 4] {
+            time.advance(Duration::from_secs(60));
+            incidents.close_abandoned().await.unwrap();
+            let timeline = incidents.get(incident.id).await.unwrap().unwrap().timeline;
+            assert_eq!(
+                Vec::from_iter(timeline.iter().map(|it| it.kind)),
+                all[..expected]
+            );
+        }
+    }
 }

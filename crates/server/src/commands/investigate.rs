@@ -10,7 +10,8 @@ use indicatif::ProgressBar;
 use reqwest::Method;
 use serde_json::json;
 use stanchion_incident::ingest::files::{Recording, Sources, Telemetry};
-use stanchion_incident::{Incident, IncidentStatus, Micros, Point, SECOND, report};
+use stanchion_incident::ingest::prometheus::Metrics;
+use stanchion_incident::{Incident, IncidentStatus, Micros, SECOND, report};
 use stanchion_kernel::{Clock, Timestamp, Uuid};
 use stanchion_ops::IncidentSection;
 
@@ -46,7 +47,7 @@ pub(crate) struct Arguments {
     /// Id of an earlier incident
     #[arg(long)]
     id: Option<Uuid>,
-    /// Wait until the mitigation or the recovery is verified, for at most two hours
+    /// Wait until the mitigation or the recovery is verified, or until the observation ends
     #[arg(long)]
     wait: bool,
     #[command(flatten)]
@@ -118,9 +119,9 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             .since
             .map_or(1_800, |since| since.as_secs() as Micros)
             * SECOND;
-        let points = match &arguments.prometheus {
+        let metrics = match &arguments.prometheus {
             Some(url) => prometheus::read(url, &(end - length..end)).await?,
-            None => Vec::new(),
+            None => Metrics::default(),
         };
         let sources = Sources {
             paths: arguments.files,
@@ -129,7 +130,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         };
         let config = session.config.incident.clone();
         Some(
-            tokio::task::spawn_blocking(move || from_recording(&sources, points, &config))
+            tokio::task::spawn_blocking(move || from_recording(&sources, metrics, &config))
                 .await??,
         )
     };
@@ -144,10 +145,10 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
 
 fn from_recording(
     sources: &Sources,
-    points: Vec<Point>,
+    Metrics { points, queries }: Metrics,
     config: &IncidentSection,
 ) -> anyhow::Result<Incident> {
-    let recording = if sources.paths.is_empty() {
+    let mut recording = if sources.paths.is_empty() {
         Recording::new(Telemetry {
             batch: points.into_iter().collect(),
             onset: sources.onset,
@@ -157,6 +158,7 @@ fn from_recording(
     } else {
         Recording::load_with(sources, points)?
     };
+    recording.window.queries = queries;
     let incident = recording.investigate(config.detector(), config.slo());
     incident.context("cannot investigate the telemetry")
 }

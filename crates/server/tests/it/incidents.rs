@@ -6,7 +6,7 @@ use std::ops::Deref;
 use reqwest::{Body, Method, RequestBuilder};
 use serde_json::{Value, json};
 use stanchion_incident::ingest::otlp::{Signal, encode};
-use stanchion_incident::{Batch, Operation, SECOND, Span};
+use stanchion_incident::{Batch, Operation, SECOND, Span, Tag};
 use stanchion_kernel::Clock;
 use stanchion_testkit::{
     Postgres, PostgresOptions, Process, assert_contains, eventually, http_builder, http_client,
@@ -156,6 +156,74 @@ async fn spans_over_grpc_become_an_incident_with_reports() {
         "<svg",
     );
     assert_eq!(receiver.server.status(&report).await, 401);
+}
+
+/// Returns the requests of a peer, to which one address has sent slow searches for 40 seconds.
+fn flood() -> Vec<u8> {
+    let now = Clock::system().now().as_micros();
+    let span = |n: i64| {
+        let is_slow = n >= -2_000 && n % 2 == 0;
+        let client = if is_slow {
+            "192.0.2.1".to_owned()
+        } else {
+            format!("10.0.0.{}", n.rem_euclid(200))
+        };
+        let operation = Operation::new("stanchion", "GET /v1/products");
+        let duration = if is_slow { 400_000 } else { 2_000 };
+        Span {
+            id: (n + 10_000) as u64,
+            tags: vec![(Tag::Client, client.into())],
+            ..Span::request(
+                (n + 10_000) as u128,
+                operation,
+                now + n * SECOND / 50,
+                duration,
+            )
+        }
+    };
+    // The flood adds to the usual requests.
+    let numbers = (-5_000..2_500).filter(|n| *n >= -2_000 || n % 2 != 0);
+    encode(Signal::Traces, &numbers.map(span).collect())
+}
+
+#[tokio::test]
+async fn the_start_and_the_end_of_an_automatic_mitigation_are_announced() {
+    let (pager, chat) = (Webhook::start().await, Webhook::start().await);
+    let receiver = Receiver::start(&[
+        ("STANCHION_INCIDENT__AUTO", "limit"),
+        ("STANCHION_SUBSCRIPTIONS__PAGER__URL", &pager.url),
+        ("STANCHION_SUBSCRIPTIONS__PAGER__SECRETS", SECRET),
+        ("STANCHION_SUBSCRIPTIONS__CHAT__URL", &chat.url),
+        ("STANCHION_SUBSCRIPTIONS__CHAT__FORMAT", "slack"),
+        ("STANCHION_SUBSCRIPTIONS__CHAT__TYPES", "incident.*"),
+    ])
+    .await;
+    let peer = new_key(receiver.site.command(&[]), "telemetry:peer").await;
+    assert_eq!(status(receiver.export(&peer, PROTOBUF, flood())).await, 200);
+    receiver.wait_for("/v1/mitigations", "automatic").await;
+    let incident: Value =
+        serde_json::from_str(&succeed(receiver.command("investigate --json")).await).unwrap();
+    let id = incident["id"].as_str().unwrap();
+    let started = pager.event("incident.mitigation_started", id).await;
+    assert_eq!(started["data"]["mitigation"]["name"], "automatic");
+    assert_eq!(started["data"]["finding"]["suggestion"]["ttl_seconds"], 300);
+
+    succeed(receiver.command("mitigate end automatic")).await;
+    let ended = pager.event("incident.mitigation_ended", id).await;
+    assert_eq!(ended["data"]["mitigation"]["end_reason"], "operator");
+    eventually("three messages", DEADLINE, async || {
+        chat.accepted().len() >= 3
+    })
+    .await;
+    let messages = chat.accepted();
+    assert_eq!(messages.len(), 3);
+    for (message, part) in
+        messages
+            .iter()
+            .zip(["*Incident*", "started. It limits", "because an operator"])
+    {
+        assert_contains(message["text"].as_str().unwrap(), part);
+    }
 }
 
 async fn assert_chat_message(chat: &Webhook, link: &str) {

@@ -1,8 +1,8 @@
--- Incidents as JSON. Only the server that detected an incident writes its row.
+-- Incidents as JSON. Only the server that detected an incident writes its row, until that server stops.
 CREATE TABLE stanchion_incident_incidents (
     id BLOB NOT NULL PRIMARY KEY CHECK (length(id) = 16),
     incident TEXT NOT NULL,
-    -- Number of entries of the incident in the change feed: first `opened`, then `resolved`.
+    -- Number of the last announcement of the timeline that is in the change feed.
     announced INTEGER NOT NULL
 ) STRICT;
 

@@ -1,5 +1,8 @@
 //! Range queries for the metrics that the runbook knows, and their results. The caller sends the requests.
 
+mod expression;
+mod shown;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
@@ -7,6 +10,8 @@ use serde::Deserialize;
 use crate::conventions::{Quantity, scale};
 use crate::signals::{Formula, SIGNALS, Signal};
 use crate::{Micros, Name, Point, SeriesKey, Value};
+use expression::{Expression, Scope};
+pub(crate) use shown::query_of_service;
 
 /// Labels that name the service of a process and of a container, and their instances. The first one that exists counts.
 const SERVICE: [&str; 3] = ["service_name", "exported_job", "job"];
@@ -18,14 +23,9 @@ const INSTANCE: [&str; 5] = [
     "k8s_pod_name",
     "instance",
 ];
-/// Labels with the HTTP status of a request.
-const STATUS: [&str; 5] = [
-    "http_response_status_code",
-    "http_status_code",
-    "status_code",
-    "status",
-    "code",
-];
+/// Labels with the method and the route of a request.
+const METHOD: [&str; 3] = ["http_request_method", "http_method", "method"];
+const ROUTE: [&str; 5] = ["http_route", "route", "uri", "handler", "rpc_method"];
 /// Suffixes of the units that need a conversion.
 const UNITS: [(&str, &str); 4] = [
     ("_milliseconds", "ms"),
@@ -38,21 +38,46 @@ const REQUESTS: [&str; 2] = [
     "http_request_duration_seconds",
     "http_server_requests_seconds",
 ];
-/// Selects the routes of Stanchion whose duration is latency.
-const ROUTES: &str =
-    r#"{route!~"/v1/changes|.*/(claim|import|export|images)|/(healthz|readyz|metrics)"}"#;
+/// Histogram of the requests that Stanchion admits, and its routes whose duration is latency for users.
+const OWN_REQUESTS: &str = "stanchion_http_request_duration_seconds";
+const OWN_ROUTES: &str = concat!(
+    r#"route!~".*/(claim|import|export|images)|/(healthz|readyz|metrics)"#,
+    r#"|/v1/(changes|alerts|drill|incidents|keys|mitigation|overview|switches).*""#
+);
+/// Metrics of the service graph, as the OpenTelemetry Collector and Tempo derive them from traces.
+const GRAPH_REQUESTS: &str = "traces_service_graph_request_total";
+const GRAPH_FAILURES: &str = "traces_service_graph_request_failed_total";
+const GRAPH_DURATION: &str = "traces_service_graph_request_server_seconds";
+/// Names of the series that describe the requests of a service.
+const LATENCY: &str = "latency_seconds";
+const TRAFFIC: &str = "requests_per_second";
+const ERRORS: &str = "error_ratio";
 
 /// A range query.
 #[derive(Clone, Debug)]
 pub struct Query {
     /// Name of the series in the window.
     pub metric: Name,
-    /// Expression in PromQL.
-    pub promql: String,
-    /// Label that separates the series of a process; may be empty.
-    by: &'static str,
+    expression: Expression,
+    /// Label matcher for all metrics of the expression; may be empty.
+    matcher: &'static str,
+    split: Split,
     /// Factor that converts the values to seconds, bytes or shares.
     factor: f64,
+}
+
+/// Meaning of one series in the result of a query.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Split {
+    Process,
+    /// A value of a label in a process.
+    Label(&'static str),
+    /// A route of a process.
+    Route,
+    /// An edge of the service graph.
+    Call,
+    /// A callee in the service graph.
+    Callee,
 }
 
 /// One series in the result of a range query.
@@ -63,17 +88,30 @@ pub struct RangeSeries {
     values: Vec<(f64, String)>,
 }
 
-/// Returns the queries for the known metrics among all names of a Prometheus server.
+/// The results of all queries.
+#[derive(Debug, Default)]
+pub struct Metrics {
+    /// Points of all series.
+    pub points: Vec<Point>,
+    /// Query of each series, for [`Window::queries`](crate::Window::queries).
+    pub queries: BTreeMap<SeriesKey, String>,
+}
+
+/// Returns the queries for the known metrics among all names of a Prometheus server. Add their results in this order.
 pub fn queries(names: &BTreeSet<String>) -> Vec<Query> {
     let exists = |name: &str| names.contains(name) || names.contains(&format!("{name}_sum"));
     let signals = SIGNALS.iter().filter(|signal| exists(signal.parts().0));
     let mut queries: Vec<_> = signals.map(of_signal).collect();
-    if exists("stanchion_http_request_duration_seconds") {
-        let name = "stanchion_http_request_duration_seconds";
-        queries.extend([
-            Query::new("latency_seconds", mean(name, ROUTES, ""), 1.0),
-            own_errors(name),
-        ]);
+    if exists(OWN_REQUESTS) {
+        let mut own = of_requests(OWN_REQUESTS, 1.0);
+        own[2].expression = Expression::OwnErrors(
+            "stanchion_http_requests_total",
+            format!("{OWN_REQUESTS}_count"),
+        );
+        queries.extend(own.map(|query| Query {
+            matcher: OWN_ROUTES,
+            ..query
+        }));
     }
     // Other characters would need quotes in PromQL.
     let is_plain = |name: &&String| name.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'_');
@@ -86,23 +124,61 @@ pub fn queries(names: &BTreeSet<String>) -> Vec<Query> {
             queries.extend(of_convention(name));
         }
     }
+    if exists(GRAPH_REQUESTS) {
+        let requests = Expression::Rate(GRAPH_REQUESTS.to_owned());
+        queries.extend([
+            Query::new(GRAPH_REQUESTS, requests.clone(), Split::Call),
+            Query::new(
+                LATENCY,
+                Expression::Mean(GRAPH_DURATION.to_owned()),
+                Split::Callee,
+            ),
+            Query::new(TRAFFIC, requests, Split::Callee),
+            Query::new(
+                ERRORS,
+                Expression::RatePer(GRAPH_FAILURES, GRAPH_REQUESTS),
+                Split::Callee,
+            ),
+        ]);
+    }
     queries
 }
 
 fn of_signal(signal: &Signal) -> Query {
-    let ((metric, _), source, by) = (signal.parts(), signal.source, signal.by);
-    let promql = match signal.formula {
-        Formula::Gauge => sum(source, by),
-        Formula::Rate => sum(&rate(source), by),
-        Formula::Mean => mean(metric, &source[metric.len()..], by),
-        Formula::Share(part) => share(&rate(&format!("{metric}{{{part}}}")), metric, by),
-        Formula::Per(whole) => format!("{} / {}", sum(source, by), sum(whole, by)),
-        Formula::Rest(whole) => format!("1 - {} / {}", sum(source, by), sum(whole, by)),
+    let (metric, matcher) = signal.parts();
+    let metric = metric.to_owned();
+    let expression = match signal.formula {
+        Formula::Gauge => Expression::Gauge(metric),
+        Formula::Rate => Expression::Rate(metric),
+        Formula::Mean => Expression::Mean(metric),
+        Formula::Share(part) => Expression::Share(metric, part),
+        Formula::Per(whole) => Expression::Per(metric, whole),
+        Formula::Rest(whole) => Expression::Rest(metric, whole),
+    };
+    let split = match signal.by {
+        "" => Split::Process,
+        label => Split::Label(label),
     };
     Query {
-        by,
-        ..Query::new(signal.name, promql, 1.0)
+        matcher,
+        ..Query::new(signal.name, expression, split)
     }
+}
+
+/// Returns the latency, the traffic and the errors of a histogram of requests. One slow route would vanish in the mean of all.
+fn of_requests(histogram: &str, factor: f64) -> [Query; 3] {
+    let (mean, count) = (
+        Expression::Mean(histogram.to_owned()),
+        format!("{histogram}_count"),
+    );
+    [
+        Query {
+            factor,
+            ..Query::new(LATENCY, mean, Split::Route)
+        },
+        Query::new(TRAFFIC, Expression::Rate(count.clone()), Split::Route),
+        Query::new(ERRORS, Expression::ServerErrors(count), Split::Process),
+    ]
 }
 
 fn of_convention(name: &str) -> Vec<Query> {
@@ -112,65 +188,25 @@ fn of_convention(name: &str) -> Vec<Query> {
         .iter()
         .find_map(|(end, unit)| Some((stem.strip_suffix(end)?, *unit)));
     let (stem, unit) = unit.unwrap_or((stem, ""));
-    let query = |promql| Query::new(stem, promql, scale(stem, unit));
-    match (Quantity::of(stem), histogram) {
-        (None, Some(base)) if REQUESTS.contains(&base) => {
-            vec![
-                Query::new("latency_seconds", mean(base, "", ""), 1.0),
-                errors(&format!("{base}_count")),
-            ]
+    let factor = scale(stem, unit);
+    let is_of_server = stem.starts_with("http_") || stem.starts_with("rpc_");
+    let expression = match (Quantity::of(stem), histogram) {
+        (None, Some(base)) if REQUESTS.contains(&base) => return of_requests(base, 1.0).into(),
+        (Some(Quantity::Latency), Some(base)) if is_of_server => {
+            return of_requests(base, factor).into();
         }
         // The metrics of a host belong to no service, and only the statuses of requests are known to be errors.
-        (None | Some(Quantity::HostCpu | Quantity::Outcomes), _) => Vec::new(),
-        (Some(Quantity::Latency), Some(base)) => {
-            vec![query(mean(base, "", "")), errors(&format!("{base}_count"))]
-        }
+        (None | Some(Quantity::HostCpu | Quantity::Outcomes), _) => return Vec::new(),
         (Some(quantity), Some(base)) if quantity != Quantity::Pauses => {
-            vec![query(mean(base, "", ""))]
+            Expression::Mean(base.to_owned())
         }
-        _ if histogram.or(counter).is_some() => vec![query(sum(&rate(name), ""))],
-        _ => vec![query(sum(name, ""))],
-    }
-}
-
-fn errors(counter: &str) -> Query {
-    let failed = STATUS.map(|label| rate(&format!("{counter}{{{label}=~\"5..\"}}")));
-    Query::new("error_ratio", share(&failed.join(" or "), counter, ""), 1.0)
-}
-
-/// Returns the error ratio of Stanchion without its rejections, which are the requests that the histogram lacks.
-fn own_errors(histogram: &str) -> Query {
-    let requests = format!("stanchion_http_requests_total{ROUTES}");
-    let failed = requests.replace('}', r#",status=~"5.."}"#);
-    let [all, failed, admitted] =
-        [requests, failed, format!("{histogram}_count{ROUTES}")].map(|it| sum(&rate(&it), ""));
-    let errors = format!("clamp_min({failed} - clamp_min({all} - {admitted}, 0), 0)");
-    let promql = format!("({errors} or 0 * {admitted}) / {admitted}");
-    Query::new("error_ratio", promql, 1.0)
-}
-
-/// Returns the rate between the last two samples, so that an onset stays sharp at any scrape interval. It ends with its series.
-fn rate(selector: &str) -> String {
-    format!("(irate({selector}[5m]) and {selector})")
-}
-
-fn sum(expression: &str, by: &str) -> String {
-    let labels = [&SERVICE[..], &CONTAINER, &INSTANCE, &[by]]
-        .concat()
-        .join(",");
-    format!("sum by ({labels}) ({expression})")
-}
-
-fn mean(histogram: &str, selector: &str, by: &str) -> String {
-    let parts =
-        ["sum", "count"].map(|part| sum(&rate(&format!("{histogram}_{part}{selector}")), by));
-    parts.join(" / ")
-}
-
-/// Returns a share of the increase of a counter; 0 while the part has no series.
-fn share(part: &str, counter: &str, by: &str) -> String {
-    let whole = sum(&rate(counter), by);
-    format!("({} or 0 * {whole}) / {whole}", sum(part, by))
+        _ if histogram.or(counter).is_some() => Expression::Rate(name.to_owned()),
+        _ => Expression::Gauge(name.to_owned()),
+    };
+    vec![Query {
+        factor,
+        ..Query::new(stem, expression, Split::Process)
+    }]
 }
 
 /// Removes the namespace from a `job` that was translated from OpenTelemetry.
@@ -179,17 +215,51 @@ pub fn service_of_job(job: &str) -> Name {
 }
 
 impl Query {
-    fn new(metric: &str, promql: String, factor: f64) -> Self {
+    fn new(metric: &str, expression: Expression, split: Split) -> Self {
         Self {
             metric: metric.into(),
-            promql,
-            by: "",
-            factor,
+            expression,
+            matcher: "",
+            split,
+            factor: 1.0,
         }
     }
 
-    /// Converts a series of the result. It has no points if it belongs to no service, as the total of a pod or a node does.
-    pub fn points(&self, series: &RangeSeries) -> Vec<Point> {
+    /// Returns the expression in PromQL.
+    pub fn promql(&self) -> String {
+        let process = |more: &[&'static str]| [&SERVICE[..], &CONTAINER, &INSTANCE, more].concat();
+        let by = &match self.split {
+            Split::Process => process(&[]),
+            Split::Label(label) => process(&[label]),
+            Split::Route => process(&[&METHOD[..], &ROUTE].concat()),
+            Split::Call => vec!["client", "server"],
+            Split::Callee => vec!["server"],
+        };
+        Scope {
+            matchers: self.matcher,
+            by,
+        }
+        .promql(&self.expression)
+    }
+
+    /// Returns the expression for one series of the result.
+    fn promql_of(&self, series: &RangeSeries) -> String {
+        let matcher = |(label, value): (&String, &String)| {
+            format!("{label}={}", serde_json::Value::from(value.as_str()))
+        };
+        let mut matchers = Vec::from_iter(series.metric.iter().map(matcher));
+        if !self.matcher.is_empty() && self.split != Split::Route {
+            matchers.push(self.matcher.to_owned());
+        }
+        Scope {
+            matchers: &matchers.join(","),
+            by: &[],
+        }
+        .promql(&self.expression)
+    }
+
+    /// Returns the key of a series; `None` if it belongs to no service, as the total of a pod or a node does.
+    fn key(&self, series: &RangeSeries) -> Option<SeriesKey> {
         let label = |names: &[&str]| {
             names
                 .iter()
@@ -197,31 +267,64 @@ impl Query {
                 .map(String::as_str)
         };
         let is_container = self.metric.starts_with("container_") || self.metric.starts_with("k8s_");
-        let service = match is_container {
-            true => label(&CONTAINER[..2])
+        let service = match self.split {
+            Split::Call => label(&["client"]),
+            Split::Callee => label(&["server"]),
+            _ if is_container => label(&CONTAINER[..2])
                 .or(label(&SERVICE[..1]))
                 .or(label(&CONTAINER[2..]).filter(|_| label(&["pod"]).is_none())),
-            false => label(&SERVICE),
+            _ => label(&SERVICE),
         };
-        let Some(service) = service.filter(|service| *service != "POD") else {
-            return Vec::new();
+        let labels = match self.split {
+            Split::Label(name) => label(&[name]).unwrap_or_default().into(),
+            Split::Route => format!(
+                "{} {}",
+                label(&METHOD).unwrap_or_default(),
+                label(&ROUTE).unwrap_or_default()
+            )
+            .into(),
+            Split::Call => service_of_job(label(&["server"])?),
+            Split::Process | Split::Callee => Name::default(),
         };
-        let key = SeriesKey {
-            service: service_of_job(service),
+        Some(SeriesKey {
+            service: service_of_job(service.filter(|service| *service != "POD")?),
             metric: self.metric.clone(),
-            labels: label(&[self.by]).unwrap_or_default().into(),
+            labels,
             instance: label(&INSTANCE).unwrap_or_default().into(),
-        };
-        let point = |(seconds, text): &(f64, String)| {
-            // A mean of no events is not a number.
-            let value = text.parse::<f64>().ok().filter(|value| value.is_finite())?;
-            let at = (seconds.clamp(0.0, 3.2e10) * 1e6) as Micros;
-            Some(Point {
-                key: key.clone(),
-                at,
-                value: Value::Gauge(value * self.factor),
-            })
-        };
-        series.values.iter().filter_map(point).collect()
+        })
+    }
+}
+
+impl Metrics {
+    /// Adds the result of a query, with at most `max_points` of each series.
+    pub fn add(&mut self, query: &Query, result: &[RangeSeries], max_points: usize) {
+        let same = self.queries.keys().filter(|key| key.metric == query.metric);
+        let measured = BTreeSet::from_iter(same.map(|key| key.service.clone()));
+        for series in result {
+            // The service graph counts only sampled requests, so a service's own metrics are better.
+            let is_new = |key: &SeriesKey| {
+                !(self.queries.contains_key(key)
+                    || (query.split == Split::Callee && measured.contains(&key.service)))
+            };
+            let Some(key) = query.key(series).filter(is_new) else {
+                continue;
+            };
+            let point = |(seconds, text): &(f64, String)| {
+                // A mean of no events is not a number.
+                let value = text.parse::<f64>().ok().filter(|value| value.is_finite())?;
+                Some(Point {
+                    key: key.clone(),
+                    at: (seconds.clamp(0.0, 3.2e10) * 1e6) as Micros,
+                    value: Value::Gauge(value * query.factor),
+                })
+            };
+            let points = Vec::from_iter(series.values.iter().filter_map(point).take(max_points));
+            // Most routes of a server have no requests.
+            let is_used = |it: &Point| query.split != Split::Route || it.value != Value::Gauge(0.0);
+            if points.iter().any(is_used) {
+                self.points.extend(points);
+                self.queries.insert(key, query.promql_of(series));
+            }
+        }
     }
 }

@@ -58,13 +58,14 @@ impl Investigator {
             return (AlertOutcome::Duplicate, Some(case.incident.id));
         }
         match self.open_case(window, now, service, alert.start) {
-            Ok(mut case) => {
-                let text = format!("The alert {} started the investigation.", alert.name);
-                case.note(now, text);
-                let id = case.incident.id;
-                self.cases.push(case);
-                (AlertOutcome::Opened, Some(id))
-            }
+            Ok(case) => match self.admit(window, case, now) {
+                (id, true) => {
+                    let text = format!("The alert {} started the investigation.", alert.name);
+                    self.note(id, now, crate::IncidentEventKind::Alert, text);
+                    (AlertOutcome::Opened, Some(id))
+                }
+                (id, false) => (AlertOutcome::Duplicate, Some(id)),
+            },
             Err(outcome) => (outcome, None),
         }
     }

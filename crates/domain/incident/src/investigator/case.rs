@@ -1,3 +1,6 @@
+mod merge;
+mod mitigation;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use stanchion_kernel::{Timestamp, Uuid};
@@ -9,30 +12,18 @@ use crate::sketch::Sketch;
 use crate::suggest::suggest;
 use crate::verify::{Baseline, Health, Limits, VERIFICATION};
 use crate::{
-    Detector, Incident, IncidentEvent, IncidentStatus, Micros, Name, Operation, Period, Question,
-    RecoveryCheck, SECOND, Suggestion, SuggestionKind, Window, report,
+    Incident, IncidentEvent, IncidentEventKind as Kind, IncidentStatus, Micros, Name, Operation,
+    Period, Question, RecoveryCheck, SECOND, Window, report,
 };
 
-/// Largest distance between the onsets of two endpoints in the same incident.
-const SAME_ONSET: Micros = 40 * SECOND;
 /// Interval and number of repeated investigations, which include late metrics.
 const REVIEW_INTERVAL: Micros = 30 * SECOND;
 const REVIEWS: u32 = 3;
-/// Time after which a mitigation must have an effect.
-const TRIAL: Micros = 60 * SECOND;
-/// Smallest confidence for an automatic mitigation.
-const MIN_CONFIDENCE: f64 = 0.7;
-/// Smallest share of failed and rejected requests for which a feature is turned off automatically. A slow feature is better than none.
-const MIN_UNSERVED: f64 = 0.01;
-/// Largest number of attempts to start an automatic mitigation, and their smallest interval.
-const MAX_ATTEMPTS: u32 = 3;
-const ATTEMPT_INTERVAL: Micros = 30 * SECOND;
-/// Time after which the observation ends: in any case, and without requests.
+/// Time without a mitigation after which the observation ends: in any case, and without requests.
 const MAX_AGE: Micros = 7_200 * SECOND;
 const MAX_IDLE: Micros = 900 * SECOND;
 /// Longest extension of a verification for a flapping symptom.
 const MAX_HOLD: Micros = 66 * SECOND;
-const MAX_EVENTS: usize = 100;
 
 /// An incident with the state of its observation.
 #[derive(Debug)]
@@ -53,6 +44,10 @@ pub(super) struct Case {
     requests: Sketch,
     counted: Micros,
     last_request: Micros,
+    /// Time from which [`MAX_AGE`] counts: the onset, a relapse, or the end of the last mitigation.
+    unaided_since: Micros,
+    /// Start of the healthy period of a recovery after which a relapse continues the incident.
+    recovered: Option<Micros>,
     /// Time for which the checks must keep passing, so that a pause of a flapping symptom is no recovery.
     hold: Micros,
     /// End of the last verification that has failed.
@@ -60,8 +55,7 @@ pub(super) struct Case {
     mitigations: Vec<ActiveMitigation>,
     /// Time of the last start or end of a mitigation.
     changed: Option<Micros>,
-    /// Highest p95 and backlog since the start of a mitigation whose effect is not yet known.
-    trial: Option<(f64, f64)>,
+    trial: Option<mitigation::Trial>,
     attempts: u32,
     next_attempt: Micros,
 }
@@ -123,6 +117,8 @@ impl Case {
             requests: Sketch::default(),
             counted: onset,
             last_request: now,
+            unaided_since: onset,
+            recovered: None,
             mitigations: Vec::new(),
             changed: None,
             trial: None,
@@ -130,9 +126,10 @@ impl Case {
             next_attempt: now,
         };
         case.add_services(window);
-        case.note(onset, format!("{event}."));
+        case.note(onset, Kind::Onset, format!("{event}."));
         let cause = report::verdict(&case.incident);
-        case.note(now, format!("The shift was detected. Cause: {cause}."));
+        let text = format!("The shift was detected. Cause: {cause}.");
+        (case.incident).announce(IncidentEvent::new(now, Kind::Detected, text));
         Some(case)
     }
 
@@ -154,33 +151,6 @@ impl Case {
         !self.incident.status.is_final()
     }
 
-    /// Adds the endpoint of a shift if it is a part of this incident. The end of a mitigation can cause a relapse of other endpoints.
-    pub(super) fn absorb(&mut self, detector: Detector, window: &Window, shift: &Question) -> bool {
-        let known = |operation| window.endpoints.get_key_value(operation);
-        let Some((operation, endpoint)) = shift.endpoint.as_ref().and_then(known) else {
-            return false;
-        };
-        let is_near = |at: Micros| (shift.incident.start - at).abs() <= SAME_ONSET;
-        if *operation != self.endpoint
-            && !self.others.contains_key(operation)
-            && (is_near(self.question.incident.start) || self.changed.is_some_and(is_near))
-        {
-            // The spans of a late service were missing when the incident was opened.
-            self.add_services(window);
-            if self.services.contains(&operation.service) {
-                let usual = window.latency(operation, &shift.baseline).p95();
-                let p95 = (2.0 * usual).max(usual + detector.min_shift_of(endpoint));
-                let limits = Limits::new(window, shift, operation, p95);
-                self.others.insert(operation.clone(), limits);
-                if Symptom::of(window, shift) != Symptom::Latency {
-                    let title = Symptom::title(window, shift);
-                    self.note(shift.incident.start, format!("{title}."));
-                }
-            }
-        }
-        *operation == self.endpoint || self.others.contains_key(operation)
-    }
-
     fn check_others(&self, window: &Window, end: Micros) -> Option<RecoveryCheck> {
         let period = end - VERIFICATION..end;
         let others = self.others.iter();
@@ -192,16 +162,8 @@ impl Case {
         })
     }
 
-    pub(super) fn note(&mut self, at: Micros, text: String) {
-        let timeline = &mut self.incident.timeline;
-        if timeline.len() == MAX_EVENTS {
-            timeline.remove(MAX_EVENTS / 2);
-        }
-        timeline.push(IncidentEvent {
-            at: Timestamp::from_micros(at),
-            text,
-        });
-        timeline.sort_by_key(|event| event.at);
+    pub(super) fn note(&mut self, at: Micros, kind: Kind, text: String) {
+        self.incident.record(IncidentEvent::new(at, kind, text));
     }
 
     /// Updates the incident. `delay` is the period from the end of the complete telemetry until now.
@@ -236,6 +198,7 @@ impl Case {
         runbook::extend_charts(&mut self.incident.charts, charts);
         self.update_status(&health, &delay);
         self.judge_trial(&health, now)
+            .or_else(|| self.renew(config, &health, now))
             .or_else(|| self.mitigate(config, &health, &delay))
     }
 
@@ -258,24 +221,9 @@ impl Case {
             let cause = report::verdict(&self.incident);
             self.note(
                 delay.end,
+                Kind::CauseChanged,
                 format!("New evidence changed the cause: {cause}."),
             );
-        }
-    }
-
-    /// Records the starts and ends of mitigations since the onset.
-    fn follow(&mut self, all: &[ActiveMitigation], now: Micros) {
-        let mut active = all.to_vec();
-        active.retain(|mitigation| mitigation.since >= self.question.incident.start);
-        let known = std::mem::replace(&mut self.mitigations, active.clone());
-        for ended in known.iter().filter(|it| !active.contains(it)) {
-            self.note(now, format!("The mitigation {} ended.", ended.name));
-            (self.changed, self.trial) = (Some(now), None);
-        }
-        for started in active.iter().filter(|it| !known.contains(it)) {
-            let text = format!("The mitigation {} started.", started.name);
-            self.note(started.since, text);
-            (self.changed, self.trial) = (Some(now), Some((0.0, 0.0)));
         }
     }
 
@@ -299,88 +247,43 @@ impl Case {
             text: format!("No relapse for {seconds} seconds without a mitigation"),
             passed: is_healthy && is_unaided,
         });
-        if health.p95 > 0.0 || health.symptom.is_some() {
+        // A mitigation can reject all requests of the endpoint, and it hides a fault that would otherwise return as a new incident.
+        if !self.mitigations.is_empty() {
+            (self.unaided_since, self.last_request) = (now, now);
+        } else if health.p95 > 0.0 || health.symptom.is_some() {
             self.last_request = now;
         }
-        let is_expired =
-            now - self.question.incident.start > MAX_AGE || now - self.last_request > MAX_IDLE;
+        let is_expired = now - self.unaided_since > MAX_AGE || now - self.last_request > MAX_IDLE;
         let relapse = health.symptom.map(|it| format!("{} again.", it.event()));
-        let (status, text) = match self.incident.status {
+        let (status, kind, text) = match self.incident.status {
             _ if is_healthy && is_unaided => {
-                (IncidentStatus::Recovered, "The recovery is verified.")
+                self.recovered = Some(delay.start - VERIFICATION);
+                (
+                    IncidentStatus::Recovered,
+                    Kind::Recovered,
+                    "The recovery is verified.",
+                )
             }
             _ if is_expired => (
                 IncidentStatus::Unverified,
+                Kind::Unverified,
                 "The observation ended without a verified recovery.",
             ),
             IncidentStatus::Open if is_healthy && !self.mitigations.is_empty() => (
                 IncidentStatus::Mitigated,
+                Kind::Mitigated,
                 "All checks passed with the mitigation.",
             ),
             IncidentStatus::Mitigated if let Some(text) = &relapse => {
-                (IncidentStatus::Open, text.as_str())
+                (IncidentStatus::Open, Kind::Relapse, text.as_str())
             }
             _ => return,
         };
         self.incident.status = status;
-        self.note(now, text.to_owned());
-    }
-
-    /// Ends an automatic mitigation that has reduced neither the p95 nor the backlog.
-    fn judge_trial(&mut self, health: &Health, now: Micros) -> Option<Command> {
-        let (p95, backlog) = self.trial.take()?;
-        if now - self.changed? < TRIAL || !self.is_settled(self.counted) {
-            self.trial = Some((p95.max(health.p95), backlog.max(health.backlog)));
-            return None;
+        let event = IncidentEvent::new(now, kind, text);
+        match status.is_final() {
+            true => self.incident.announce(event),
+            false => self.incident.record(event),
         }
-        if health.symptom.is_none() || health.p95 < 0.5 * p95 || health.backlog < 0.9 * backlog {
-            return None;
-        }
-        self.note(
-            now,
-            "The mitigation has no effect and should end.".to_owned(),
-        );
-        let id = self.incident.id;
-        self.mitigations
-            .iter()
-            .find(|mitigation| mitigation.incident == Some(id))?;
-        self.attempts = MAX_ATTEMPTS;
-        Some(Command::End(id))
-    }
-
-    fn mitigate(
-        &mut self,
-        config: &InvestigatorConfig,
-        health: &Health,
-        delay: &Period,
-    ) -> Option<Command> {
-        let is_allowed = |it: &&Suggestion| config.auto.contains(&it.kind);
-        let suggestion = self.incident.suggestion.as_ref().filter(is_allowed)?;
-        let is_needed = self.is_open()
-            && health.symptom.is_some()
-            && self.mitigations.is_empty()
-            && self.is_settled(delay.start);
-        if !is_needed || self.attempts >= MAX_ATTEMPTS || delay.end < self.next_attempt {
-            return None;
-        }
-        self.attempts += 1;
-        self.next_attempt = delay.end + ATTEMPT_INTERVAL;
-        let served = self.requests.successes_within(f64::MAX);
-        let obstacle = if !self.is_trusted {
-            "an alert or the telemetry of another service has started this investigation"
-        } else if self.incident.cause.as_ref()?.confidence < MIN_CONFIDENCE {
-            "the confidence is too low"
-        } else if suggestion.affected_share > config.max_share {
-            "it would affect too many requests of one class"
-        } else if suggestion.kind == SuggestionKind::Disable
-            && served > (1.0 - MIN_UNSERVED) * self.requests.total()
-        {
-            "requests are slow but still succeed"
-        } else {
-            return Some(Command::Start(self.incident.id, suggestion.clone()));
-        };
-        let text = format!("The mitigation needs an operator, because {obstacle}.");
-        self.note(delay.end, text);
-        None
     }
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
-use crate::CauseKind;
+use crate::{CauseKind, IncidentEvent};
 
 /// A latency shift, a rise of errors or an outage, with its causes, evidence and history.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
@@ -55,7 +55,7 @@ pub enum IncidentStatus {
     Open,
     /// All checks passed while a mitigation was in effect.
     Mitigated,
-    /// All checks passed without a mitigation. This state is final.
+    /// All checks passed without a mitigation. Only a relapse within ten minutes opens the incident again.
     Recovered,
     /// The observation ended without a verified recovery. This state is final.
     Unverified,
@@ -72,7 +72,7 @@ impl IncidentStatus {
         }
     }
 
-    /// Whether the incident no longer changes.
+    /// Whether the observation has ended.
     pub fn is_final(self) -> bool {
         matches!(self, Self::Recovered | Self::Unverified)
     }
@@ -190,6 +190,12 @@ pub struct Suggestion {
     pub per_second: u32,
     /// Estimated share of the requests that it affects, from 0 to 1, in the class of traffic that it affects most.
     pub affected_share: f64,
+    /// Name under which the mitigation is started.
+    pub name: String,
+    /// Time to live.
+    pub ttl_seconds: u32,
+    /// Reason for the audit trail.
+    pub reason: String,
     /// Shell command that starts the mitigation.
     pub command: String,
 }
@@ -212,16 +218,6 @@ pub struct IncidentImpact {
     pub bad_requests: u64,
     /// Used share of the error budget of 30 days, at the request rate of the baseline.
     pub budget_used: f64,
-}
-
-/// Entry of the timeline.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
-pub struct IncidentEvent {
-    /// Time.
-    #[schema(value_type = String, format = DateTime)]
-    pub at: Timestamp,
-    /// Description.
-    pub text: String,
 }
 
 /// A time series for the report.

@@ -170,7 +170,7 @@ fn silent_services(
             false => (RELATED, LOCATION_ONLY),
         };
         let text = format!("{service} has sent no metrics since the onset.");
-        let query = format!("count({{job={}}})", service.quoted());
+        let query = crate::ingest::prometheus::query_of_service(service);
         Observation {
             step: RunbookStep::Dependencies,
             source: Source::Metrics,
@@ -241,11 +241,6 @@ pub(super) fn observation(
     };
     let measure = Measure::Series(key.clone());
     let [before, after] = [shift.before, shift.after].map(|value| measure.format(value));
-    let selector = || {
-        let is_special = |c: char| !c.is_ascii_alphanumeric();
-        let metric = key.metric.replace(is_special, "_");
-        format!("{{__name__=~\"{metric}.*\", job={}}}", key.service.quoted())
-    };
     Observation {
         step: kind.step(),
         source: Source::Metrics,
@@ -258,7 +253,7 @@ pub(super) fn observation(
         },
         evidence: Evidence {
             text: format!("{measure}{instance}: {before} before, {after} after.{related}"),
-            query: signal.map_or_else(selector, Signal::promql),
+            query: context.window.query_of(key),
             score: 0.0,
         },
         measure: (&*key.metric != SWITCH).then_some(measure),

@@ -7,7 +7,7 @@ const MAX_VALUE: f64 = 1e30;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Series {
     pub(crate) points: Vec<(Micros, f64)>,
-    pub(super) last: Option<(Micros, Value)>,
+    pub(crate) last: Option<(Micros, Value)>,
 }
 
 impl Series {

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
-use stanchion_incident::IncidentStatus::{Mitigated, Open, Recovered};
-use stanchion_incident::{Incident, MIGRATIONS, Window, WindowConfig, backend};
+use stanchion_incident::IncidentEventKind::*;
+use stanchion_incident::{Incident, IncidentEvent, MIGRATIONS, Window, WindowConfig, backend};
 use stanchion_kernel::Uuid;
 use stanchion_store::Store;
 use stanchion_testkit::{Postgres, SqliteFile};
@@ -46,23 +46,35 @@ async fn conforms(url: &str) {
 
     store.ready().await.unwrap();
     let before = store.newest_change().await.unwrap();
-    for status in [Open, Open, Mitigated, Recovered, Recovered] {
-        backend::save(
-            &store,
-            &Incident {
-                status,
-                ..incident(2_000, "")
-            },
-        )
-        .await
-        .unwrap();
+    let mut changing = incident(2_000, "");
+    for kinds in [
+        &[Detected, MitigationStarted][..],
+        &[],
+        &[MitigationEnded],
+        &[Recovered, Relapse],
+        &[],
+    ] {
+        for kind in kinds {
+            changing.announce(IncidentEvent::new(0, *kind, ""));
+        }
+        backend::save(&store, &changing).await.unwrap();
     }
     let announced = store.changes(&before, 9).await.unwrap().unwrap().entries;
     let states: Vec<_> = announced
         .iter()
         .map(|entry| entry.change.state.as_deref())
         .collect();
-    assert_eq!(states, [Some("opened"), Some("resolved")]);
+    assert_eq!(
+        states,
+        [
+            "opened",
+            "mitigation_started",
+            "mitigation_ended",
+            "resolved",
+            "opened"
+        ]
+        .map(Some)
+    );
 }
 
 #[tokio::test]

@@ -1,3 +1,4 @@
+use stanchion_incident::IncidentEventKind as Kind;
 use stanchion_incident::IncidentStatus::*;
 use stanchion_incident::*;
 
@@ -108,19 +109,39 @@ impl Server {
     }
 
     fn tick(&mut self) {
-        let since = self.second * SECOND;
-        let (window, mitigations) = (&self.window, &self.mitigations);
-        for command in self.investigator.tick(window, since, mitigations) {
-            self.mitigations = match command {
-                Command::Start(id, _) => vec![ActiveMitigation {
+        let now = self.second * SECOND;
+        let until = now + 300 * SECOND;
+        self.mitigations.retain(|it| it.until > now);
+        for command in self.investigator.tick(&self.window, now, &self.mitigations) {
+            match command {
+                Command::Start(id, _) => self.mitigations.push(ActiveMitigation {
                     name: "automatic".to_owned(),
-                    since,
+                    since: now,
+                    until,
+                    is_idle: false,
                     incident: Some(id),
-                }],
-                Command::End(_) => Vec::new(),
-            };
+                }),
+                Command::Renew(_) => self.mitigations[0].until = until,
+                Command::End(_) => self.mitigations.clear(),
+            }
             self.commands.push(command);
         }
+    }
+
+    /// Lets time pass without requests.
+    fn idle(&mut self, seconds: i64) {
+        for _ in 0..seconds / 10 {
+            self.second += 10;
+            self.tick();
+        }
+    }
+
+    /// Lists the announcements of all incidents, and the reasons for which their mitigations ended.
+    fn announced(&self) -> (Vec<Kind>, Vec<MitigationEnd>) {
+        let events = self.investigator.incidents().flat_map(|it| &it.timeline);
+        let events = Vec::from_iter(events.filter(|it| it.announcement.is_some()));
+        let reasons = events.iter().filter_map(|it| it.end_reason).collect();
+        (events.iter().map(|it| it.kind).collect(), reasons)
     }
 
     fn report(&self) -> String {
@@ -143,8 +164,108 @@ fn a_recovery_needs_a_healthy_period_without_the_mitigation() {
     assert_eq!(server.run(20, healthy), Some(Mitigated));
     assert_eq!(server.run(20, healthy), Some(Recovered));
     assert_eq!(server.investigator.incidents().count(), 1);
+    assert_eq!(server.announced().1, [MitigationEnd::Operator; 2]);
+    server.investigator.expect_new_fault();
     assert_eq!(server.run(30, slow_search), Some(Open));
     assert_eq!(server.investigator.incidents().count(), 2);
+}
+
+#[test]
+fn a_mitigation_that_works_is_renewed_for_an_hour_and_announced_once() {
+    let mut server = Server::with_incident(&[SuggestionKind::Disable], 0.2, "search");
+    let since = server.mitigations[0].since / SECOND;
+    assert_eq!(server.run(70, reject(4)), Some(Mitigated));
+    server.idle(3_100);
+    assert_eq!(
+        (server.statuses(), server.mitigations.len()),
+        (vec![Mitigated], 1)
+    );
+    assert_eq!(
+        server.announced().0,
+        [Kind::Detected, Kind::MitigationStarted]
+    );
+    server.idle(since + 3_610 - server.second);
+    assert_eq!(server.mitigations, []);
+    assert_eq!(server.run(60, healthy), Some(Recovered));
+    let kinds = [
+        Kind::Detected,
+        Kind::MitigationStarted,
+        Kind::MitigationEnded,
+        Kind::Recovered,
+    ];
+    assert_eq!(
+        server.announced(),
+        (kinds.into(), vec![MitigationEnd::Expired])
+    );
+}
+
+#[test]
+fn a_limit_that_rejects_nothing_expires_so_that_the_incident_recovers() {
+    let mut server = Server::with_incident(&[SuggestionKind::Disable], 0.2, "search");
+    server.mitigations[0].is_idle = true;
+    server.mitigations[0].until = (server.second + 40) * SECOND;
+    assert_eq!(server.run(80, healthy), Some(Recovered));
+    assert_matches!(server.commands[..], [Command::Start(..)]);
+    assert_eq!(server.announced().1, [MitigationEnd::Expired]);
+}
+
+#[test]
+fn a_fault_that_keeps_returning_is_one_incident() {
+    let mut server = Server::with_incident(&[], 0.2, "search");
+    for expected in [Recovered, Open, Open] {
+        assert_eq!(server.run(50, healthy), Some(expected));
+        assert_eq!(server.run(30, slow_search), Some(Open));
+    }
+    assert_eq!(server.run(160, healthy), Some(Recovered));
+    let kinds = [
+        Kind::Detected,
+        Kind::Recovered,
+        Kind::Relapse,
+        Kind::Recovered,
+    ];
+    assert_eq!(server.announced().0, kinds);
+}
+
+#[test]
+fn another_cause_after_a_recovery_is_another_incident() {
+    let mut server = Server::with_incident(&[], 0.2, "search");
+    assert_eq!(server.run(50, healthy), Some(Recovered));
+    server.run(30, |it| it.code = 200);
+    assert_eq!(server.statuses(), [Recovered, Open]);
+}
+
+#[test]
+fn an_endpoint_that_the_same_cause_reaches_later_joins_the_incident() {
+    let mut investigator = investigator(InvestigatorConfig::new("shop"));
+    let mut window = Window::new(WindowConfig::default());
+    for at in 0..130 {
+        let onset = |request: &Request| if request.number < 20 { 40 } else { 100 };
+        let mut batch = second(at, |it| it.statement += 80 * i64::from(at >= onset(it)));
+        batch.spans.retain(|span| span.id >= 3);
+        let late = batch.spans.iter_mut().filter(|span| span.id == 3).skip(20);
+        late.for_each(|span| span.operation.name = "GET /cart".into());
+        window.add(batch);
+        if at % 2 == 1 {
+            investigator.tick(&window, (at + 1) * SECOND, &[]);
+        }
+    }
+    assert_eq!(investigator.incidents().count(), 1);
+    let timeline = &investigator.incidents().next().unwrap().timeline;
+    let spread = timeline.iter().find(|it| it.kind == Kind::Spread);
+    assert_contains(&spread.unwrap().text, "GET /cart");
+}
+
+#[test]
+fn the_detector_continues_the_incident_of_an_alert_and_mitigates_it() {
+    let mut server = Server::new(&[SuggestionKind::Disable], 0.2, "search");
+    assert_eq!(server.run(22, overload), None);
+    let (_, id) = (server.investigator).alert(&server.window, 62 * SECOND, &alert("shop", 40));
+    server.run(10, overload);
+    assert_eq!(server.mitigations[0].incident, id);
+    assert_eq!(
+        server.announced().0,
+        [Kind::Detected, Kind::MitigationStarted]
+    );
 }
 
 #[test]
@@ -186,6 +307,7 @@ fn an_automatic_mitigation_without_an_effect_ends_and_is_not_repeated() {
     let mut server = Server::with_incident(&[SuggestionKind::Disable], 0.2, "search");
     assert_eq!(server.run(140, slow_search), Some(Open));
     assert_matches!(server.commands[..], [Command::Start(..), Command::End(_)]);
+    assert_eq!(server.announced().1, [MitigationEnd::NoEffect]);
 }
 
 #[test]

@@ -37,6 +37,9 @@ pub(crate) async fn start_drill(
 ) -> Result<StatusCode, Problem> {
     let now = ops.host.clock.now();
     schedule(&ops)?.send_modify(|drill| drill.request(input.value.fault, now));
+    if input.value.fault != DrillFault::NoFault {
+        ops.incidents.expect_drill();
+    }
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -7,8 +7,8 @@ use anyhow::{Context as _, bail, ensure};
 use reqwest::Url;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use stanchion_incident::ingest::prometheus::{RangeSeries, queries};
-use stanchion_incident::{Period, Point, SECOND};
+use stanchion_incident::ingest::prometheus::{Metrics, RangeSeries, queries};
+use stanchion_incident::{Period, SECOND};
 
 use crate::commands::printable;
 
@@ -18,8 +18,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_RESPONSE_BYTES: usize = 32 << 20;
 const MAX_SERIES: usize = 10_000;
 /// Largest number of steps in a series, and their smallest length in seconds.
-const MAX_STEPS: i64 = 240;
-const MIN_STEP: i64 = 15;
+const MAX_STEPS: i64 = 360;
+const MIN_STEP: i64 = 5;
 
 #[derive(Deserialize)]
 struct Response<T> {
@@ -33,7 +33,7 @@ struct Matrix {
 }
 
 /// Reads the known metrics of a period. Errors contain only the origin of the URL, because its other parts can be secret.
-pub(super) async fn read(url: &str, period: &Period) -> anyhow::Result<Vec<Point>> {
+pub(super) async fn read(url: &str, period: &Period) -> anyhow::Result<Metrics> {
     let url = url
         .parse()
         .ok()
@@ -45,11 +45,11 @@ pub(super) async fn read(url: &str, period: &Period) -> anyhow::Result<Vec<Point
         !rest.into_iter().flatten().any(|part| part.contains('@')),
         "percent-encode the special characters in the password of --prometheus"
     );
-    let points = tokio::time::timeout(TIMEOUT, read_all(&url, period)).await;
-    let points = points
+    let metrics = tokio::time::timeout(TIMEOUT, read_all(&url, period)).await;
+    let metrics = metrics
         .context("the queries took more than two minutes")
         .flatten();
-    points.with_context(|| {
+    metrics.with_context(|| {
         format!(
             "cannot read metrics from {}",
             url.origin().ascii_serialization()
@@ -57,7 +57,7 @@ pub(super) async fn read(url: &str, period: &Period) -> anyhow::Result<Vec<Point
     })
 }
 
-async fn read_all(url: &Url, period: &Period) -> anyhow::Result<Vec<Point>> {
+async fn read_all(url: &Url, period: &Period) -> anyhow::Result<Metrics> {
     let client = stanchion_http_client::for_url(url.as_str())
         .connect_timeout(CONNECT_TIMEOUT)
         .build()?;
@@ -78,33 +78,27 @@ async fn read_all(url: &Url, period: &Period) -> anyhow::Result<Vec<Point>> {
         client.get(url)
     };
     let names: BTreeSet<String> = fetch(request("label/__name__/values", &[])).await?;
-    let (mut points, mut count) = (Vec::new(), 0);
+    let mut metrics = Metrics::default();
     for query in queries(&names) {
         let matrix = fetch(request(
             "query_range",
-            &[("query", &query.promql), ("step", &step)],
+            &[("query", &query.promql()), ("step", &step)],
         ))
         .await;
         let Matrix { result } =
             matrix.with_context(|| format!("the query for {} has failed", query.metric))?;
-        count += result.len();
+        metrics.add(&query, &result, MAX_STEPS as usize + 1);
         ensure!(
-            count <= MAX_SERIES,
+            metrics.queries.len() <= MAX_SERIES,
             "it has more than {MAX_SERIES} series of known metrics: select a shorter period"
         );
-        points.extend(result.iter().flat_map(|series| {
-            query
-                .points(series)
-                .into_iter()
-                .take(MAX_STEPS as usize + 1)
-        }));
     }
     ensure!(
-        !points.is_empty(),
+        !metrics.points.is_empty(),
         "none of its {} metrics is known and has values in this period: check --since and --until",
         names.len()
     );
-    Ok(points)
+    Ok(metrics)
 }
 
 async fn fetch<T: DeserializeOwned>(request: reqwest::RequestBuilder) -> anyhow::Result<T> {

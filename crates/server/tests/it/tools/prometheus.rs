@@ -2,22 +2,24 @@
 
 use std::fmt::Write as _;
 
-use serde_json::json;
+use serde_json::{Value, json};
+use stanchion_incident::Value::Gauge;
+use stanchion_incident::ingest::prometheus::{Metrics, RangeSeries, queries};
 use stanchion_kernel::{Clock, Timestamp};
 use stanchion_testkit::{
-    Process, assert_contains, assert_lacks, eventually, free_address, http_client,
+    Process, Running, assert_contains, assert_lacks, eventually, free_address, http_client,
 };
 
 use crate::incidents::{PROTOBUF, Receiver, shift};
 use crate::process::{DEADLINE, fail, new_key, succeed};
-use crate::server::status;
+use crate::server::{Fetch as _, status};
 use crate::site::Site;
 
 const START: i64 = 1_700_000_000;
 
 /// Metric, labels, and value or increase per second before and during a fault.
 #[rustfmt::skip]
-const SERIES: [(&str, &str, [f64; 2]); 8] = [
+const SERIES: [(&str, &str, [f64; 2]); 16] = [
     ("container_cpu_usage_seconds_total", r#"job="kubelet",container="orders",pod="a""#, [0.1, 0.95]),
     ("container_cpu_usage_seconds_total", r#"job="kubelet",pod="a""#, [0.1, 2.0]),
     ("http_server_duration_milliseconds_count", r#"job="shop/orders",http_status_code="200""#, [10.0, 10.0]),
@@ -26,16 +28,23 @@ const SERIES: [(&str, &str, [f64; 2]); 8] = [
     ("stanchion_db_lock_waiters", r#"job="stanchion""#, [0.0, 0.0]),
     ("stanchion_http_request_duration_seconds_count", r#"job="stanchion",route="/v1/products""#, [5.0, 5.0]),
     ("stanchion_http_request_duration_seconds_sum", r#"job="stanchion",route="/v1/products""#, [0.1, 0.1]),
+    ("stanchion_http_request_duration_seconds_count", r#"job="stanchion",method="GET",route="/v1/search""#, [2.0, 2.0]),
+    ("stanchion_http_request_duration_seconds_sum", r#"job="stanchion",method="GET",route="/v1/search""#, [1.0, 1.0]),
+    ("stanchion_http_request_duration_seconds_count", r#"job="stanchion",method="GET",route="/v1/unused""#, [0.0, 0.0]),
+    ("traces_service_graph_request_total", r#"job="tempo",client="web",server="orders""#, [1.0, 1.0]),
+    ("traces_service_graph_request_total", r#"job="tempo",client="orders",server="mail""#, [4.0, 4.0]),
+    ("traces_service_graph_request_failed_total", r#"job="tempo",client="orders",server="mail""#, [1.0, 1.0]),
+    ("traces_service_graph_request_server_seconds_count", r#"job="tempo",client="orders",server="mail""#, [4.0, 4.0]),
+    ("traces_service_graph_request_server_seconds_sum", r#"job="tempo",client="orders",server="mail""#, [2.0, 2.0]),
 ];
 
 fn tool(site: &Site, name: &str, line: &str) -> Process {
     Process::new(name).cwd(site.path()).args(line.split(' '))
 }
 
-#[tokio::test]
-#[ignore = "needs Prometheus"]
-async fn metrics_are_read_from_prometheus() {
-    let (site, address, mut text) = (Site::new(), free_address(), String::new());
+/// Starts a Prometheus with half an hour of [`SERIES`], and returns its address.
+async fn start_prometheus(site: &Site) -> (Running, String) {
+    let (address, mut text) = (free_address().to_string(), String::new());
     for (name, labels, values) in SERIES {
         let mut value = 0.0;
         for step in 0..=60 {
@@ -46,19 +55,81 @@ async fn metrics_are_read_from_prometheus() {
     site.write("metrics.txt", text + "# EOF\n");
     site.write("prometheus.yml", "");
     let backfill = "tsdb create-blocks-from openmetrics metrics.txt data";
-    succeed(tool(&site, "promtool", backfill)).await;
+    succeed(tool(site, "promtool", backfill)).await;
     let files = "--config.file=prometheus.yml --storage.tsdb.path=data";
     let line = format!("{files} --web.listen-address={address}");
-    let prometheus = tool(&site, "prometheus", &line).start();
+    let prometheus = tool(site, "prometheus", &line).start();
     prometheus.wait_for_line("Server is ready", DEADLINE).await;
+    (prometheus, address)
+}
 
+async fn query(address: &str, path: &str, promql: &str) -> Value {
+    let end = START + 1_800;
+    let url = format!("http://{address}/api/v1/{path}?start={end}&end={end}&time={end}&step=5");
+    let url = reqwest::Url::parse_with_params(&url, [("query", promql)]).expect("a URL");
+    let mut body = http_client().get(url).read_json().await;
+    assert_eq!(body["status"], "success", "{promql}: {body}");
+    body["data"]["result"].take()
+}
+
+#[tokio::test]
+#[ignore = "needs Prometheus"]
+async fn routes_and_the_service_graph_become_series_whose_queries_return_their_values() {
+    let site = Site::new();
+    let (_prometheus, address) = start_prometheus(&site).await;
+    let mut metrics = Metrics::default();
+    for range in queries(&SERIES.iter().map(|it| it.0.to_owned()).collect()) {
+        let result = query(&address, "query_range", &range.promql()).await;
+        let result: Vec<RangeSeries> = serde_json::from_value(result).unwrap();
+        metrics.add(&range, &result, 1);
+    }
+    let mut lines = String::new();
+    for point in &metrics.points {
+        let (key, Gauge(value)) = (&point.key, point.value) else {
+            panic!("{point:?}");
+        };
+        writeln!(
+            lines,
+            "{} {} [{}] {value:.2}",
+            key.service, key.metric, key.labels
+        )
+        .unwrap();
+        let shown = query(&address, "query", &metrics.queries[key]).await;
+        let shown: f64 = shown[0]["value"][1].as_str().unwrap().parse().unwrap();
+        // One histogram is in milliseconds.
+        assert!(
+            [shown, shown / 1e3]
+                .iter()
+                .any(|it| (it - value).abs() < 1e-9),
+            "{key:?}: {shown}"
+        );
+    }
+    for line in [
+        "stanchion latency_seconds [GET /v1/search] 0.50",
+        "stanchion requests_per_second [GET /v1/search] 2.00",
+        "orders traces_service_graph_request_total [mail] 4.00",
+        "orders latency_seconds [] 0.40",
+        "orders requests_per_second [] 10.00",
+        "mail latency_seconds [] 0.50",
+        "mail error_ratio [] 0.25",
+    ] {
+        assert_contains(&lines, line);
+    }
+    assert_lacks(&lines, "unused");
+}
+
+#[tokio::test]
+#[ignore = "needs Prometheus"]
+async fn metrics_are_read_from_prometheus() {
+    let site = Site::new();
+    let (_prometheus, address) = start_prometheus(&site).await;
     let (url, end) = (format!("http://user:hunter2@{address}"), START + 1_800);
     let line = format!("investigate --json --prometheus {url} --since 30m --until {end}");
     let investigate = || site.command(&[]).args(line.split(' '));
     let output = succeed(investigate()).await;
     assert_contains(&output, r#""cause":{"kind":"cpu-load","service":"orders""#);
     assert_contains(&output, "0.01 before, 0.4 after");
-    assert_contains(&output, "cache_miss_share");
+    assert_contains(&output, "irate(stanchion_cache_reads_total{");
     assert_lacks(&output, "kubelet");
 
     let rows = (0..60).map(|n| format!("{},{}\n", START + 30 * n, 1 + n / 41 * 90));

@@ -20,11 +20,9 @@ export function effectOf(suggestion) {
 /** Returns the request that equals the suggested command, so that the console and the command line replace each other's mitigation.
  * @param {Suggestion} suggestion */
 function requestOf(suggestion) {
-  const { kind, target, per_second, command } = suggestion;
+  const { kind, target, per_second, name, ttl_seconds, reason } = suggestion;
   const effect = isLimit(suggestion) ? { scope: target, requests_per_second: per_second } : { switch: target, enabled: kind === "degrade" };
-  const ttl_seconds = Number(/--ttl (\d+)s/.exec(command)?.[1] ?? 300);
-  const reason = /--reason '(.*)'/.exec(command)?.[1] ?? "Incident";
-  return { path: { name: /mitigate start (\S+)/.exec(command)?.[1] ?? kind }, body: { ...effect, ttl_seconds, reason } };
+  return { path: { name }, body: { ...effect, ttl_seconds, reason } };
 }
 
 /** Finds an active mitigation with the suggested target, also an automatic one.

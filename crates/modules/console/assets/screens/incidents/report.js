@@ -11,17 +11,16 @@ import { findMitigation, suggestionCard } from "./mitigation.js";
 
 /** @typedef {Schemas["Incident"]} Incident */
 
-/** @type {{ pattern: RegExp, label?: string, tone: Tone }[]} Kinds of events. Those with a label are marked in the charts. */
-const EVENTS = [
-  { pattern: /^The shift was detected/, label: "Detected", tone: "info" },
-  { pattern: /^The mitigation \S+ started/, label: "Mitigation started", tone: "good" },
-  { pattern: /^The mitigation \S+ ended/, label: "Mitigation ended", tone: "neutral" },
-  { pattern: / again\.$/, tone: "bad" },
-  { pattern: /^(All checks passed|The recovery is verified)/, tone: "good" },
-];
-
-/** @param {Schemas["IncidentEvent"]} event */
-const kindOf = ({ text }) => EVENTS.find(({ pattern }) => pattern.test(text));
+/** @type {Partial<Record<Schemas["IncidentEventKind"], { label?: string, tone: Tone }>>} Events with a label are marked in the charts. */
+const EVENTS = {
+  onset: { tone: "bad" },
+  detected: { label: "Detected", tone: "info" },
+  "mitigation-started": { label: "Mitigation started", tone: "good" },
+  "mitigation-ended": { label: "Mitigation ended", tone: "neutral" },
+  relapse: { tone: "bad" },
+  mitigated: { tone: "good" },
+  recovered: { tone: "good" },
+};
 
 /** @param {View} view @param {string} id */
 export async function report(view, id) {
@@ -87,7 +86,7 @@ function charts({ charts, timeline, onset }) {
   /** @type {import("../../lib/chart.js").Mark[]} */
   const marks = [{ x: 0, label: "Onset", tone: "bad" }];
   for (const event of timeline) {
-    const { label, tone } = kindOf(event) ?? {};
+    const { label, tone } = EVENTS[event.kind] ?? {};
     if (label && tone) marks.push({ x: (Date.parse(event.at) - Date.parse(onset)) / 1000, label, tone });
   }
   const times = [...charts.flatMap(({ seconds }) => seconds), ...marks.map(({ x }) => x)];
@@ -132,10 +131,9 @@ function runbook(steps, opened) {
 }
 
 /** @param {Incident} incident */
-function timeline({ timeline, onset }) {
-  const toneOf = (/** @type {Schemas["IncidentEvent"]} */ event) => (event.at === onset ? "bad" : (kindOf(event)?.tone ?? "neutral"));
-  const items = timeline.map((event) =>
-    h("li", { class: toneOf(event) }, h("small", { class: "muted" }, clock(event.at)), h("p", {}, event.text)),
+function timeline({ timeline }) {
+  const items = timeline.map(({ at, kind, text }) =>
+    h("li", { class: EVENTS[kind]?.tone ?? "neutral" }, h("small", { class: "muted" }, clock(at)), h("p", {}, text)),
   );
   return card({ title: "Timeline" }, h("ol", { class: "timeline" }, items));
 }
