@@ -4,6 +4,15 @@ use Quantity::*;
 
 use crate::signals::has_word;
 
+/// Metric with the requests per second from the service of its series to the service in its label.
+pub(crate) const SERVICE_GRAPH: &str = "traces_service_graph_request_total";
+
+/// Unit for readers, and the factor that converts a series to it.
+pub(crate) type Unit = (&'static str, f64);
+pub(crate) const MILLIS: Unit = ("ms", 1e3);
+pub(crate) const PERCENT: Unit = ("%", 100.0);
+pub(crate) const PER_SECOND: Unit = ("req/s", 1.0);
+
 /// Meaning and unit of a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Quantity {
@@ -33,6 +42,8 @@ pub(crate) enum Quantity {
     Latency,
     /// Failed or successful requests, in any unit.
     Outcomes,
+    /// Number or rate of requests.
+    Requests,
 }
 
 /// Stable and old names, and those of common Prometheus exporters.
@@ -72,7 +83,7 @@ const METRICS: &[(Quantity, &[&str])] = &[
 
 /// Columns of tables, and results of Prometheus queries. Other names with these words, such as `error_budget`, can mean anything.
 #[rustfmt::skip]
-const OUTCOMES: &[&str] = &["err", "error", "errors", "error_rate", "error_ratio", "availability", "success", "success_rate", "success_share"];
+const OUTCOMES: &[&str] = &["err", "error", "errors", "error_rate", "error_ratio", "availability", "success", "success_rate", "success_share", "failures_per_second"];
 
 impl Quantity {
     /// Finds a metric by its name in OTLP or in Prometheus, or by its column in a table, such as `latency_p90`.
@@ -87,12 +98,39 @@ impl Quantity {
         };
         match name.split(['_', '-']).next()? {
             "lat" | "latency" => Some(Latency),
+            "requests" => Some(Requests),
             _ if OUTCOMES.contains(&metric) => Some(Outcomes),
             _ => METRICS
                 .iter()
                 .find(|(_, names)| names.iter().any(matches))
                 .map(|(quantity, _)| *quantity),
         }
+    }
+
+    /// Returns the name for readers and the unit of a metric; `None` if its unit is unknown, as in a table.
+    pub(crate) fn title(metric: &str) -> Option<(&'static str, Unit)> {
+        const MEGABYTES: Unit = ("MB", 1e-6);
+        Some(match Self::of(metric)? {
+            CpuShare if metric.contains("eventloop") => ("Event loop utilization", PERCENT),
+            CpuShare => ("CPU utilization", PERCENT),
+            CpuCores => ("CPU time", ("cores", 1.0)),
+            HostCpu => ("CPU utilization of the host", PERCENT),
+            LoopDelay => ("Event loop delay", MILLIS),
+            Pauses => ("Time in garbage collection", PERCENT),
+            Memory if has_word(metric, &["heap", "jvm"]) => ("Heap in use", MEGABYTES),
+            Memory => ("Memory in use", MEGABYTES),
+            MemoryShare => ("Memory utilization", PERCENT),
+            PoolWaiters => ("Wait for a connection", ("requests", 1.0)),
+            PoolWait => ("Mean wait for a connection", MILLIS),
+            Latency if metric.contains("duration") || metric == "latency_seconds" => {
+                ("Mean latency", MILLIS)
+            }
+            Latency if metric.ends_with("_seconds") => ("Latency", MILLIS),
+            Outcomes if metric == "error_ratio" => ("Error ratio", PERCENT),
+            Outcomes if metric == "failures_per_second" => ("Failed requests", PER_SECOND),
+            Requests if metric == "requests_per_second" => ("Requests", PER_SECOND),
+            CpuLimit | MemoryLimit | Latency | Outcomes | Requests => return None,
+        })
     }
 }
 
@@ -111,19 +149,16 @@ pub(crate) fn scale(metric: &str, unit: &str) -> f64 {
     }
 }
 
-/// Returns the weight with which an unknown metric points to its service. It never determines the kind of a cause.
-///
-/// A resource belongs to one service, while most other changes spread to callers and callees.
-pub(crate) fn locality(metric: &str) -> f64 {
+/// Whether an unknown metric seems to describe a resource. Such a change belongs to one service, while most others spread to its
+/// callers and callees. This helps to rank services, and never determines the kind of a cause.
+pub(crate) fn is_local(metric: &str) -> bool {
     let is_detail = [
         "system", "process", "cpython", "v8js", "nodejs", "jvm", "go", "dotnet",
     ]
     .contains(&metric.split(['.', '_']).next().unwrap_or_default());
-    match has_word(
+    has_word(
         metric,
         &["cpu", "mem", "rss", "heap", "disk", "socket", "backlog"],
-    ) {
-        true if !is_detail && !has_word(metric, &["limit", "free", "idle", "avail"]) => 2.0,
-        _ => 0.3,
-    }
+    ) && !is_detail
+        && !has_word(metric, &["limit", "free", "idle", "avail"])
 }

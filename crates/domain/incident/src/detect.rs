@@ -15,30 +15,35 @@
 //!    requests then rules out chance. The query plan passes these checks, and the checkpoint is too short for them.
 //!
 //! Failures need not change the p95, and latency that flaps between normal and slow never stays high. If there is no lasting shift,
-//! the detector therefore looks for a change point in the share of failed requests, and then in the share of very slow ones. That
-//! rise must last for [`MIN_DURATION`] and show in each third of the time since its onset, so that a single burst does not count.
+//! the detector therefore looks for a change point in the share of each kind of error, and then in the share of very slow requests.
+//! That rise must last for [`MIN_DURATION`] and show in each third of the time since its onset, so that a single burst does not count.
+//! Finally, [`absence`] looks for requests and messages that have stopped.
 
-mod silence;
+mod absence;
 mod symptom;
 
 use crate::sketch::Sketch;
-use crate::statistics::{Share, median, quantile};
+use crate::statistics::{Share, change_point, median, quantile};
 use crate::window::{Endpoint, SLOT, within};
 use crate::{Micros, Name, Operation, Period, Question, SECOND, Window};
-pub(crate) use silence::silence;
-pub(crate) use symptom::Symptom;
+pub(crate) use absence::silence;
+pub(crate) use symptom::{Symptom, spike};
 
 /// Smallest number of points on each side of a change.
-const MIN_POINTS: usize = 10;
+pub(crate) const MIN_POINTS: usize = 10;
 /// Largest numbers of points before and after a change.
 const MAX_BEFORE: usize = 60;
 const MAX_AFTER: usize = 30;
 /// Smallest numbers of requests in a point. Small points are fast. Large points show a shift that affects few requests.
 const RESOLUTIONS: [f64; 2] = [5.0, 50.0];
 /// Smallest factor of a shift.
-const MIN_FACTOR: f64 = 2.0;
+pub(crate) const MIN_FACTOR: f64 = 2.0;
+/// Smallest factor of a symptom that is already known to exist, as after an alert.
+pub(crate) const MIN_RISE: f64 = 1.5;
+/// Time that a failure is worth when it is weighed against latency, in microseconds.
+pub(crate) const FAILURE_COST: f64 = 1e6;
 /// Smallest log-likelihood ratio for a larger share of slow requests.
-const MIN_LIKELIHOOD: f64 = 12.0;
+pub(crate) const MIN_LIKELIHOOD: f64 = 12.0;
 /// Smallest shift of the waiting time of jobs.
 const MIN_QUEUE_SHIFT: Micros = 2 * SECOND;
 /// Shortest duration of errors, of flapping latency and of a silence. A restart or a single pause is shorter.
@@ -46,11 +51,12 @@ pub(crate) const MIN_DURATION: Micros = 20 * SECOND;
 /// Largest number of slots with requests after the onset of errors or of flapping latency.
 const MAX_SLOTS_AFTER: usize = 90;
 /// Smallest number of these slots that show the symptom.
-const MIN_BAD_SLOTS: usize = 9;
+pub(crate) const MIN_BAD_SLOTS: usize = 9;
 /// Smallest number of requests in the baseline of a silence or of an alert.
 pub(crate) const MIN_REQUESTS: f64 = 20.0;
-/// Smallest increases of the error ratio, and of the share of very slow requests.
+/// Smallest increases of the error ratio, of the share of 4xx responses, and of the share of very slow requests.
 pub(crate) const MIN_ERRORS: f64 = 0.05;
+pub(crate) const MIN_CLIENT_ERRORS: f64 = 0.25;
 const MIN_FLAPPING: f64 = 0.1;
 
 /// Detector for a p95 that has at least doubled, for a rising error ratio, and for flapping latency.
@@ -97,7 +103,7 @@ impl Detector {
                 let found = change(&samples(endpoint, period, requests), min_shift);
                 // A queue that already had a backlog has no baseline.
                 found.filter(|(baseline, _)| {
-                    !endpoint.is_queue
+                    !(endpoint.is_queue && endpoint.is_own)
                         || window.latency(operation, baseline).quantile(0.5)
                             < MIN_QUEUE_SHIFT as f64 / 2.0
                 })
@@ -112,7 +118,12 @@ impl Detector {
             };
             Some((added, question))
         };
-        window.endpoints_of(service).filter_map(find).collect()
+        let absent =
+            |(operation, endpoint)| Some((0.0, absence::of(window, operation, endpoint, period)?));
+        let endpoints = window.endpoints_of(service);
+        endpoints
+            .filter_map(|it| find(it).or_else(|| absent(it)))
+            .collect()
     }
 
     pub(crate) fn min_shift_of(self, endpoint: &Endpoint) -> f64 {
@@ -148,7 +159,9 @@ fn errors_or_flapping(
     let usual = Sketch::sum(oldest.iter().map(|(_, sketch)| *sketch)).p95();
     let slow = MIN_FACTOR * (MIN_FACTOR * usual).max(usual + min_shift);
     let very_slow = |sketch: &Sketch| Share::new(sketch.slower_than(slow), sketch.admitted());
-    rise(&slots, MIN_ERRORS, SECOND as f64, Sketch::errors)
+    let errors =
+        |(_, outcome, min_rise)| rise(&slots, min_rise, FAILURE_COST, |it| it.share(outcome));
+    (Symptom::ERRORS.into_iter().find_map(errors))
         .or_else(|| rise(&slots, MIN_FLAPPING, slow, very_slow))
 }
 
@@ -249,15 +262,16 @@ fn fastest_period(samples: &[Sample], slow: f64) -> Sketch {
 /// Returns the number of levels before the most significant increase. Changes far below `min_shift` have little influence.
 fn best_split(levels: &[f64], min_shift: f64) -> Option<usize> {
     let logarithms = Vec::from_iter(levels.iter().map(|it| (it + min_shift / 10.0).ln()));
-    let mean = |values: &[f64]| values.iter().sum::<f64>() / values.len() as f64;
-    let statistic = |split: usize| {
-        let (before, after) = logarithms.split_at(split);
-        let weight = ((before.len() * after.len()) as f64).sqrt();
-        (split, (mean(after) - mean(before)) * weight)
-    };
-    let splits = (1..levels.len())
-        .map(statistic)
-        .skip(levels.len().saturating_sub(MAX_AFTER + 2));
-    let (best, _) = splits.max_by(|one, other| one.1.total_cmp(&other.1))?;
+    let splits = levels.len().saturating_sub(MAX_AFTER + 1)..levels.len();
+    let (best, _) = change_point(&logarithms, splits)?;
     (best >= MIN_POINTS && levels.len() - best <= MAX_AFTER).then_some(best)
+}
+
+/// Returns the time before `latest` at which an endpoint has most likely become slower or begun to fail. It need not be significant.
+pub(crate) fn likely_onset(endpoint: &Endpoint, period: &Period, latest: Micros) -> Option<Micros> {
+    let slots = within(&endpoint.slots, period).filter(|(_, it)| it.admitted() > 0.0);
+    let level = |it: &Sketch| (it.p95() + FAILURE_COST * it.errors().value()).ln();
+    let (starts, levels): (Vec<Micros>, Vec<_>) = slots.map(|(at, it)| (*at, level(it))).unzip();
+    let splits = MIN_POINTS..starts.partition_point(|start| *start <= latest);
+    Some(starts[change_point(&levels, splits)?.0])
 }

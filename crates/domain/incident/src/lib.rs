@@ -10,6 +10,7 @@ mod investigator;
 mod model;
 pub mod report;
 mod runbook;
+mod secrets;
 mod signals;
 mod sketch;
 mod slo;

@@ -5,9 +5,10 @@ mod text;
 
 use stanchion_kernel::Timestamp;
 
-use crate::runbook::MIN_REPORTED;
 use crate::statistics::{number, percent};
-use crate::{Exemplar, Incident, IncidentChart, RunbookStep, SECOND};
+use crate::{
+    CauseKind, Exemplar, ExemplarKind, FailureGroup, Incident, IncidentChart, RunbookStep, SECOND,
+};
 pub use html::html;
 pub use text::{markdown, plain};
 
@@ -30,7 +31,7 @@ pub fn verdict(incident: &Incident) -> String {
     incident
         .cause
         .as_ref()
-        .map_or_else(|| "none of these".to_owned(), ToString::to_string)
+        .map_or_else(|| "none found".to_owned(), ToString::to_string)
 }
 
 /// Formats a time without fractions of a second.
@@ -43,15 +44,49 @@ fn blocks(incident: &Incident) -> Vec<Block<'_>> {
     let mut blocks = vec![
         Block::Heading(1, incident.title.clone()),
         list(summary(incident)),
-        Block::Charts(&incident.charts),
     ];
-    if let Some(exemplar) = &incident.exemplar {
+    for (index, cause) in incident.causes.iter().enumerate() {
+        let title = match index {
+            0 => "Evidence".to_owned(),
+            _ => format!("Further cause: {cause}"),
+        };
+        let evidence = cause
+            .evidence
+            .iter()
+            .map(|it| (it.text.clone(), Some(&*it.query)));
         blocks.extend([
-            Block::Heading(2, format!("A slow request: trace {}", exemplar.trace_id)),
+            Block::Heading(2, title),
+            Block::List(evidence.collect()),
+            Block::Paragraph(format!("Next step: {}", cause.advice)),
+        ]);
+    }
+    blocks.push(Block::Charts(&incident.charts));
+    if let Some(exemplar) = &incident.exemplar {
+        let what = match exemplar.kind {
+            ExemplarKind::Slow => "A slow request",
+            ExemplarKind::Failed => "A failed request",
+            ExemplarKind::Delayed => "A delayed message",
+        };
+        blocks.extend([
+            Block::Heading(2, format!("{what}: trace {}", exemplar.trace_id)),
             Block::Waterfall(exemplar),
         ]);
-        blocks.extend(section("Examples of its log lines", exemplar.logs.clone()));
+        blocks.extend(section("Its log lines", exemplar.logs.clone()));
     }
+    if incident.failures.len() > usize::from(new_failure(incident).is_some()) {
+        blocks.extend(section(
+            "Failures by message",
+            incident.failures.iter().map(failure).collect(),
+        ));
+    }
+    blocks.extend(response(incident));
+    blocks.extend(analysis(incident));
+    blocks
+}
+
+/// Returns the mitigation, the timeline and the verification.
+fn response(incident: &Incident) -> Vec<Block<'_>> {
+    let mut blocks = Vec::new();
     if let Some(suggestion) = &incident.suggestion {
         let share = format!(
             "It affects up to {} of the requests in a class of traffic.",
@@ -73,7 +108,6 @@ fn blocks(incident: &Incident) -> Vec<Block<'_>> {
         format!("{result}. {}", check.text)
     });
     blocks.extend(section("Verification", checks.collect()));
-    blocks.extend(analysis(incident));
     blocks
 }
 
@@ -83,7 +117,7 @@ fn analysis(incident: &Incident) -> Vec<Block<'_>> {
     for (number, result) in (1..).zip(&incident.steps) {
         let title = format!("{number}. {}", result.step.title());
         let evidence = result.evidence.iter();
-        let has_changed = evidence.clone().any(|it| it.score >= MIN_REPORTED);
+        let has_changed = evidence.clone().any(|it| it.is_change);
         let evidence = evidence.map(|it| (it.text.clone(), Some(&*it.query)));
         let step = vec![
             Block::Heading(3, title),
@@ -96,36 +130,46 @@ fn analysis(incident: &Incident) -> Vec<Block<'_>> {
             false => blocks.push(Block::Quiet(step)),
         }
     }
-    let best = incident.candidates.iter().take(5);
-    let rest = 1.0 - best.clone().map(|cause| cause.confidence).sum::<f64>();
-    let none = format!("None of these ({})", percent(rest.max(0.0)));
-    let candidates = best.map(ToString::to_string).chain([none]);
-    blocks.extend(section("Candidates", candidates.collect()));
     blocks.extend(section("Limitations", incident.limitations.clone()));
-    let follow_up = incident.cause.as_ref().map_or(
-        "Follow the runbook by hand, and add the missing telemetry.",
-        |cause| cause.kind.texts().1,
-    );
-    blocks.extend(section("Follow-up", vec![follow_up.to_owned()]));
     blocks
 }
 
+fn new_failure(incident: &Incident) -> Option<&FailureGroup> {
+    incident
+        .failures
+        .first()
+        .filter(|it| it.is_new && !it.message.is_empty())
+}
+
+fn failure(group: &FailureGroup) -> String {
+    let FailureGroup {
+        service,
+        before,
+        after,
+        ..
+    } = group;
+    let message = match &*group.message {
+        "" => format!("{} failed without a message", group.operation),
+        message => message.to_owned(),
+    };
+    format!("{message} (in {service}; requests: {after} since the onset, {before} before)")
+}
+
 fn summary(incident: &Incident) -> Vec<String> {
-    let status = incident.status.as_str();
-    let mut lines = vec![
-        format!("Cause: {}", verdict(incident)),
-        format!("Onset: {}", time(incident.onset)),
-        format!("Status: {status}"),
-    ];
-    if let Some(cause) = &incident.cause {
-        let confidence = percent(cause.service_confidence);
-        let line = format!("Service: {} (confidence {confidence})", cause.service);
-        lines.insert(1, line);
+    let mut lines = vec![format!("Cause: {}", verdict(incident))];
+    lines.extend(new_failure(incident).map(|it| format!("Most common new error: {}", failure(it))));
+    match &incident.cause {
+        Some(cause) if cause.kind == CauseKind::SharedSlowdown => {}
+        Some(cause) => lines.push(format!(
+            "Service: {} ({} confidence)",
+            cause.service, cause.service_confidence_level
+        )),
+        None => {}
     }
-    let further = incident.causes.iter().skip(1);
-    lines.extend(further.map(|cause| format!("Further cause: {cause}")));
+    lines.push(format!("Onset: {}", time(incident.onset)));
+    lines.push(format!("Status: {}", incident.status.as_str()));
     let impact = &incident.impact;
-    if impact.requests > 0 {
+    if impact.bad_requests > 0 {
         lines.push(format!(
             "Impact: {} of {} requests missed the objective. This is {} % of the error budget of 30 days.",
             impact.bad_requests, impact.requests, number(impact.budget_used * 100.0)

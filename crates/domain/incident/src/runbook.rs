@@ -1,71 +1,100 @@
-//! The runbook: compares an incident with its baseline.
+//! The runbook: compares an incident with its baseline. [`finding`] explains how the steps lead to a cause.
 
-mod cause;
+mod budget;
 mod charts;
 mod critical_path;
+mod failures;
+mod finding;
+mod lasting;
 mod load;
 mod logs;
 mod measure;
 mod metrics;
+mod patterns;
+mod place;
+mod ranking;
 mod resources;
 mod scope;
-mod symptoms;
-mod traces;
+mod wording;
 
-use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use stanchion_kernel::{Timestamp, Uuid};
 
-use crate::detect::Symptom;
+use crate::detect::{MIN_FACTOR, Symptom};
 use crate::signals::SWITCH;
 use crate::statistics::{percent, ratio};
 use crate::window::{Trace, per_second};
 use crate::{
-    CauseKind, Evidence, Incident, IncidentCause, IncidentImpact, IncidentStatus, Name, Operation,
-    Period, Question, RunbookResult, RunbookStep, SECOND, Slo, Span, Window,
+    CauseKind, Evidence, Incident, IncidentImpact, IncidentStatus, Micros, Name, Operation,
+    Outcome, Period, Question, RunbookResult, RunbookStep, SECOND, Slo, Span, SpanKind, Window,
 };
+use budget::Budget;
 pub(crate) use charts::{charts, extend_charts};
+use finding::Finding;
 pub(crate) use measure::Measure;
+pub(crate) use metrics::likely_onsets;
 pub(crate) use scope::slow_group;
 
-/// Smallest score that a step reports as a change.
-pub(crate) const MIN_REPORTED: f64 = 0.5;
-/// Factor for the evidence of a service that the endpoint does not call.
-const UNRELATED: f64 = 0.2;
-/// Certainty of a kind that has one likely alternative.
-const AMBIGUOUS: f64 = 0.55;
 /// Smallest number of traces on each side of the onset from which they show the symptoms.
 pub(crate) const MIN_TRACES: usize = 10;
+const MAX_SERVICES: usize = 10;
 
-/// Independent source of evidence. Only the strongest observation of each source counts for a cause.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Source {
-    Metrics,
-    Traces,
-    Logs,
-}
-
-/// Evidence for a cause.
+/// A value before and after the onset.
 #[derive(Clone, Debug)]
-pub(crate) struct Observation {
-    pub(crate) step: RunbookStep,
-    pub(crate) source: Source,
-    pub(crate) service: Name,
-    pub(crate) kind: CauseKind,
-    pub(crate) subject: Name,
-    pub(crate) evidence: Evidence,
+struct Observation {
+    step: RunbookStep,
+    service: Name,
+    /// Cause that a change of the value suggests.
+    kind: CauseKind,
+    subject: Name,
+    evidence: Evidence,
     /// Quantity that shows the end of the cause.
-    pub(crate) measure: Option<Measure>,
-    /// Probability of the kind if the service is right. It is below 1 if other kinds would leave the same evidence.
-    pub(crate) certainty: f64,
-    /// Whether this is a large part of the added time or of the failures, which no other service can have caused.
-    pub(crate) is_independent: bool,
+    measure: Option<Measure>,
+    /// Whether the change is large enough to be evidence for `kind`.
+    is_label: bool,
+    /// Whether this depends on an assumption, such as an unknown limit.
+    is_doubtful: bool,
+    /// Whether the value measures the latency or the errors of the service.
+    is_symptom: bool,
+    /// Weight for [`ranking`].
+    surprise: f64,
 }
 
 impl Observation {
-    pub(crate) fn score(&self) -> f64 {
-        self.evidence.score
+    /// Creates the observation of a normal value.
+    fn new(service: &Name, kind: CauseKind, text: String, query: String) -> Self {
+        let is_change = false;
+        Self {
+            step: kind.step(),
+            service: service.clone(),
+            kind,
+            subject: Name::default(),
+            evidence: Evidence {
+                text,
+                query,
+                is_change,
+            },
+            measure: None,
+            is_label: false,
+            is_doubtful: false,
+            is_symptom: false,
+            surprise: 0.0,
+        }
+    }
+
+    fn is_unknown(&self) -> bool {
+        matches!(&self.measure, Some(Measure::Series(key)) if measure::title(&key.metric).0 == &*key.metric)
+    }
+
+    fn changed(mut self, surprise: f64) -> Self {
+        (self.evidence.is_change, self.surprise) = (true, surprise);
+        self
+    }
+
+    fn label(mut self, surprise: f64) -> Self {
+        self.is_label = true;
+        self.changed(surprise)
     }
 }
 
@@ -118,120 +147,154 @@ impl<'a> Context<'a> {
         let spans = related.flat_map(|trace| &trace.spans);
         spans.map(|span| &span.operation.service).collect()
     }
+
+    /// Compares the requests of all services that share traces with the endpoint, because its callers and its neighbors can show
+    /// the cause. The jobs of Stanchion and its requests do not share traces, so only one of the two is compared.
+    fn budget(&self) -> Budget<'a> {
+        let (window, endpoint) = (self.window, self.question.endpoint.as_ref());
+        let (related, mut traces) = (
+            self.related_services(),
+            window.traces.within(&(Micros::MIN..Micros::MAX)),
+        );
+        let is_related =
+            |span: &Span| related.is_empty() || related.contains(&span.operation.service);
+        traces.retain(|trace| trace.spans.iter().any(is_related));
+        let is_own_queue = |name: &Operation| {
+            (window.endpoints.get(name)).is_some_and(|it| it.is_queue && it.publisher.is_none())
+        };
+        let own_queue = endpoint.filter(|it| is_own_queue(it));
+        let is_request = |span: &Span| match own_queue {
+            Some(queue) => span.operation == *queue,
+            None if span.kind == SpanKind::JobWait && is_own_queue(&span.operation) => {
+                endpoint.is_none()
+            }
+            // An endpoint that is slow by design is not watched.
+            None => {
+                span.outcome != Outcome::Rejection
+                    && (!span.is_endpoint() || window.endpoints.contains_key(&span.operation))
+            }
+        };
+        let all = Budget::new(&traces, self.question, &|span, is_root| {
+            is_root && is_request(span)
+        });
+        if all.phases[1]
+            .requests
+            .iter()
+            .any(|it| Some(&it.span.operation) == endpoint)
+            || endpoint.is_none()
+        {
+            return all;
+        }
+        // The callers of an endpoint do not show its symptom if they do not wait for it.
+        let own = Budget::new(&traces, self.question, &|span, _| {
+            Some(&span.operation) == endpoint && is_request(span)
+        });
+        if own.total_harm() > MIN_FACTOR * all.total_harm() {
+            own
+        } else {
+            all
+        }
+    }
 }
 
-/// Runs all steps, and ranks the causes. The result has no suggestion and no verification.
+/// Runs all steps, and names the causes. The result has no suggestion and no verification.
 pub fn investigate(window: &Window, question: &Question, slo: Slo) -> Incident {
     run(&Context::new(window, question), slo).0
 }
 
-/// Returns the score of the best candidate.
-pub(crate) fn best_score(window: &Window, question: &Question) -> f64 {
-    analyze(&Context::new(window, question)).ranking.score
+/// Rates an onset: by the significance of its main symptom in the traces, and else by the surprise of the metrics and logs.
+pub(crate) fn rate_onset(window: &Window, question: &Question) -> (f64, f64) {
+    let context = Context::new(window, question);
+    let budget = context.budget();
+    let analysis = analyze(&context, &budget);
+    let symptom = analysis.main.map_or(0.0, |it| it.likelihood);
+    (symptom, analysis.surprise)
 }
 
-/// Ranked evidence for one set of requests.
 struct Analysis<'a> {
-    paths: traces::Paths<'a>,
     observations: Vec<Observation>,
-    limitations: Vec<String>,
-    ranking: cause::Ranking,
+    findings: Vec<Finding>,
+    services: Vec<String>,
+    /// Symptom in the traces that the first finding explains.
+    main: Option<&'a budget::Change<'a>>,
+    /// Surprise of the first service by its metrics and logs.
+    surprise: f64,
 }
 
-fn analyze<'a>(context: &Context<'a>) -> Analysis<'a> {
-    let paths = traces::Paths::new(context);
-    let mut resources = resources::observe(context, &paths);
-    let mut observations = symptoms::observe(context, &paths, &resources);
-    let has_symptom = observations.iter().any(|seen| seen.score() >= cause::NONE);
-    let (metrics, is_worse) = metrics::observe(context, &observations);
-    let in_traces = (has_symptom || context.has_requests()).then_some(has_symptom);
-    resources.qualify(in_traces.max(is_worse));
-    let mut traffic = scope::observe(context);
-    if !has_symptom && context.question.endpoint.is_none() {
-        // More traffic without an effect is no incident.
-        for change in &mut traffic {
-            change.evidence.score = change.evidence.score.min(1.0);
-        }
+fn analyze<'a>(context: &Context<'_>, budget: &'a Budget<'a>) -> Analysis<'a> {
+    let mut observations = [
+        scope::observe(context),
+        resources::observe(context, budget),
+        metrics::observe(context, budget),
+        logs::observe(context),
+    ]
+    .concat();
+    observations.sort_by(|one, other| other.surprise.total_cmp(&one.surprise));
+    let stalled = observations
+        .iter()
+        .filter(|it| it.is_label && it.kind.is_in_process());
+    let places = place::places(context, budget, &stalled.map(|it| &it.service).collect());
+    let patterns = places
+        .iter()
+        .take(finding::MAX_CAUSES)
+        .flat_map(|it| patterns::observe(context, budget, it));
+    let symptoms = budget
+        .changes
+        .iter()
+        .map(|it| wording::observation(budget, it));
+    observations.splice(..0, Vec::from_iter(symptoms.chain(patterns)));
+
+    let mut findings = finding::of_traces(context, budget, &places, &observations);
+    let is_traced = findings
+        .iter()
+        .any(|it| places.iter().any(|place| *place.service == it.service));
+    let suspects = ranking::suspects(&observations);
+    if findings.is_empty() {
+        findings.extend(ranking::finding(context, &suspects, &observations));
     }
-    let logs = logs::observe(context);
-    observations.extend([traffic, resources.observations, metrics, logs].concat());
-    let related = context.related_services();
-    for seen in &mut observations {
-        // A service that is down has no spans.
-        if !related.is_empty() && !related.contains(&seen.service) && seen.source != Source::Traces
-        {
-            seen.evidence.score *= UNRELATED;
-        }
-    }
-    observations.sort_by(|one, other| other.score().total_cmp(&one.score()));
-    let (quality, limitations) = quality(context, &paths);
-    let ranking = cause::rank(&observations, quality, context.question.is_searched);
+    let traced = places.iter().map(|it| it.service).filter(|_| is_traced);
+    let ranked = (findings.iter().map(|it| &it.service))
+        .chain(traced)
+        .chain(suspects.iter().map(|it| it.service));
+    let mut known = BTreeSet::new();
+    let services = ranked.filter(|it| known.insert(*it)).take(MAX_SERVICES);
     Analysis {
-        paths,
+        services: services.map(Name::to_string).collect(),
+        main: places.first().filter(|_| is_traced).map(|it| it.change),
+        surprise: suspects.first().map_or(0.0, |it| it.surprise),
         observations,
-        limitations,
-        ranking,
+        findings,
     }
 }
 
-/// Adds the findings for all requests, which include the callers of the endpoint and faults on other paths.
-fn widen<'a>(narrow: &mut Analysis<'a>, wide: Analysis<'a>, service: &str) {
-    let is_own = |cause: &IncidentCause| cause.service == service;
-    if wide.ranking.causes.first().is_some_and(is_own) && wide.ranking.score > narrow.ranking.score
-    {
-        *narrow = wide;
-    } else if !narrow.ranking.causes.is_empty() {
-        let (causes, mut further) = (&mut narrow.ranking.causes, wide.observations);
-        further.retain(|seen| seen.is_independent);
-        further.retain(|seen| causes.iter().all(|cause| cause.service != *seen.service));
-        let is_further =
-            |it: &IncidentCause| further.iter().any(|seen| it.service == *seen.service);
-        causes.extend(wide.ranking.causes.into_iter().filter(is_further));
-        causes.truncate(cause::MAX_CAUSES);
-        let observations = &mut narrow.observations;
-        observations.extend(further);
-        observations.sort_by(|one, other| other.score().total_cmp(&one.score()));
-    }
-}
-
-/// Also returns the quantities that show the end of the cause, the strongest first.
+/// Also returns the quantities that show the end of the cause, the most specific first.
 pub(crate) fn run(context: &Context<'_>, slo: Slo) -> (Incident, Vec<Measure>) {
-    let (window, question) = (context.window, context.question);
-    let all = Question {
-        endpoint: None,
-        ..question.clone()
-    };
-    let wide = LazyCell::new(|| Context::new(window, &all));
-    // A silent endpoint has no traces, so that those of all other endpoints must explain it.
-    let is_silent = Symptom::of(window, question) == Symptom::Silence;
-    let context = if is_silent { &wide } else { context };
-    let mut analysis = analyze(context);
-    if let Some(Operation { service, .. }) = &context.question.endpoint
-        && window.services().iter().any(|other| *other != service)
-    {
-        widen(&mut analysis, analyze(&wide), service);
-    }
-    let ranking = analysis.ranking;
+    let (window, question, budget) = (context.window, context.question, context.budget());
+    let analysis = analyze(context, &budget);
+    let causes = Vec::from_iter(analysis.findings.iter().map(Finding::cause));
+    let measures = (analysis.findings.first()).map_or_else(Vec::new, |it| it.measures.clone());
+    let failures = failures::groups(context, &budget);
+    let exemplar = |main| failures::exemplar(window, &budget, main, failures.first());
     let incident = Incident {
         id: Uuid::nil(),
         status: IncidentStatus::Unverified,
         title: Symptom::title(window, question),
         onset: Timestamp::from_micros(question.incident.start),
         updated_at: Timestamp::from_micros(question.incident.end),
-        cause: ranking.causes.first().cloned(),
-        causes: ranking.causes,
-        candidates: ranking.candidates,
-        services: ranking.services,
-        limitations: analysis.limitations,
-        steps: steps(context, &analysis.paths, &analysis.observations),
+        cause: causes.first().cloned(),
+        causes,
+        services: analysis.services,
+        exemplar: analysis.main.and_then(exemplar),
+        failures,
+        limitations: limitations(context, &budget),
+        steps: steps(context, &budget, &analysis.observations),
         suggestion: None,
         checks: Vec::new(),
         impact: impact(context, slo).unwrap_or_default(),
         timeline: Vec::new(),
-        charts: charts(window, question, &ranking.measures),
-        exemplar: analysis.paths.exemplar(window),
+        charts: charts(window, question, &measures),
     };
-    (incident, ranking.measures)
+    (incident, measures)
 }
 
 fn impact(context: &Context<'_>, slo: Slo) -> Option<IncidentImpact> {
@@ -242,62 +305,60 @@ fn impact(context: &Context<'_>, slo: Slo) -> Option<IncidentImpact> {
     Some(slo.impact(&requests(&context.question.incident), rate))
 }
 
-/// Returns the factor for all confidences, with the reasons for its reduction.
-fn quality(context: &Context<'_>, paths: &traces::Paths<'_>) -> (f64, Vec<String>) {
+/// Lists the missing signals and the defects of the telemetry.
+fn limitations(context: &Context<'_>, budget: &Budget<'_>) -> Vec<String> {
     let (window, incident) = (context.window, &context.question.incident);
-    let has_metrics = window
-        .series
-        .values()
-        .any(|it| !it.within(incident).is_empty());
-    let has_logs = !window.templates.by_id.is_empty();
-    let lacks = |has: bool, loss: f64, what| (loss * f64::from(!has), format!("There are {what}."));
-    let defect = |share: f64, text| (share / 2.0, format!("{} of the {text}.", percent(share)));
-    let (damaged, untraced) = (paths.phases[1].damaged.value(), paths.lost_callee_share());
-    let lost = ratio(window.losses.0, window.losses.1);
+    let has_metrics = (window.series.values()).any(|it| !it.within(incident).is_empty());
+    let lacks = |has: bool, what| (!has).then(|| format!("There are {what}."));
+    let defect =
+        |share: f64, text| (share >= 0.01).then(|| format!("{} of the {text}.", percent(share)));
+    let untraced = (budget.changes.iter()).filter(|it| budget.untraced_callee(&it.part).is_some());
+    let untraced = ratio(untraced.map(|it| it.harm).sum(), budget.harm());
     #[rustfmt::skip]
-    let reductions = [
-        lacks(context.has_traces(), 0.1, "fewer than ten traces before or after the onset"),
-        lacks(has_metrics, 0.1, "no metrics"),
-        lacks(has_logs, 0.05, "no log lines"),
-        defect(damaged, "traces have a missing parent, a cycle or clock skew"),
+    let limitations = [
+        lacks(budget.phases.iter().all(|it| it.requests.len() >= MIN_TRACES), "fewer than ten traces before or after the onset"),
+        lacks(has_metrics, "no metrics"),
+        lacks(!window.templates.by_id.is_empty(), "no log lines"),
+        defect(budget.phases[1].damaged.value(), "traces have a missing parent, a cycle or clock skew"),
         defect(untraced, "added time is in calls that lack the usual spans of the callee"),
-        defect(lost, "telemetry was invalid, late or over a limit"),
+        defect(ratio(window.losses.0, window.losses.1), "telemetry was invalid, late or over a limit"),
     ];
-    let factor = reductions.iter().map(|(share, _)| 1.0 - share).product();
-    let reasons = reductions.into_iter().filter(|(share, _)| *share >= 0.005);
-    (factor, reasons.map(|(_, reason)| reason).collect())
+    limitations.into_iter().flatten().collect()
 }
 
 fn steps(
     context: &Context<'_>,
-    paths: &traces::Paths<'_>,
+    budget: &Budget<'_>,
     observations: &[Observation],
 ) -> Vec<RunbookResult> {
     use RunbookStep::*;
     let result = |step| {
-        let all = Vec::from_iter(observations.iter().filter(|seen| seen.step == step));
-        let (count, changed) = (
-            all.len(),
-            all.partition_point(|it| it.score() >= MIN_REPORTED),
-        );
+        // Metrics without a known meaning have no name and no unit for readers, and many of them change in any incident.
+        let is_shown =
+            |it: &&Observation| it.step == step && !(it.is_unknown() && context.has_requests());
+        let mut all = Vec::from_iter(observations.iter().filter(is_shown));
+        all.sort_by_key(|it| (!it.evidence.is_change, it.is_unknown(), !it.is_label));
+        let mut texts = BTreeSet::new();
+        all.retain(|it| texts.insert(&it.evidence.text));
+        let (count, changed) = (all.len(), all.partition_point(|it| it.evidence.is_change));
         let shown = if changed == 0 { 2 } else { changed.min(5) };
         let mut evidence = Vec::from_iter(all.iter().take(shown).map(|it| it.evidence.clone()));
-        let mut finding = match all.first().map(|it| (it.kind.texts().0, &it.service)) {
-            None => "No data.".to_owned(),
-            Some(_) if changed == 0 => format!("No significant change. Checked values: {count}."),
-            Some((kind, service)) => {
-                format!("{kind} in {service}. Changed values: {changed} of {count}.")
+        let mut finding = match (count, changed) {
+            (0, _) if step == Traces && context.has_traces() => {
+                "No part of the requests has a lasting change.".to_owned()
             }
+            (0, _) if matches!(step, Traces | Logs) => "No data.".to_owned(),
+            (0, _) => "No metrics.".to_owned(),
+            _ if step == Traces => wording::describe(budget),
+            (_, 0) => format!("No significant change. Checked values: {count}."),
+            _ => format!("Changed values: {changed} of {count}."),
         };
         if step == Scope
             && let Some((affected, distribution)) = scope::describe(context)
         {
             finding = format!("{affected} Traffic and switches: {finding}");
             evidence.truncate(4);
-            evidence.push(distribution);
-        }
-        if step == Traces && changed > 0 {
-            finding = format!("{}{finding}", paths.describe());
+            evidence.insert(0, distribution);
         }
         RunbookResult {
             step,

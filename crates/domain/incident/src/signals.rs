@@ -1,6 +1,7 @@
 //! Metrics of Stanchion that the runbook checks.
 
 use crate::CauseKind::{self, *};
+use crate::conventions::{MILLIS, PER_SECOND, PERCENT, Unit};
 
 /// Computation of a series from Prometheus metrics.
 #[derive(Clone, Copy, Debug)]
@@ -23,6 +24,8 @@ pub(crate) enum Formula {
 pub(crate) struct Signal {
     /// Name of the series in the window.
     pub(crate) name: &'static str,
+    /// Name for readers, and its unit.
+    pub(crate) title: (&'static str, Unit),
     pub(crate) kind: CauseKind,
     /// Smallest value that can be evidence.
     pub(crate) threshold: f64,
@@ -35,6 +38,7 @@ pub(crate) struct Signal {
 
 const fn signal(
     name: &'static str,
+    title: (&'static str, Unit),
     kind: CauseKind,
     threshold: f64,
     formula: Formula,
@@ -43,6 +47,7 @@ const fn signal(
 ) -> Signal {
     Signal {
         name,
+        title,
         kind,
         threshold,
         formula,
@@ -54,35 +59,61 @@ const fn signal(
 pub(crate) const SWITCH: &str = "switch_enabled";
 pub(crate) const STREAMS: &str = "imports_and_exports";
 pub(crate) const BACKLOG: &str = "waiting_jobs";
+pub(crate) const POOL_WAIT: &str = "pool_wait_seconds";
 pub(crate) const JOB_WAIT: &str = "job_wait_seconds";
 
 #[rustfmt::skip]
 pub(crate) const SIGNALS: &[Signal] = &[
-    signal(SWITCH, ExpensiveFeature, 1.0, Formula::Gauge, "stanchion_guard_switch_enabled", "switch"),
-    signal(STREAMS, MetricShift, 1.0, Formula::Gauge, "stanchion_http_streams_in_flight", ""),
-    signal("threads_waiting_for_cpu", CpuLoad, 0.5, Formula::Gauge, "stanchion_cpu_waiting_threads", ""),
-    signal("cpu_throttled_share", CpuLoad, 0.25, Formula::Gauge, "stanchion_cpu_throttled_ratio", ""),
-    signal("cpu_used_share", CpuLoad, 0.8, Formula::Gauge, "stanchion_cpu_used_ratio", ""),
-    signal("memory_stall_share", MemoryPressure, 0.1, Formula::Gauge, "stanchion_memory_stalled_ratio", ""),
-    signal("disk_stall_share", IoSaturation, 0.5, Formula::Gauge, "stanchion_io_stalled_ratio", ""),
-    signal("open_files_share", IoSaturation, 0.8, Formula::Per("process_max_fds"), "process_open_fds", ""),
-    signal("disk_used_share", IoSaturation, 0.8, Formula::Rest("stanchion_disk_size_bytes"), "stanchion_disk_available_bytes", "directory"),
-    signal("statement_seconds", SlowStatement, 0.02, Formula::Mean, "stanchion_db_statement_seconds", "statement"),
-    signal("pool_wait_seconds", PoolExhaustion, 0.01, Formula::Mean, "stanchion_db_pool_wait_seconds{lane!=\"sqlite-write\"}", "lane"),
-    signal("write_lock_wait_seconds", LockPileUp, 0.05, Formula::Mean, "stanchion_db_pool_wait_seconds{lane=\"sqlite-write\"}", ""),
-    signal("database_unreachable", DatabaseDown, 1.0, Formula::Gauge, "stanchion_db_unreachable", ""),
-    signal("lock_waiters", LockPileUp, 1.0, Formula::Gauge, "stanchion_db_lock_waiters", ""),
-    signal("locked_skus", LockPileUp, 1.0, Formula::Gauge, "stanchion_stock_locked_skus", ""),
-    signal("cache_miss_share", ColdCache, 0.1, Formula::Share("result=\"miss\""), "stanchion_cache_reads_total", "cache"),
-    signal(BACKLOG, QueueBacklog, 20.0, Formula::Gauge, "stanchion_jobs_backlog", "queue"),
-    signal("oldest_job_seconds", QueueBacklog, 5.0, Formula::Gauge, "stanchion_jobs_oldest_age_seconds", "queue"),
-    signal(JOB_WAIT, QueueBacklog, 1.0, Formula::Mean, "stanchion_jobs_wait_seconds", "queue"),
-    signal("job_run_seconds", QueueBacklog, 1.0, Formula::Mean, "stanchion_jobs_run_seconds", "queue"),
-    signal("failed_attempts_share", PoisonJobs, 0.2, Formula::Share("failed=\"true\""), "stanchion_jobs_attempts_total", "queue"),
-    signal("shed_requests_per_second", Queueing, 1.0, Formula::Rate, "stanchion_guard_rejected_total", "class"),
-    signal("database_round_trip_seconds", NetworkDelay, 0.01, Formula::Gauge, "stanchion_db_round_trip_seconds", ""),
-    signal("limit_check_seconds", SlowDependency, 0.005, Formula::Mean, "stanchion_limiter_check_duration_seconds", ""),
-    signal("open_breakers", SlowDependency, 1.0, Formula::Gauge, "stanchion_breakers{state=\"open\"}", "dependency"),
+    signal(SWITCH, ("State of the switch", ("", 1.0)),
+        ExpensiveFeature, 1.0, Formula::Gauge, "stanchion_guard_switch_enabled", "switch"),
+    signal(STREAMS, ("Running imports and exports", ("", 1.0)),
+        MetricShift, 1.0, Formula::Gauge, "stanchion_http_streams_in_flight", ""),
+    signal("threads_waiting_for_cpu", ("Wait for a CPU", ("threads", 1.0)),
+        CpuLoad, 0.5, Formula::Gauge, "stanchion_cpu_waiting_threads", ""),
+    signal("cpu_throttled_share", ("CPU throttling", PERCENT),
+        CpuLoad, 0.25, Formula::Gauge, "stanchion_cpu_throttled_ratio", ""),
+    signal("cpu_used_share", ("CPU utilization", PERCENT),
+        CpuLoad, 0.8, Formula::Gauge, "stanchion_cpu_used_ratio", ""),
+    signal("memory_stall_share", ("Time stalled on memory", PERCENT),
+        MemoryPressure, 0.1, Formula::Gauge, "stanchion_memory_stalled_ratio", ""),
+    signal("disk_stall_share", ("Time stalled on the disk", PERCENT),
+        IoSaturation, 0.5, Formula::Gauge, "stanchion_io_stalled_ratio", ""),
+    signal("open_files_share", ("Used file descriptors", PERCENT),
+        IoSaturation, 0.8, Formula::Per("process_max_fds"), "process_open_fds", ""),
+    signal("disk_used_share", ("Used disk space", PERCENT),
+        IoSaturation, 0.8, Formula::Rest("stanchion_disk_size_bytes"), "stanchion_disk_available_bytes", "directory"),
+    signal("statement_seconds", ("Mean statement duration", MILLIS),
+        SlowStatement, 0.02, Formula::Mean, "stanchion_db_statement_seconds", "statement"),
+    signal(POOL_WAIT, ("Mean wait for a connection", MILLIS),
+        PoolExhaustion, 0.01, Formula::Mean, "stanchion_db_pool_wait_seconds{lane!=\"sqlite-write\"}", "lane"),
+    signal("write_lock_wait_seconds", ("Mean wait for the write lock", MILLIS),
+        LockPileUp, 0.05, Formula::Mean, "stanchion_db_pool_wait_seconds{lane=\"sqlite-write\"}", ""),
+    signal("database_unreachable", ("Time without a connection to the database", PERCENT),
+        DatabaseDown, 1.0, Formula::Gauge, "stanchion_db_unreachable", ""),
+    signal("lock_waiters", ("Wait for locks", ("transactions", 1.0)),
+        LockPileUp, 1.0, Formula::Gauge, "stanchion_db_lock_waiters", ""),
+    signal("locked_skus", ("Locked stock", ("SKUs", 1.0)),
+        LockPileUp, 1.0, Formula::Gauge, "stanchion_stock_locked_skus", ""),
+    signal("cache_miss_share", ("Cache miss ratio", PERCENT),
+        ColdCache, 0.1, Formula::Share("result=\"miss\""), "stanchion_cache_reads_total", "cache"),
+    signal(BACKLOG, ("Backlog", ("jobs", 1.0)),
+        QueueBacklog, 20.0, Formula::Gauge, "stanchion_jobs_backlog", "queue"),
+    signal("oldest_job_seconds", ("Age of the oldest job", MILLIS),
+        QueueBacklog, 5.0, Formula::Gauge, "stanchion_jobs_oldest_age_seconds", "queue"),
+    signal(JOB_WAIT, ("Mean wait of a job", MILLIS),
+        QueueBacklog, 1.0, Formula::Mean, "stanchion_jobs_wait_seconds", "queue"),
+    signal("job_run_seconds", ("Mean running time of a job", MILLIS),
+        QueueBacklog, 1.0, Formula::Mean, "stanchion_jobs_run_seconds", "queue"),
+    signal("failed_attempts_share", ("Failed attempts of jobs", PERCENT),
+        PoisonJobs, 0.2, Formula::Share("failed=\"true\""), "stanchion_jobs_attempts_total", "queue"),
+    signal("shed_requests_per_second", ("Shed requests", PER_SECOND),
+        Queueing, 1.0, Formula::Rate, "stanchion_guard_rejected_total", "class"),
+    signal("database_round_trip_seconds", ("Round trip to the database", MILLIS),
+        NetworkDelay, 0.01, Formula::Gauge, "stanchion_db_round_trip_seconds", ""),
+    signal("limit_check_seconds", ("Mean duration of a rate limit check", MILLIS),
+        SlowDependency, 0.005, Formula::Mean, "stanchion_limiter_check_duration_seconds", ""),
+    signal("open_breakers", ("Open circuit breakers", ("", 1.0)),
+        SlowDependency, 1.0, Formula::Gauge, "stanchion_breakers{state=\"open\"}", "dependency"),
 ];
 
 impl Signal {

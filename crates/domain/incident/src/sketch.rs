@@ -12,6 +12,10 @@ pub(crate) fn bucket(duration: Micros) -> usize {
     (((duration as f64).log2() * PER_OCTAVE) as usize).min(BUCKETS - 1)
 }
 
+fn is_admitted(outcome: Outcome) -> bool {
+    outcome != Outcome::Rejection
+}
+
 /// Numbers of requests by duration and outcome.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sketch {
@@ -43,37 +47,42 @@ impl Sketch {
         }
     }
 
-    /// Counts requests with these outcomes and at most this duration.
-    fn count(&self, outcomes: &[Outcome], upper_bound: f64) -> f64 {
+    /// Counts the requests with a matching outcome and at most this duration.
+    fn count(&self, matches: impl Fn(Outcome) -> bool, upper_bound: f64) -> f64 {
         let limit = upper_bound.log2() * PER_OCTAVE;
         let counts = self
             .counts
             .iter()
-            .filter(|((_, outcome), _)| outcomes.contains(outcome));
+            .filter(|((_, outcome), _)| matches(*outcome));
         counts.fold(0.0, |sum, ((bucket, _), count)| {
             sum + f64::from(*count) * (limit - f64::from(*bucket)).clamp(0.0, 1.0)
         })
     }
 
     pub(crate) fn total(&self) -> f64 {
-        self.admitted() + self.count(&[Outcome::Rejection], f64::MAX)
+        self.count(|_| true, f64::MAX)
     }
 
     pub(crate) fn admitted(&self) -> f64 {
-        self.count(&[Outcome::Success, Outcome::Failure], f64::MAX)
+        self.count(is_admitted, f64::MAX)
+    }
+
+    /// Returns the share of an outcome among the admitted requests.
+    pub(crate) fn share(&self, outcome: Outcome) -> Share {
+        Share::new(self.count(|it| it == outcome, f64::MAX), self.admitted())
     }
 
     /// Returns the failures among the admitted requests. A rejection is deliberate, and therefore not an error.
     pub(crate) fn errors(&self) -> Share {
-        Share::new(self.count(&[Outcome::Failure], f64::MAX), self.admitted())
+        self.share(Outcome::Failure)
     }
 
     pub(crate) fn successes_within(&self, duration: f64) -> f64 {
-        self.count(&[Outcome::Success], duration)
+        self.count(|it| is_admitted(it) && it != Outcome::Failure, duration)
     }
 
     pub(crate) fn slower_than(&self, duration: f64) -> f64 {
-        self.admitted() - self.count(&[Outcome::Success, Outcome::Failure], duration)
+        self.admitted() - self.count(is_admitted, duration)
     }
 
     /// Estimates the total duration of the admitted requests.

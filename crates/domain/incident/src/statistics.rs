@@ -1,5 +1,7 @@
 //! Robust statistics, and numbers as text.
 
+use std::ops::Range;
+
 /// Returns a quantile with linear interpolation; 0 without values.
 pub(crate) fn quantile(values: &[f64], quantile: f64) -> f64 {
     let Some(last) = values.len().checked_sub(1) else {
@@ -65,18 +67,31 @@ impl Share {
     }
 }
 
-/// Reduces large log-likelihood ratios, because requests are not independent.
-pub(crate) fn dampen(ratio: f64) -> f64 {
-    4.0 * (ratio.min(100.0) / 4.0).asinh()
+/// Returns a quantile of values with weights; 0 without values.
+pub(crate) fn weighted_quantile(mut values: Vec<(f64, f64)>, quantile: f64) -> f64 {
+    values.sort_by(|one, other| one.0.total_cmp(&other.0));
+    let mut rank = quantile * values.iter().map(|(_, weight)| weight).sum::<f64>();
+    let reaches_rank = |(_, weight): &&(f64, f64)| {
+        rank -= weight;
+        rank <= 0.0
+    };
+    values.iter().find(reaches_rank).map_or(0.0, |it| it.0)
 }
 
-/// Rises linearly from 0 at `low` to 1 at `high`; 0 for a value that is not a number.
-pub(crate) fn ramp(value: f64, low: f64, high: f64) -> f64 {
-    if value > low {
-        ((value - low) / (high - low)).min(1.0)
-    } else {
-        0.0
+/// Returns the index at which the mean of a series rises most significantly by least squares, and the size of that step.
+pub(crate) fn change_point(values: &[f64], splits: Range<usize>) -> Option<(usize, f64)> {
+    let mut sums = vec![0.0];
+    for (index, value) in values.iter().enumerate() {
+        sums.push(sums[index] + value);
     }
+    let all = values.len();
+    let statistic = |split: usize| {
+        let (before, after) = (split as f64, (all - split) as f64);
+        let step = (sums[all] - sums[split]) / after - sums[split] / before;
+        (split, step * (before * after / all as f64).sqrt())
+    };
+    let splits = (splits.start.max(1)..splits.end.min(all)).map(statistic);
+    splits.max_by(|one, other| one.1.total_cmp(&other.1))
 }
 
 /// Divides two numbers; 0 unless the divisor is positive.
@@ -88,9 +103,17 @@ pub(crate) fn ratio(dividend: f64, divisor: f64) -> f64 {
     }
 }
 
-/// Formats a number with three significant digits.
+/// Formats a number with three significant digits, but at most two decimals. Large numbers get the prefix k, M or G.
 pub(crate) fn number(value: f64) -> String {
-    let decimals = (2.0 - value.abs().log10().floor()).clamp(0.0, 6.0) as usize;
+    for (limit, size, prefix) in [(1e9, 1e9, "G"), (1e6, 1e6, "M"), (1e5, 1e3, "k")] {
+        if (limit..1e12).contains(&value.abs()) {
+            return number(value / size) + prefix;
+        }
+    }
+    if value > 0.0 && value < 0.01 {
+        return "<0.01".to_owned();
+    }
+    let decimals = (2.0 - value.abs().log10().floor()).clamp(0.0, 2.0) as usize;
     let text = format!("{:.decimals$}", value + 0.0);
     match decimals {
         0 => text,
@@ -99,7 +122,7 @@ pub(crate) fn number(value: f64) -> String {
 }
 
 pub(crate) fn millis(micros: f64) -> String {
-    format!("{} ms", number(micros / 1e3))
+    quantity(micros / 1e3, "ms")
 }
 
 pub(crate) fn percent(share: f64) -> String {

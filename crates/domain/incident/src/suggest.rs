@@ -155,7 +155,8 @@ fn choose(
             .or_else(|| shed_class(context, service, classes, kind))
             .or_else(|| slow_route().filter(|it| has_only_sales || no_sale(it))),
         MetricShift | Errors | SkippedCode | GarbageCollection | LogStorm | Deployment
-        | RetryStorm | ServiceDown | SlowInstance | DatabaseDown | GreedyClient => None,
+        | RetryStorm | ServiceDown | SlowInstance | DatabaseDown | GreedyClient | TrafficDrop
+        | StalledConsumer | ClientErrors | SharedSlowdown => None,
     }
 }
 

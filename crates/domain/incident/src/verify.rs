@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::detect::{MIN_ERRORS, Symptom};
+use crate::detect::{MIN_ERRORS, MIN_RISE, Symptom};
 use crate::runbook::{Context, Measure};
 use crate::signals::BACKLOG;
+use crate::sketch::Sketch;
 use crate::statistics::{median, millis, number, percent, ratio};
 use crate::{Micros, Name, Operation, Period, Question, RecoveryCheck, SECOND, SeriesKey, Window};
 
@@ -13,8 +14,6 @@ const INTERVALS: Micros = 3;
 const INTERVAL: Micros = 8 * SECOND;
 /// Length of a verification.
 pub(crate) const VERIFICATION: Micros = INTERVALS * INTERVAL;
-/// Smallest factor of a p95 that is a symptom.
-pub(crate) const MIN_RISE: f64 = 1.5;
 /// Smallest goodput relative to the baseline.
 const MIN_GOODPUT: f64 = 0.95;
 /// Number of waiting jobs above the baseline that counts as drained.
@@ -25,25 +24,26 @@ const SPARE_JOBS: f64 = 20.0;
 pub(crate) struct Limits {
     p95: f64,
     errors: f64,
-    /// Whether the service has fallen silent, so that a period without requests is not normal.
-    needs_requests: bool,
+    /// Symptom of the incident. It decides which errors count, and whether a period without requests is normal.
+    symptom: Symptom,
 }
 
 impl Limits {
     /// An alert can open an incident for a change within the usual tolerance. The symptom must then also shrink by half.
     pub(crate) fn new(window: &Window, shift: &Question, endpoint: &Operation, p95: f64) -> Self {
         let [old, new] = window.latencies(endpoint, shift);
-        let (usual, symptom) = (old.errors().value(), Symptom::of(window, shift));
+        let symptom = Symptom::of(window, shift);
+        let [usual, during] = [&old, &new].map(|it| error_ratio(symptom, it));
         let (mut p95, mut errors) = (p95, (1.5 * usual).max(usual + MIN_ERRORS / 2.0));
-        if symptom == Symptom::Errors {
-            errors = errors.min(usual.midpoint(new.errors().value()));
+        if symptom.outcome().is_some() {
+            errors = errors.min(usual.midpoint(during));
         } else if symptom == Symptom::Latency && new.p95() >= MIN_RISE * old.p95() {
             p95 = p95.min(old.p95().midpoint(new.p95()));
         }
         Self {
             p95,
             errors,
-            needs_requests: symptom == Symptom::Silence,
+            symptom,
         }
     }
 
@@ -57,12 +57,22 @@ impl Limits {
         let requests = window.latency(endpoint, period);
         if requests.p95() > self.p95 {
             Some(Symptom::Latency)
-        } else if requests.errors().value() > self.errors {
-            Some(Symptom::Errors)
+        } else if error_ratio(self.symptom, &requests) > self.errors {
+            Some(
+                self.symptom
+                    .outcome()
+                    .map_or(Symptom::Errors, |_| self.symptom),
+            )
         } else {
-            (self.needs_requests && requests.total() == 0.0).then_some(Symptom::Silence)
+            (self.symptom.is_absence() && requests.total() == 0.0).then_some(self.symptom)
         }
     }
+}
+
+/// Returns the share of failures, together with the other errors if those are the symptom.
+fn error_ratio(symptom: Symptom, requests: &Sketch) -> f64 {
+    let others = symptom.outcome().filter(|_| symptom != Symptom::Errors);
+    requests.errors().value() + others.map_or(0.0, |it| requests.share(it).value())
 }
 
 /// Normal values of an incident. They are stored, because an incident can outlast the window.
@@ -116,7 +126,7 @@ impl Baseline {
         let (measure, before, during) = self.cause.as_ref()?;
         let value = measure.value(window, period)?;
         let [shown, limit] = [value, before.midpoint(*during)].map(|it| measure.format(it));
-        let text = format!("Cause, {measure}: {shown} (limit {limit})");
+        let text = format!("{measure}: {shown} (limit {limit})");
         let passed = (value - before).abs() <= (value - during).abs();
         Some(RecoveryCheck { text, passed })
     }
@@ -131,7 +141,10 @@ impl Baseline {
         let backlog = queues
             .map(|(queue, jobs)| jobs - 1.5 * self.backlogs.get(&queue).unwrap_or(&0.0))
             .fold(0.0, f64::max);
-        let errors = window.latency(&self.endpoint, &period).errors().value();
+        let errors = error_ratio(
+            self.limits.symptom,
+            &window.latency(&self.endpoint, &period),
+        );
         let mut checks = Vec::new();
         let mut check = |passed, text| checks.push(RecoveryCheck { text, passed });
         let [value, limit] = [p95, self.limits.p95].map(millis);

@@ -1,6 +1,7 @@
 //! Recent telemetry in bounded memory.
 
 mod endpoints;
+mod queues;
 mod quota;
 mod senders;
 mod series;
@@ -8,15 +9,15 @@ mod templates;
 mod trace_keys;
 mod traces;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::conventions::Quantity;
+use crate::conventions::{Quantity, SERVICE_GRAPH};
 use crate::signals::Signal;
 use crate::sketch::Sketch;
 use crate::statistics::ratio;
 use crate::{
-    Batch, LogLine, Micros, Name, Operation, Period, Point, Question, SECOND, SeriesKey, Span,
-    SpanKind,
+    Batch, LogLine, Micros, Name, Operation, Outcome, Period, Point, Question, SECOND, SeriesKey,
+    Span, SpanKind,
 };
 pub(crate) use endpoints::without_ids;
 use quota::Quota;
@@ -25,8 +26,8 @@ pub(crate) use series::Series;
 pub(crate) use templates::Template;
 use templates::Templates;
 use trace_keys::TraceKeys;
-pub(crate) use traces::Trace;
 use traces::Traces;
+pub(crate) use traces::{Trace, TraceLine};
 
 /// Interval of the latency sketches.
 pub(crate) const SLOT: Micros = 2 * SECOND;
@@ -103,7 +104,11 @@ pub(crate) struct Endpoint {
     /// End of the last span.
     used: Micros,
     /// Whether the endpoint belongs to this process or to a peer.
-    is_own: bool,
+    pub(crate) is_own: bool,
+    /// Whether the last request came from outside, without a calling span.
+    pub(crate) is_entry: bool,
+    /// For a queue between services, the operation that has published the last message.
+    pub(crate) publisher: Option<Operation>,
 }
 
 /// Spans, metrics and logs of a period.
@@ -119,8 +124,8 @@ pub struct Window {
     pub(crate) series: BTreeMap<SeriesKey, Series>,
     pub(crate) traces: Traces,
     pub(crate) templates: Templates,
-    /// Pairs of caller and callee, for telemetry without traces.
-    pub(crate) calls: BTreeSet<(Name, Name)>,
+    /// Spans of consumers that have arrived before those of their publishers, oldest first.
+    unmatched: VecDeque<Span>,
     /// PromQL query of each series that was read from Prometheus.
     pub queries: BTreeMap<SeriesKey, String>,
     /// Numbers of lost and of received items. They decay, so that they describe the last minutes.
@@ -141,7 +146,7 @@ impl Window {
             series: BTreeMap::new(),
             traces: Traces::new(config.max_bytes / 2),
             templates: Templates::default(),
-            calls: BTreeSet::new(),
+            unmatched: VecDeque::new(),
             queries: BTreeMap::new(),
             losses: (0.0, 0.0),
             trusted: None,
@@ -179,12 +184,14 @@ impl Window {
 
     fn add_within(
         &mut self,
-        batch: Batch,
+        mut batch: Batch,
         is_own: bool,
         keys: &TraceKeys,
     ) -> BTreeMap<Defect, u64> {
         let bytes = self.config.max_bytes + if is_own { 32 << 20 } else { 0 };
         let mut results = Vec::new();
+        // A request is counted with its calls, and a message with its publisher, so these come first.
+        (batch.spans).sort_by_key(|span| (span.is_endpoint(), span.publisher.is_some()));
         for mut span in batch.spans {
             let key = keys.detach(&mut span);
             results.push(self.add_span(key, span, bytes / ENDPOINT_BYTES, is_own));
@@ -232,7 +239,7 @@ impl Window {
             return Err(Defect::Invalid);
         }
         self.check(span.end(), span.weight)?;
-        if self.traces.contains(key, &span) {
+        if self.traces.spans(key).iter().any(|it| it.id == span.id) {
             return Err(Defect::Duplicate);
         }
         if matches!(span.kind, SpanKind::Request | SpanKind::Internal) && !is_own {
@@ -241,19 +248,46 @@ impl Window {
         let is_excluded = |pattern: &String| endpoints::matches(pattern, &span.operation);
         if span.is_endpoint() && !self.config.excluded.iter().any(is_excluded) {
             let has_evicted = self.make_room(&span.operation, max)?;
+            let (duration, outcome) = self.as_served(key, &span, is_own);
             let endpoint = self.endpoints.entry(span.operation.clone()).or_default();
             endpoint.is_queue = span.kind == SpanKind::JobWait;
             endpoint.is_own |= is_own;
+            endpoint.is_entry = span.parent == 0 && span.publisher.is_none() && !endpoint.is_queue;
             (endpoint.usage, endpoint.used) = (endpoint.usage + 1.0, span.end());
             let sketch = endpoint.slots.entry(floor(span.end(), SLOT)).or_default();
-            sketch.add(span.duration, span.outcome, span.weight);
+            sketch.add(duration, outcome, span.weight);
             self.senders.add(&span);
             // Traces with endless names cannot be sampled, and would fill the memory.
             if has_evicted {
                 return Err(self.surplus());
             }
         }
+        if span.publisher.is_some() && span.is_endpoint() {
+            self.add_wait(&span);
+        }
         self.traces.add_span(key, span)
+    }
+
+    /// Returns the duration of a request without the idle time of a consumer, and its outcome with the failures that it hides.
+    fn as_served(&self, key: u128, request: &Span, is_own: bool) -> (Micros, Outcome) {
+        let (mut duration, mut outcome) = (request.duration, request.outcome);
+        if is_own || request.kind != SpanKind::Request {
+            return (duration, outcome);
+        }
+        let inside = self.traces.spans(key).iter().filter(|span| {
+            span.operation.service == request.operation.service
+                && (request.start..=request.end()).contains(&span.start)
+                && !span.is_endpoint()
+        });
+        for span in inside {
+            if span.kind == SpanKind::Idle && request.publisher.is_some() {
+                duration = (duration - span.duration).max(0);
+            }
+            if span.has_failed() && outcome == Outcome::Success {
+                outcome = Outcome::HiddenError;
+            }
+        }
+        (duration, outcome)
     }
 
     /// Evicts the least used endpoint if a new one exceeds a limit, so that names that occur once displace only each other.
@@ -281,7 +315,10 @@ impl Window {
         self.check(at, 1.0)?;
         if !self.series.contains_key(&key) {
             let name = &key.metric;
-            let is_known = is_own || Quantity::of(name).is_some() || Signal::named(name).is_some();
+            let is_known = is_own
+                || Quantity::of(name).is_some()
+                || Signal::named(name).is_some()
+                || **name == *SERVICE_GRAPH;
             match (self.quota).admit(&mut self.series, &key, is_known, max) {
                 true => {}
                 false if is_known => return Err(Defect::OverLimit),
@@ -309,6 +346,7 @@ impl Window {
         let kept = now - self.config.retention..now + MAX_LEAD;
         self.spacing = self.config.retention / 1_000;
         self.senders.advance(now);
+        self.match_publishers(now);
         let before = std::mem::replace(&mut self.accepted, kept.clone());
         if before.start / COARSE_SLOT == kept.start / COARSE_SLOT {
             return;

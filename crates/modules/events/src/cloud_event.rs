@@ -249,6 +249,7 @@ fn finding(incident: &Incident) -> Value {
         json!({
             "kind": it.kind, "service": it.service, "subject": it.subject,
             "confidence": it.confidence, "service_confidence": it.service_confidence,
+            "confidence_level": it.confidence_level, "service_confidence_level": it.service_confidence_level,
         })
     });
     json!({

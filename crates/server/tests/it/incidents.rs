@@ -386,7 +386,10 @@ async fn files_are_investigated_without_a_database() {
     site.write("normal.csv", "time,carts_cpu\n1,5\n2,6\n3,5\n");
     for (cpu, cause) in [
         (5, r#""cause":null"#),
-        (90, r#""cause":{"kind":"metric-shift","service":"carts""#),
+        (
+            90,
+            r#""cause":{"kind":"metric-shift","title":"Related change","service":"carts""#,
+        ),
     ] {
         site.write(
             "anomalous.csv",

@@ -3,15 +3,19 @@
 mod loader;
 mod table;
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use crate::detect::MIN_DURATION;
-use crate::runbook::{MIN_TRACES, best_score};
+use stanchion_kernel::Timestamp;
+
+use crate::detect::{MIN_DURATION, MIN_ERRORS, spike};
+use crate::runbook::{MIN_TRACES, likely_onsets, rate_onset};
+use crate::statistics::percent;
 use crate::window::{SLOT, Series, floor};
 use crate::{
-    Batch, Detector, FileError, Incident, InvalidRecording, Micros, Name, Period, Point, Question,
-    SECOND, Slo, Window, WindowConfig, investigate,
+    Batch, Detector, FileError, Incident, InvalidRecording, Micros, Period, Point, Question,
+    RunbookStep, SECOND, Slo, Window, WindowConfig, investigate,
 };
 use loader::{Loader, UNKNOWN_FORMAT};
 
@@ -45,8 +49,6 @@ pub struct Telemetry {
     pub onset: Option<Micros>,
     /// Whether all of `batch` is from after the onset.
     pub is_anomalous: bool,
-    /// Pairs of calling and called service, for telemetry without traces.
-    pub calls: BTreeSet<(Name, Name)>,
 }
 
 /// Loaded telemetry of one incident.
@@ -103,7 +105,6 @@ impl Recording {
             baseline: normal.batch,
             onset: main.onset,
             is_anomalous: main.is_anomalous,
-            calls: BTreeSet::new(),
         };
         let recording =
             Self::new(telemetry).map_err(|error| failed(&sources.paths, &error.to_string()))?;
@@ -123,7 +124,6 @@ impl Recording {
             mut baseline,
             onset,
             is_anomalous,
-            calls,
         } = telemetry;
         let mut period = extent(times(&mut batch).map(|at| *at)).ok_or(InvalidRecording::Empty)?;
         let mut candidates =
@@ -149,7 +149,6 @@ impl Recording {
             max_bytes: MAX_BYTES,
             ..WindowConfig::default()
         });
-        window.calls = calls;
         for mut batch in [baseline, batch] {
             batch.points.sort_by_key(|point| point.at);
             window.add(batch);
@@ -173,9 +172,13 @@ impl Recording {
         if incident.cause.is_none() && !self.can_compare(&question) {
             return Err(InvalidRecording::TooLittle);
         }
-        if question.is_searched {
-            let text =
-                "No latency shift was detected. The onset is the time with the strongest evidence.";
+        match (&question.endpoint, &incident.cause) {
+            (Some(_), _) => {}
+            (None, Some(cause)) => incident.title = format!("{} in {}", cause.title, cause.service),
+            (None, None) => self.describe_calm(detector, &mut incident),
+        }
+        if question.is_searched && incident.cause.is_some() {
+            let text = "The onset is an estimate: it is the time with the strongest evidence.";
             incident.limitations.push(text.to_owned());
         }
         if let Some(first) = self.skipped.first() {
@@ -185,6 +188,35 @@ impl Recording {
             incident.limitations.push(text);
         }
         Ok(incident)
+    }
+
+    /// Says in the title what a reader should know although nothing has a lasting symptom.
+    fn describe_calm(&self, detector: Detector, incident: &mut Incident) {
+        let services = self.window.services().into_iter();
+        let errors =
+            services.map(|it| (self.window.requests(it, &self.period).errors().value(), it));
+        let failing = errors.max_by(|one, other| one.0.total_cmp(&other.0));
+        let logs = incident
+            .steps
+            .iter()
+            .filter(|it| it.step == RunbookStep::Logs);
+        let line = logs.flat_map(|it| &it.evidence).find(|it| it.is_change);
+        incident.title = if let Some((start, title)) = spike(&self.window, detector, &self.period) {
+            incident.onset = Timestamp::from_micros(start);
+            title
+        } else if let Some((share, service)) = failing.filter(|it| it.0 >= MIN_ERRORS) {
+            let share = percent(share);
+            format!(
+                "{share} of the requests to {service} fail throughout. Choose a period that begins before the fault"
+            )
+        } else if let Some(line) = line {
+            format!(
+                "Latency and errors are as usual, but the logs have changed. {}",
+                line.text
+            )
+        } else {
+            "Neither latency nor errors have doubled for long enough to be an incident".to_owned()
+        };
     }
 
     /// Whether traces or a series cover both sides of the onset.
@@ -200,9 +232,11 @@ impl Recording {
     /// strongest evidence.
     pub fn question(&self, detector: Detector) -> Question {
         match (self.onset, self.first_shift(detector)) {
-            (Some(onset), shift) => Question {
-                endpoint: shift.and_then(|shift| shift.endpoint),
-                ..self.split(onset)
+            (Some(onset), None) => self.split(onset),
+            // A time from an alert is later than the fault, whose start must not be in the baseline.
+            (Some(onset), Some(shift)) => Question {
+                endpoint: shift.endpoint,
+                ..self.split(onset.min(shift.incident.start))
             },
             (None, Some(mut shift)) => {
                 shift.baseline.start = self.period.start.max(shift.baseline.end - 30 * MINUTE);
@@ -214,15 +248,23 @@ impl Recording {
                 let Period { start, end } = self.candidates;
                 // The last few seconds alone would make any spike look like a lasting shift.
                 let latest = self.period.start.max(self.period.end - MIN_DURATION);
-                let onsets = (1..ONSET_STEPS)
-                    .map(|step| latest.min(start + (end - start) / ONSET_STEPS * step));
-                let scored =
-                    onsets.map(|onset| (best_score(&self.window, &self.split(onset)), onset));
-                let best = scored.max_by(|one, other| one.0.total_cmp(&other.0));
-                Question {
-                    is_searched: true,
-                    ..self.split(best.map_or(start, |(_, onset)| onset))
+                let has_traces = self.window.traces.within(&self.period).len() >= 2 * MIN_TRACES;
+                let mut onsets = likely_onsets(&self.window, &(start..end), latest);
+                if has_traces || onsets.is_empty() {
+                    let step = (end - start) / ONSET_STEPS;
+                    onsets = (1..ONSET_STEPS)
+                        .map(|it| latest.min(start + step * it))
+                        .collect();
                 }
+                let onsets = onsets.into_iter().take(ONSET_STEPS as usize);
+                let searched = |onset| Question {
+                    is_searched: true,
+                    ..self.split(onset)
+                };
+                let rated = onsets.map(|it| (rate_onset(&self.window, &searched(it)), it));
+                let best = rated
+                    .max_by(|one, other| one.0.partial_cmp(&other.0).unwrap_or(Ordering::Equal));
+                searched(best.map_or(start, |(_, onset)| onset))
             }
         }
     }
@@ -242,7 +284,10 @@ impl Recording {
             .endpoints
             .values()
             .flat_map(|it| it.slots.keys());
-        let ends = BTreeSet::from_iter(slots.map(|slot| floor(*slot, 2 * SLOT) + 2 * SLOT));
+        let mut ends = BTreeSet::from_iter(slots.map(|slot| floor(*slot, 2 * SLOT) + 2 * SLOT));
+        // The traffic can stop before the metrics do.
+        let last = ends.last().copied().unwrap_or(self.period.end);
+        ends.extend((last..self.period.end.min(last + MINUTE)).step_by(2 * SLOT as usize));
         let ends = ends.iter().step_by(1 + ends.len() / MAX_DETECTIONS);
         let mut shifts =
             ends.flat_map(|end| detector.shifts(&self.window, &(self.period.start..*end)));

@@ -20,7 +20,7 @@ use messages::{
 
 /// Largest number of objects and strings in a request. An empty span needs two bytes in a request, and about 170 in memory.
 const MAX_ELEMENTS: usize = 400_000;
-/// Depth of the deepest repeated message, which is an attribute of a metric point.
+/// Depth of the deepest repeated message, which is an attribute of a metric point or of a span event.
 const DEPTH: u32 = 6;
 /// Attributes of forwarded telemetry.
 const WEIGHT: &str = "stanchion.weight";

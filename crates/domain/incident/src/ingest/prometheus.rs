@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
-use crate::conventions::{Quantity, scale};
+use crate::conventions::{Quantity, SERVICE_GRAPH, scale};
 use crate::signals::{Formula, SIGNALS, Signal};
 use crate::{Micros, Name, Point, SeriesKey, Value};
 use expression::{Expression, Scope};
@@ -45,7 +45,6 @@ const OWN_ROUTES: &str = concat!(
     r#"|/v1/(changes|alerts|drill|incidents|keys|mitigation|overview|switches).*""#
 );
 /// Metrics of the service graph, as the OpenTelemetry Collector and Tempo derive them from traces.
-const GRAPH_REQUESTS: &str = "traces_service_graph_request_total";
 const GRAPH_FAILURES: &str = "traces_service_graph_request_failed_total";
 const GRAPH_DURATION: &str = "traces_service_graph_request_server_seconds";
 /// Names of the series that describe the requests of a service.
@@ -124,10 +123,10 @@ pub fn queries(names: &BTreeSet<String>) -> Vec<Query> {
             queries.extend(of_convention(name));
         }
     }
-    if exists(GRAPH_REQUESTS) {
-        let requests = Expression::Rate(GRAPH_REQUESTS.to_owned());
+    if exists(SERVICE_GRAPH) {
+        let requests = Expression::Rate(SERVICE_GRAPH.to_owned());
         queries.extend([
-            Query::new(GRAPH_REQUESTS, requests.clone(), Split::Call),
+            Query::new(SERVICE_GRAPH, requests.clone(), Split::Call),
             Query::new(
                 LATENCY,
                 Expression::Mean(GRAPH_DURATION.to_owned()),
@@ -136,7 +135,7 @@ pub fn queries(names: &BTreeSet<String>) -> Vec<Query> {
             Query::new(TRAFFIC, requests, Split::Callee),
             Query::new(
                 ERRORS,
-                Expression::RatePer(GRAPH_FAILURES, GRAPH_REQUESTS),
+                Expression::RatePer(GRAPH_FAILURES, SERVICE_GRAPH),
                 Split::Callee,
             ),
         ]);

@@ -71,8 +71,8 @@ impl Tap {
         route
     }
 
-    /// Records a log line. `trace` is 0 outside of requests.
-    pub fn log(&self, at: Timestamp, trace: u128, is_error: bool, message: &str) {
+    /// Records a log line. `trace` is 0 outside of requests. `text` is called only if the line enters the sample.
+    pub fn log(&self, at: Timestamp, trace: u128, is_error: bool, text: impl FnOnce() -> String) {
         let (lines, count) = &mut *lock(&self.0.lines);
         *count += 1;
         if lines.len() < MAX_LINES {
@@ -82,7 +82,7 @@ impl Tap {
                 trace,
                 span: 0,
                 is_error,
-                text: message.into(),
+                text: text().into(),
                 weight: 1.0,
             });
         }
@@ -191,6 +191,13 @@ fn spans(mut request: Span, sample: &SampledRequest) -> Vec<Span> {
             },
             ..Span::request(request.trace, operation, start, end - start)
         });
+    }
+    // Calls do not record their results. A failed request that has spent most of its time in its last call gave up on that call.
+    if let [_, .., last] = &mut spans[..]
+        && request.has_failed()
+        && 2 * last.duration >= request.duration
+    {
+        last.outcome = Outcome::Failure;
     }
     spans
 }

@@ -5,9 +5,11 @@ use stanchion_kernel::Uuid;
 use utoipa::ToSchema;
 
 use super::{Case, Investigator};
-use crate::detect::{MIN_DURATION, MIN_REQUESTS, Symptom, silence};
-use crate::verify::MIN_RISE;
-use crate::window::{SLOT, floor};
+use crate::detect::{
+    FAILURE_COST, MIN_DURATION, MIN_REQUESTS, MIN_RISE, Symptom, likely_onset, silence,
+};
+use crate::sketch::Sketch;
+use crate::window::{Endpoint, SLOT, floor};
 use crate::{Micros, Name, Operation, Question, SECOND, Window};
 
 const BASELINE: Micros = 1_800 * SECOND;
@@ -78,41 +80,44 @@ impl Investigator {
         start: Micros,
     ) -> Result<Case, AlertOutcome> {
         let end = window.watermark(service, now);
-        // A fault is always older than its alert.
-        let onset = floor(start.min(end - MIN_DURATION), SLOT);
-        let mut question = Question {
-            endpoint: None,
-            baseline: onset - BASELINE..onset,
-            incident: onset..end,
-            is_searched: false,
+        // A fault is older than its alert by the rule's `for`, and by the time that the rule's rates need to rise.
+        let latest = floor(start.min(end - MIN_DURATION), SLOT);
+        let question = |(operation, endpoint): (&Operation, &Endpoint)| {
+            let onset = likely_onset(endpoint, &(latest - BASELINE..end), latest).unwrap_or(latest);
+            // Rates must not include the time before the first request.
+            let first = endpoint.slots.keys().next().copied().unwrap_or_default();
+            let question = Question {
+                endpoint: Some(operation.clone()),
+                baseline: first.max(onset - BASELINE)..onset,
+                incident: onset..end,
+                is_searched: false,
+            };
+            (window.latencies(operation, &question), question)
         };
-        // A failure counts as one second. If nothing has changed, the busiest endpoint is first.
-        let added_time = |(endpoint, _): &(&Operation, _)| {
-            let [old, new] = window.latencies(endpoint, &question);
+        // If nothing has changed, the busiest endpoint is first.
+        let added_time = |([old, new], _): &([Sketch; 2], Question)| {
             let errors = new.errors().value() - old.errors().value();
-            let added = (new.p95() - old.p95() + errors * SECOND as f64) * new.total();
+            let added = (new.p95() - old.p95() + errors * FAILURE_COST) * new.total();
             (
                 old.total() >= MIN_REQUESTS,
                 added as i64,
                 old.total() as i64,
             )
         };
-        let worst = window.endpoints_of(service).max_by_key(added_time);
-        let (endpoint, requests) = worst.ok_or(AlertOutcome::UnknownService)?;
-        let [old, new] = window.latencies(endpoint, &question);
+        let worst = window
+            .endpoints_of(service)
+            .map(question)
+            .max_by_key(added_time);
+        let ([old, new], question) = worst.ok_or(AlertOutcome::UnknownService)?;
         if old.total() < MIN_REQUESTS {
             return Err(AlertOutcome::NoBaseline);
         }
         if !self.has_room(service) {
             return Err(AlertOutcome::TooManyIncidents);
         }
-        // Rates must not include the time before the first request.
-        let first = requests.slots.keys().next().copied().unwrap_or_default();
-        question.baseline.start = question.baseline.start.max(first);
-        question.endpoint = Some(endpoint.clone());
         let symptom = Symptom::of(window, &question);
         // A service can be quiet without a fault.
-        if symptom == Symptom::Silence && silence(window, service, &(0..end)).is_none() {
+        if symptom.is_absence() && silence(window, service, &(0..end)).is_none() {
             return Err(AlertOutcome::NoFinding);
         }
         let has_symptom = symptom != Symptom::Latency || new.p95() >= MIN_RISE * old.p95();

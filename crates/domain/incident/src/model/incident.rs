@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
-use crate::{CauseKind, IncidentEvent};
+use crate::{CauseKind, ConfidenceLevel, IncidentEvent, Strength};
 
 /// A latency shift, a rise of errors or an outage, with its causes, evidence and history.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
@@ -21,15 +21,15 @@ pub struct Incident {
     /// Time of the last check.
     #[schema(value_type = String, format = DateTime)]
     pub updated_at: Timestamp,
-    /// Most likely cause; `null` for "none of these".
+    /// Most likely cause; `null` if the telemetry shows none.
     pub cause: Option<IncidentCause>,
     /// Up to three independent causes, `cause` first.
     pub causes: Vec<IncidentCause>,
-    /// Up to ten candidates, the most likely first.
-    pub candidates: Vec<IncidentCause>,
-    /// Up to ten services with candidates, the most likely first.
+    /// Up to ten services with a change, the most likely first.
     pub services: Vec<String>,
-    /// Missing signals and defects of the telemetry, which lower the confidence.
+    /// Up to five groups of failures since the onset. The most common new one is first.
+    pub failures: Vec<FailureGroup>,
+    /// Missing signals and defects of the telemetry.
     pub limitations: Vec<String>,
     /// Results of the runbook.
     pub steps: Vec<RunbookResult>,
@@ -43,7 +43,7 @@ pub struct Incident {
     pub timeline: Vec<IncidentEvent>,
     /// Latency, goodput and metrics of the cause.
     pub charts: Vec<IncidentChart>,
-    /// A typical slow request.
+    /// A typical request with the symptom.
     pub exemplar: Option<Exemplar>,
 }
 
@@ -83,24 +83,58 @@ impl IncidentStatus {
 pub struct IncidentCause {
     /// Kind.
     pub kind: CauseKind,
+    /// Name for readers, such as `Slow statement`.
+    pub title: String,
     /// Service.
     pub service: String,
     /// Statement, queue, client or other object; may be empty.
     pub subject: String,
-    /// Estimated probability from 0 to 1 that both the service and the kind are right.
+    /// Probability from 0 to 1 that both the service and the kind are right, as measured for `strength`.
     pub confidence: f64,
-    /// Estimated probability from 0 to 1 that the service is right.
+    /// `confidence` as a word.
+    pub confidence_level: ConfidenceLevel,
+    /// Class of the evidence for the kind.
+    pub strength: Strength,
+    /// Probability from 0 to 1 that the service is right, as measured for `service_strength`.
     pub service_confidence: f64,
+    /// `service_confidence` as a word.
+    pub service_confidence_level: ConfidenceLevel,
+    /// Class of the evidence for the service.
+    pub service_strength: Strength,
+    /// Observations that support the cause, the most specific first.
+    pub evidence: Vec<Evidence>,
+    /// What to do next.
+    pub advice: String,
 }
 
 impl fmt::Display for IncidentCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} in {}", self.kind.texts().0, self.service)?;
+        f.write_str(&self.title)?;
+        if self.kind != CauseKind::SharedSlowdown {
+            write!(f, " in {}", self.service)?;
+        }
         if !self.subject.is_empty() {
             write!(f, ": {}", self.subject)?;
         }
-        write!(f, " (confidence {:.0} %)", self.confidence * 100.0)
+        write!(f, " ({} confidence)", self.confidence_level)
     }
+}
+
+/// Failures that start in the same service with the same message.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+pub struct FailureGroup {
+    /// Service whose span has failed first.
+    pub service: String,
+    /// Name of one such span.
+    pub operation: String,
+    /// One of the messages, without secrets and at most 200 bytes long; empty if the telemetry has none.
+    pub message: String,
+    /// Number of requests with this failure in the baseline.
+    pub before: u64,
+    /// Number of requests with this failure since the onset.
+    pub after: u64,
+    /// Whether its share of the requests has more than doubled.
+    pub is_new: bool,
 }
 
 /// Step of the runbook.
@@ -159,8 +193,8 @@ pub struct Evidence {
     pub text: String,
     /// PromQL, TraceQL or LogQL query that shows the values.
     pub query: String,
-    /// Weight as a log-likelihood ratio; 0 for a normal value.
-    pub score: f64,
+    /// Whether the value has changed significantly. Otherwise it is shown to rule out a cause.
+    pub is_change: bool,
 }
 
 /// Kind of a mitigation.
@@ -236,12 +270,26 @@ pub struct IncidentChart {
 /// A trace for the report.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
 pub struct Exemplar {
+    /// Symptom that it shows.
+    pub kind: ExemplarKind,
     /// Id in hexadecimal digits.
     pub trace_id: String,
     /// Up to 40 spans, each before its children.
     pub spans: Vec<ExemplarSpan>,
-    /// Up to ten log statements of the trace, each as its newest line, which can belong to another request.
+    /// Up to ten log lines of this trace, without secrets.
     pub logs: Vec<String>,
+}
+
+/// Symptom of an example.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ExemplarKind {
+    /// A slow request.
+    Slow,
+    /// A request with a failure.
+    Failed,
+    /// A job or a message that has waited in a queue.
+    Delayed,
 }
 
 /// A bar of the trace waterfall.
@@ -255,4 +303,6 @@ pub struct ExemplarSpan {
     pub start_ms: f64,
     /// Duration.
     pub duration_ms: f64,
+    /// Message or status of a span with an error, without secrets; otherwise `null`.
+    pub error: Option<String>,
 }

@@ -138,6 +138,19 @@ pub struct Span {
     pub weight: f32,
     /// Properties of a request.
     pub tags: Vec<(Tag, Name)>,
+    /// Origin of the message, if the span processes one from a queue.
+    pub publisher: Option<Box<Publisher>>,
+}
+
+/// The span that has published a message. It is the first link of the consumer's span, or else its parent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Publisher {
+    /// Id of its trace.
+    pub trace: u128,
+    /// Its id; 0 if it is unknown.
+    pub span: u64,
+    /// Name of the queue or topic.
+    pub queue: Name,
 }
 
 impl Span {
@@ -154,6 +167,7 @@ impl Span {
             outcome: Outcome::Success,
             weight: 1.0,
             tags: Vec::new(),
+            publisher: None,
         }
     }
 
@@ -163,6 +177,16 @@ impl Span {
 
     pub(crate) fn has_failed(&self) -> bool {
         self.outcome == Outcome::Failure
+    }
+
+    /// Whether the span has failed in any way, also without a 5xx response.
+    pub(crate) fn has_error(&self) -> bool {
+        !matches!(self.outcome, Outcome::Success | Outcome::Rejection)
+    }
+
+    pub(crate) fn tag(&self, wanted: Tag) -> Option<&Name> {
+        let mut tags = self.tags.iter();
+        tags.find(|(tag, _)| *tag == wanted).map(|(_, value)| value)
     }
 
     /// Whether the latency of the operation is monitored.
@@ -186,19 +210,25 @@ pub enum SpanKind {
     PoolWait,
     /// Wait in a queue within a service.
     QueueWait,
-    /// Wait of a job for a worker. The span has the name of the queue.
+    /// Wait of a job or a message for its consumer. The span has the name of the queue.
     JobWait,
+    /// Blocking read of a consumer, such as `BRPOP`. It is long while there is no work, so its duration is not latency.
+    Idle,
 }
 
 /// Result of a span.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Outcome {
-    /// Success, or an error of the client.
+    /// Success.
     Success,
     /// Error of the service.
     Failure,
     /// Rejection by load shedding or a mitigation. Its duration does not count as latency.
     Rejection,
+    /// Response with a 4xx status.
+    ClientError,
+    /// Successful response, although a call has failed or an exception was recorded.
+    HiddenError,
 }
 
 /// Property of a request.
@@ -214,8 +244,10 @@ pub enum Tag {
     Instance,
     /// Version of the service.
     Version,
-    /// HTTP error status that a call has received.
+    /// HTTP error status that a call has received or a request has returned.
     Status,
+    /// Status message or exception of a failed span, without secrets.
+    Message,
     /// Any other attribute of the process. The value has the form `key=value`.
     Resource,
     /// Any other attribute of the span. The value has the form `key=value`.
@@ -240,6 +272,7 @@ impl Tag {
             Self::Instance => "service.instance.id",
             Self::Version => "service.version",
             Self::Status => "http.response.status_code",
+            Self::Message => "exception.message",
             Self::Resource | Self::Other => "",
         }
     }

@@ -1,5 +1,5 @@
 use super::{Block, blocks};
-use crate::statistics::{number, quantity, ratio};
+use crate::statistics::{quantity, ratio};
 use crate::{Exemplar, Incident, IncidentChart, SECOND};
 
 const STYLE: &str = include_str!("style.css");
@@ -150,9 +150,13 @@ fn waterfall(exemplar: &Exemplar) -> String {
         .fold(0.0, f64::max);
     let rows = exemplar.spans.iter().map(|span| {
         let [left, width] = [span.start_ms.max(0.0), span.duration_ms].map(|time| 100.0 * ratio(time, total));
+        let (class, error) = match &span.error {
+            Some(error) => (" class=\"failed\"", format!("<small>{}</small>", escape(error))),
+            None => ("", String::new()),
+        };
         format!(
-            "<tr><td style=\"padding-left:{}em\">{}<td>{} ms<td><div style=\"margin-left:{left:.1}%;width:{width:.1}%\"></div>\n",
-            span.depth, escape(&span.name), number(span.duration_ms)
+            "<tr{class}><td style=\"padding-left:{}em\">{}{error}<td>{}<td><div style=\"margin-left:{left:.1}%;width:{width:.1}%\"></div>\n",
+            span.depth, escape(&span.name), escape(&quantity(span.duration_ms, "ms"))
         )
     });
     format!(

@@ -1,6 +1,6 @@
 use super::{Block, blocks};
 use crate::Incident;
-use crate::statistics::number;
+use crate::statistics::quantity;
 
 /// Returns the report as Markdown.
 pub fn markdown(incident: &Incident) -> String {
@@ -51,11 +51,13 @@ fn render(
                 let spans = exemplar.spans.iter();
                 spans
                     .map(|span| {
+                        let error = span.error.iter().map(|it| format!("  [{it}]"));
                         format!(
-                            "    {:>7} ms  {}{}",
-                            number(span.duration_ms),
+                            "    {:>10}  {}{}{}",
+                            quantity(span.duration_ms, "ms"),
                             "  ".repeat(span.depth as usize),
-                            span.name
+                            span.name,
+                            String::from_iter(error)
                         )
                     })
                     .collect()

@@ -1,9 +1,10 @@
 //! Data points for the charts of an incident.
 
 use super::Measure;
+use crate::conventions::Unit;
 use crate::detect::Symptom;
 use crate::window::{SLOT, floor};
-use crate::{IncidentChart, Micros, Question, SECOND, Window};
+use crate::{IncidentChart, Micros, Outcome, Question, SECOND, Window};
 
 /// Largest number of points in a chart.
 const MAX_POINTS: usize = 240;
@@ -19,20 +20,7 @@ pub(crate) fn charts(
         .baseline
         .start
         .max(onset - (2 * (end - onset)).max(120 * SECOND))..end;
-    let chart = |title: String, (unit, factor): (&str, f64), points: Vec<(Micros, f64)>| {
-        let (seconds, values) = points
-            .into_iter()
-            .map(|(at, value)| ((at - onset) / SECOND, value * factor))
-            .unzip();
-        let mut chart = IncidentChart {
-            title,
-            unit: unit.to_owned(),
-            seconds,
-            values,
-        };
-        thin(&mut chart);
-        chart
-    };
+    let chart = |title, unit, points| chart(title, unit, points, onset);
     let mut charts = Vec::new();
     if let Some(endpoint) = &question.endpoint {
         let step = 2 * SLOT + floor((end - period.start) / MAX_POINTS as Micros, SLOT);
@@ -41,15 +29,26 @@ pub(crate) fn charts(
         let p95 = |at| (at, requests(at).p95().round() / 1e3);
         let p95 = starts.clone().map(p95);
         charts.push(chart(
-            format!("p95 of {}", endpoint.name),
+            match window.is_queue(endpoint) {
+                true => format!("Wait in the queue {} (p95)", endpoint.name),
+                false => format!("p95 of {}", endpoint.name),
+            },
             ("ms", 1.0),
             p95.filter(|(_, p95)| *p95 > 0.0).collect(),
         ));
+        let symptom = Symptom::of(window, question);
         let errors = starts.clone().filter_map(|at| {
-            let errors = requests(at).errors();
+            let errors = requests(at).share(symptom.outcome().unwrap_or(Outcome::Failure));
             (errors.trials > 0.0).then_some((at, 100.0 * errors.value()))
         });
-        let title = format!("Error ratio of {}", endpoint.name);
+        let title = match symptom {
+            Symptom::ClientErrors => format!("4xx responses of {}", endpoint.name),
+            Symptom::HiddenErrors => format!(
+                "Requests to {} that succeed despite an error",
+                endpoint.name
+            ),
+            _ => format!("Error ratio of {}", endpoint.name),
+        };
         let errors = chart(title, ("%", 1.0), errors.collect());
         let rates = starts.map(|at| (at, window.goodput(&endpoint.service, &(at..at + step))));
         charts.push(chart(
@@ -57,11 +56,12 @@ pub(crate) fn charts(
             ("req/s", 1.0),
             rates.collect(),
         ));
-        match Symptom::of(window, question) {
-            Symptom::Errors => charts.insert(0, errors),
-            Symptom::Silence => charts.reverse(),
-            Symptom::Latency if errors.values.iter().any(|it| *it > 0.0) => charts.push(errors),
-            Symptom::Latency => {}
+        if symptom.is_absence() {
+            charts.reverse();
+        } else if symptom.outcome().is_some() {
+            charts.insert(0, errors);
+        } else if errors.values.iter().any(|it| *it > 0.0) {
+            charts.push(errors);
         }
     }
     charts.extend(measures.iter().filter_map(|measure| {
@@ -72,6 +72,26 @@ pub(crate) fn charts(
         Some(chart(measure.to_string(), measure.unit(), points))
     }));
     charts
+}
+
+fn chart(
+    title: String,
+    (unit, factor): Unit,
+    points: Vec<(Micros, f64)>,
+    onset: Micros,
+) -> IncidentChart {
+    let points = points.into_iter();
+    let (seconds, values) = points
+        .map(|(at, value)| ((at - onset) / SECOND, value * factor))
+        .unzip();
+    let mut chart = IncidentChart {
+        title,
+        unit: unit.to_owned(),
+        seconds,
+        values,
+    };
+    thin(&mut chart);
+    chart
 }
 
 /// Appends the newer points, so that a chart can be longer than the window.

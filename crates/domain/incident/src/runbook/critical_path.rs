@@ -48,7 +48,11 @@ impl<'a> Tree<'a> {
             is_damaged: false,
         };
         for (place, span) in spans.iter().enumerate() {
-            if let Some(parent) = places.get(&span.parent) {
+            // No request waits for the consumer of its message.
+            if let Some(parent) = places
+                .get(&span.parent)
+                .filter(|_| span.publisher.is_none() || !span.is_endpoint())
+            {
                 tree.children[*parent].push(place);
                 tree.is_damaged |= span.start + ROUNDING < spans[*parent].start;
             } else {
@@ -60,21 +64,15 @@ impl<'a> Tree<'a> {
         tree.is_damaged |= match tree.roots[..] {
             [] => !spans.is_empty(),
             [_] => false,
-            _ => tree.roots.iter().any(|root| !spans[*root].is_endpoint()),
+            _ => {
+                // The consumer of a message adds roots to the trace of its publisher.
+                let is_first =
+                    |span: &&Span| span.publisher.is_none() && span.kind != SpanKind::JobWait;
+                let roots = tree.roots.iter().map(|root| &spans[*root]).filter(is_first);
+                roots.clone().count() > 1 && !roots.clone().all(Span::is_endpoint)
+            }
         };
         tree
-    }
-
-    /// Lists the outermost spans that match. Spans in a cycle are not reachable from a root.
-    pub(super) fn outermost(&self, matches: impl Fn(&Span) -> bool) -> Vec<usize> {
-        let (mut found, mut open) = (Vec::new(), self.roots.clone());
-        while let Some(place) = open.pop() {
-            match matches(&self.trace.spans[place]) {
-                true => found.push(place),
-                false => open.extend(&self.children[place]),
-            }
-        }
-        found
     }
 
     /// Lists a span and its descendants, each before its children.
@@ -140,8 +138,8 @@ impl<'a> Tree<'a> {
             segments[top].is_first_failure &=
                 !has_failed_call || spans[child].kind != SpanKind::Internal;
         }
-        let has_failed_part = segments[first + 1..].iter().any(|it| it.span.has_failed());
-        segments[first].is_first_failure = span.has_failed() && !has_failed_part;
+        let has_failed_part = segments[first + 1..].iter().any(|it| it.span.has_error());
+        segments[first].is_first_failure = span.has_error() && !has_failed_part;
     }
 }
 

@@ -2,14 +2,20 @@
 
 use foldhash::{HashMap, HashSet};
 
-use super::{Context, Measure, Observation, Source};
-use crate::statistics::{Share, dampen, number};
+use super::{Context, Measure, Observation};
+use crate::detect::MIN_FACTOR;
+use crate::statistics::{Share, number};
 use crate::window::{Template, Trace, per_second};
-use crate::{CauseKind, Evidence, Operation, RunbookStep, Span};
+use crate::{CauseKind, Operation, RunbookStep, Span};
 
 /// Smallest rate of a log storm in lines per second, and its smallest growth.
 const STORM_RATE: f64 = 100.0;
 const STORM_GROWTH: f64 = 10.0;
+/// Smallest number and share of the traces in which a line has followed another one, for it to be missed.
+const MIN_SUCCESSIONS: f64 = 4.0;
+const USUAL: f64 = 0.4;
+/// Log-likelihood ratio from which further traces add little, because they are not independent.
+const SATURATION: f64 = 4.0;
 
 pub(super) fn observe(context: &Context<'_>) -> Vec<Observation> {
     let templates = context.window.templates.by_id.iter();
@@ -20,21 +26,11 @@ pub(super) fn observe(context: &Context<'_>) -> Vec<Observation> {
     found
 }
 
-fn observation(template: &Template, kind: CauseKind, text: String, score: f64) -> Observation {
+fn observation(template: &Template, kind: CauseKind, text: String) -> Observation {
     Observation {
         step: RunbookStep::Logs,
-        source: Source::Logs,
-        service: template.service.clone(),
-        kind,
-        subject: template.text.clone(),
-        evidence: Evidence {
-            text,
-            query: template.query(),
-            score,
-        },
-        measure: None,
-        certainty: 1.0,
-        is_independent: false,
+        subject: template.pattern(),
+        ..Observation::new(&template.service, kind, text, template.query())
     }
 }
 
@@ -43,22 +39,29 @@ fn rate(context: &Context<'_>, id: u32, template: &Template) -> Option<Observati
     let [before, after] = question.periods().map(|period| template.count(period));
     let [old, new] = [&context.rate_baseline(), &question.incident]
         .map(|period| per_second(template.count(period), period));
-    let growth = new / (old + 1.0);
-    let (kind, score) = if new >= STORM_RATE && growth >= STORM_GROWTH {
-        (CauseKind::LogStorm, 2.0 + growth.ln())
-    } else if template.is_error && new > old {
-        // Callers log the errors of their callees, so that these lines are weak evidence.
-        let growth = after / (before + 1.0);
-        (CauseKind::Errors, 0.5 * growth.max(1.0).ln())
-    } else {
-        (CauseKind::LogStorm, 0.0)
-    };
-    let (line, service, [old, new]) =
-        (&template.example, &template.service, [old, new].map(number));
-    let text = format!("Lines like \"{line}\" in {service}: {old} per second before, {new} after.");
-    (before + after > 0.0).then(|| Observation {
+    let (line, service, shown) = (
+        template.example(),
+        &template.service,
+        [old, new].map(number),
+    );
+    let text = format!(
+        "Lines like \"{line}\" in {service}: {} per second before, {} after.",
+        shown[0], shown[1]
+    );
+    let seen = |kind| Observation {
         measure: Some(Measure::Lines(id)),
-        ..observation(template, kind, text, score)
+        ..observation(template, kind, text)
+    };
+    let growth = new / (old + 1.0);
+    (before + after > 0.0).then(|| {
+        if new >= STORM_RATE && growth >= STORM_GROWTH {
+            seen(CauseKind::LogStorm).label(growth.ln())
+        } else if template.is_error && new > MIN_FACTOR * old && after > before + 1.0 {
+            // Callers log the errors of their callees, so these lines are weak evidence.
+            seen(CauseKind::Errors).changed((after / (before + 1.0)).ln() / 2.0)
+        } else {
+            seen(CauseKind::MetricShift)
+        }
     })
 }
 
@@ -73,26 +76,30 @@ fn broken_successions(context: &Context<'_>) -> Vec<Observation> {
         let missing = templates.get(&second?)?;
         let [old, new] = [0, 1]
             .map(|phase| Share::new(counts[key][phase], counts[&(operation, first, None)][phase]));
-        if old.events < 4.0
-            || old.value() < 0.4
-            || new.trials == 0.0
-            || new.value() >= old.value()
+        if old.events < MIN_SUCCESSIONS
+            || old.value() < USUAL
+            || old.exceeds(new) <= 0.0
             || missing.is_error
         {
             return None;
         }
         let predecessor = match first {
-            Some(first) => format!("\"{}\"", templates.get(&first)?.example),
+            Some(first) => format!("\"{}\"", templates.get(&first)?.example()),
             None => format!("the start of {}", operation.name),
         };
         let text = format!(
             "\"{}\" followed {predecessor} in {} of {} traces before, and in {} of {} after.",
-            missing.example, old.events, old.trials, new.events, new.trials
+            missing.example(),
+            old.events,
+            old.trials,
+            new.events,
+            new.trials
         );
         // A fault removes the line from most requests. Its callers and a changed request mix remove fewer.
         let lost = 1.0 - new.value() / old.value();
-        let score = dampen(old.exceeds(new)) * lost.sqrt();
-        Some(observation(missing, CauseKind::SkippedCode, text, score))
+        let surprise = SATURATION * (old.exceeds(new) / SATURATION).asinh() * lost.sqrt();
+        let seen = observation(missing, CauseKind::SkippedCode, text);
+        (surprise > 1.0).then(|| seen.changed(surprise))
     };
     keys.into_iter().filter_map(observe).collect()
 }
@@ -111,7 +118,8 @@ fn count_successions<'a>(context: &Context<'a>) -> HashMap<Succession<'a>, [f64;
             .iter()
             .filter(|it| !it.logs.is_empty() && !has_failed(it))
         {
-            let mut logs = trace.logs.clone();
+            let mut logs =
+                Vec::from_iter(trace.logs.iter().map(|it| (it.span, it.at, it.template)));
             logs.sort_unstable();
             logs.dedup();
             let mut seen = HashSet::default();

@@ -2,24 +2,13 @@
 
 use std::fmt;
 
+use super::budget::time_per_request;
 use super::load::request_rate;
-use super::traces::time_per_request;
+use crate::conventions::{PER_SECOND, Quantity, Unit};
 use crate::signals::Signal;
 use crate::statistics::quantity;
 use crate::window::per_second;
 use crate::{Name, Operation, Period, SECOND, SeriesKey, Tag, Window};
-
-/// Ends of the names of signals, each with the unit for readers and the factor that converts to it.
-const UNITS: [(&str, &str, f64); 8] = [
-    ("_seconds", "ms", 1e3),
-    ("_share", "%", 100.0),
-    ("_requests_per_second", "req/s", 1.0),
-    ("_jobs", "jobs", 1.0),
-    ("_skus", "SKUs", 1.0),
-    ("_waiters", "transactions", 1.0),
-    ("_breakers", "breakers", 1.0),
-    ("_for_cpu", "threads", 1.0),
-];
 
 /// Quantity that shows a cause.
 #[derive(Clone, Debug)]
@@ -27,8 +16,8 @@ pub(crate) enum Measure {
     Series(SeriesKey),
     /// Requests per second to a service, optionally with a tag.
     Requests(Name, Option<(Tag, Name)>),
-    /// Milliseconds of an operation for each request to an endpoint.
-    Time(Option<Operation>, Operation),
+    /// Milliseconds of an operation in each request that uses it.
+    Time(Operation),
     /// Lines per second of a log template.
     Lines(u32),
 }
@@ -47,9 +36,7 @@ impl Measure {
                 values.iter().sum::<f64>() / values.len() as f64
             }
             Self::Requests(service, group) => request_rate(window, service, group.as_ref(), period),
-            Self::Time(endpoint, operation) => {
-                time_per_request(window, endpoint.as_ref(), operation, period)
-            }
+            Self::Time(operation) => time_per_request(window, operation, period),
             Self::Lines(id) => window
                 .templates
                 .by_id
@@ -58,13 +45,11 @@ impl Measure {
         })
     }
 
-    /// Returns the unit for readers, and the factor that converts to it. Metrics of other services have no known unit.
-    pub(crate) fn unit(&self) -> (&'static str, f64) {
+    /// Returns the unit for readers. An unknown metric has none.
+    pub(crate) fn unit(&self) -> Unit {
         match self {
-            Self::Series(key) => Signal::named(&key.metric)
-                .and_then(|signal| UNITS.iter().find(|(end, ..)| signal.name.ends_with(end)))
-                .map_or(("", 1.0), |&(_, unit, factor)| (unit, factor)),
-            Self::Requests(..) => ("req/s", 1.0),
+            Self::Series(key) => title(&key.metric).1,
+            Self::Requests(..) => PER_SECOND,
             Self::Time(..) => ("ms", 1.0),
             Self::Lines(_) => ("lines/s", 1.0),
         }
@@ -77,17 +62,34 @@ impl Measure {
     }
 }
 
+/// Returns the name of a metric for readers, and its unit.
+pub(super) fn title(metric: &str) -> (&str, Unit) {
+    let known = Signal::named(metric).map(|signal| signal.title);
+    known
+        .or_else(|| Quantity::title(metric))
+        .unwrap_or((metric, ("", 1.0)))
+}
+
 impl fmt::Display for Measure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Series(key) if key.labels.is_empty() => {
-                write!(f, "{} in {}", key.metric, key.service)
+            Self::Series(key) => {
+                write!(f, "{} in {}", title(&key.metric).0, key.service)?;
+                // Of the many attributes of an HTTP metric, only the route helps a reader.
+                let mut values = key.labels.split(',');
+                let route = values.clone().find(|it| it.starts_with('/'));
+                match route.or(values
+                    .next()
+                    .filter(|it| !it.is_empty() && values.count() == 0))
+                {
+                    Some(label) => write!(f, " ({label})"),
+                    None => Ok(()),
+                }
             }
-            Self::Series(key) => write!(f, "{} of {} in {}", key.metric, key.labels, key.service),
-            Self::Requests(_, None) => f.write_str("request rate"),
-            Self::Requests(_, Some((_, value))) => write!(f, "request rate of {value}"),
-            Self::Time(_, operation) => write!(f, "time per request in {}", operation.name),
-            Self::Lines(_) => f.write_str("rate of the log line"),
+            Self::Requests(_, None) => f.write_str("Request rate"),
+            Self::Requests(_, Some((_, value))) => write!(f, "Request rate of {value}"),
+            Self::Time(operation) => write!(f, "Time per request in {}", operation.name),
+            Self::Lines(_) => f.write_str("Rate of the log line"),
         }
     }
 }

@@ -1,29 +1,28 @@
 //! Shifts of metrics, for the steps saturation, database, cache, queues and dependencies.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::cause::NONE;
-use super::{Context, Measure, Observation, Source};
+use super::budget::Budget;
+use super::measure::title;
+use super::{Context, Measure, Observation};
 use crate::CauseKind::{self, *};
-use crate::conventions::Quantity::{self, Latency, Outcomes};
-use crate::conventions::locality;
-use crate::signals::{SWITCH, Signal, has_word};
-use crate::statistics::{median, quantile, ratio};
+use crate::conventions::Quantity::{self, Latency, Outcomes, Requests};
+use crate::conventions::{SERVICE_GRAPH, is_local};
+use crate::detect::{MIN_FACTOR, MIN_RISE};
+use crate::signals::{JOB_WAIT, POOL_WAIT, SWITCH, Signal, has_word};
+use crate::statistics::{change_point, median, quantile, ratio};
 use crate::window::Series;
-use crate::{Evidence, Micros, Name, Period, Question, RunbookStep, SECOND, SeriesKey};
+use crate::{Micros, Name, Period, Question, SECOND, SeriesKey, Window};
 
 /// Length of the part of the baseline that sets the usual level.
 const RECENT: Micros = 1_800 * SECOND;
-/// Largest additional score for a shift above the static threshold of a metric.
-const ABOVE_THRESHOLD: f64 = 3.0;
-/// Score of a changed switch, and of an import or export. It is small, because most changes before an incident are unrelated.
-const PRIOR: f64 = 1.0;
-/// Largest score of a related change if spans show where the time went.
-const RELATED: f64 = 1.0;
-/// Certainty of a finding that locates a service without naming a cause.
-pub(super) const LOCATION_ONLY: f64 = 0.4;
-/// Score of a service that has stopped sending metrics.
+/// Weights of the surprise of a resource, which belongs to one service, and of a metric without a known meaning.
+pub(super) const LOCAL: f64 = 2.0;
+pub(super) const UNKNOWN: f64 = 0.3;
+/// Surprise of a service that has stopped sending metrics.
 const SILENCE: f64 = 4.0;
+/// Smallest number of points on each side of an onset.
+const MIN_POINTS: usize = 2;
 
 /// Change of a series. It does not depend on the unit.
 pub(super) struct Shift {
@@ -37,7 +36,7 @@ impl Shift {
     pub(super) fn new(key: &SeriesKey, series: &Series, question: &Question) -> Option<Self> {
         let (baseline, incident) = (&question.baseline, &question.incident);
         let (all, values) = (series.values(baseline), series.values(incident));
-        if all.len() < 2 || values.is_empty() {
+        if all.len() < MIN_POINTS || values.is_empty() {
             return None;
         }
         let recent = series.values(&(baseline.start.max(baseline.end - RECENT)..baseline.end));
@@ -73,7 +72,7 @@ impl Shift {
     }
 
     fn is_worse(&self, key: &SeriesKey) -> bool {
-        (self.after > self.before) != is_success_share(&key.metric)
+        self.surprise > 1.0 && (self.after > self.before) != is_success_share(&key.metric)
     }
 }
 
@@ -101,60 +100,101 @@ fn extreme(values: &[f64], level: f64) -> f64 {
     )
 }
 
-/// Also returns whether a metric of latency or errors has become worse; `None` without such metrics. `symptoms` are those of the traces.
-pub(super) fn observe(
-    context: &Context<'_>,
-    symptoms: &[Observation],
-) -> (Vec<Observation>, Option<bool>) {
+/// Whether a metric measures what users experience.
+fn is_symptom(metric: &str) -> bool {
+    matches!(Quantity::of(metric), Some(Latency | Outcomes)) || metric == JOB_WAIT
+}
+
+/// Lists the times before `latest` at which metrics of latency or errors have become worse, the clearest first.
+pub(crate) fn likely_onsets(window: &Window, period: &Period, latest: Micros) -> Vec<Micros> {
+    let symptoms = window
+        .series
+        .iter()
+        .filter(|(key, _)| is_symptom(&key.metric));
+    let steps = symptoms.filter_map(|(key, series)| {
+        let (points, values) = (series.within(period), series.values(period));
+        let best = quantile(&values, 1.0);
+        let badness = |value: &f64| {
+            if is_success_share(&key.metric) {
+                best - value
+            } else {
+                *value
+            }
+        };
+        let values = Vec::from_iter(values.iter().map(badness));
+        // The logarithm makes series of any unit comparable. The offset keeps it from magnifying the values near zero.
+        let offset = values.iter().sum::<f64>() / values.len() as f64;
+        let levels = Vec::from_iter(values.iter().map(|it| ratio(it.max(0.0), offset).ln_1p()));
+        let splits = MIN_POINTS..points.partition_point(|(at, _)| *at <= latest);
+        let (mut split, _) = change_point(&levels, splits)?;
+        // The best step of a gradual rise is in its middle.
+        let usual = median(&values[..split]);
+        while split > MIN_POINTS && values[split - 1] > MIN_FACTOR * usual {
+            split -= 1;
+        }
+        // A rate or a mean describes the interval before its point.
+        let onset = points[split - 1].0.midpoint(points[split].0);
+        let question = Question {
+            endpoint: None,
+            baseline: window.series[key].points[0].0..onset,
+            incident: onset..period.end,
+            is_searched: true,
+        };
+        let shift = Shift::new(key, series, &question)?;
+        shift.is_worse(key).then_some((shift.surprise, onset))
+    });
+    let (mut steps, mut known) = (Vec::from_iter(steps), BTreeSet::new());
+    steps.sort_by(|one, other| other.0.total_cmp(&one.0));
+    let onsets = steps.into_iter().map(|(_, onset)| onset);
+    onsets.filter(|onset| known.insert(*onset)).collect()
+}
+
+/// Compares the signals of Stanchion, the symptoms of other services, and unknown metrics. The other known metrics are resources.
+pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observation> {
     let (mut shifts, mut found) = (Vec::new(), Vec::new());
     for (key, series) in &context.window.series {
-        // The other known quantities are resources.
         if matches!(Quantity::of(&key.metric), None | Some(Latency | Outcomes))
+            && *key.metric != *SERVICE_GRAPH
             && let Some(shift) = Shift::new(key, series, context.question)
         {
-            found.push(scored(context, key, &shift));
+            found.push(judge(context, key, &shift));
             shifts.push((key, shift));
         }
     }
-    if !context.window.calls.is_empty() {
-        for kind in [SlowCode, Errors] {
-            subtract_callees(context, kind, &shifts, &mut found);
-        }
+    // The duration of a statement includes its wait for a connection.
+    let waits = shifts.iter().filter(|(key, _)| *key.metric == *POOL_WAIT);
+    let wait = waits
+        .map(|(_, it)| it.after - it.before)
+        .fold(0.0, f64::max);
+    for ((_, shift), seen) in shifts.iter().zip(&mut found) {
+        seen.is_label &= seen.kind != SlowStatement || shift.after - shift.before > MIN_RISE * wait;
     }
-    // Without any effect on latency or errors, a changed resource is probably harmless.
-    let worse = |wanted: Quantity| {
-        let shifts = shifts.iter();
-        let shifts = shifts.filter(|(key, _)| Quantity::of(&key.metric) == Some(wanted));
-        shifts
-            .map(|(key, it)| it.surprise > 1.0 && it.is_worse(key))
-            .max()
-    };
-    let has_errors = worse(Outcomes);
-    let has_symptom = has_errors.max(worse(Latency));
-    if context.traces[1].is_empty() && has_symptom == Some(false) {
-        found.iter_mut().for_each(|seen| seen.evidence.score /= 2.0);
+    let edges = context
+        .window
+        .series
+        .keys()
+        .filter(|key| *key.metric == *SERVICE_GRAPH);
+    let calls = BTreeSet::from_iter(
+        edges
+            .map(|key| (&key.service, &key.labels))
+            .chain(budget.calls()),
+    );
+    for kind in [SlowCode, Errors].into_iter().filter(|_| !calls.is_empty()) {
+        subtract_callees(context, &calls, kind, &shifts, &mut found);
     }
-    let is_slow = has_symptom == Some(true) && !context.has_requests();
-    let silent = silent_services(context, symptoms, has_errors == Some(true), is_slow);
-    ([found, silent].concat(), has_symptom)
+    // Traces measure the same more exactly.
+    for seen in found
+        .iter_mut()
+        .filter(|it| it.is_symptom && context.has_traces())
+    {
+        seen.surprise *= UNKNOWN;
+    }
+    found.extend(silent_services(context));
+    found
 }
 
-/// Finds services whose regular metrics have all stopped. If nothing else fails, a job has finished or the metrics are late.
-fn silent_services(
-    context: &Context<'_>,
-    symptoms: &[Observation],
-    has_errors: bool,
-    is_slow: bool,
-) -> Vec<Observation> {
-    let is_missed = |service: &Name| {
-        let strong = symptoms.iter().filter(|seen| seen.score() >= NONE);
-        let failures = strong.filter_map(|seen| match seen.kind {
-            ServiceDown => Some(seen.service == *service),
-            Errors => Some(seen.service != *service),
-            _ => None,
-        });
-        failures.max().unwrap_or(has_errors)
-    };
+/// Finds services whose regular metrics have all stopped. This is no symptom by itself, because a finished job looks the same.
+fn silent_services(context: &Context<'_>) -> Vec<Observation> {
     let Period { start, end } = context.question.incident;
     let mut points: BTreeMap<&Name, [usize; 2]> = BTreeMap::new();
     for (key, series) in &context.window.series {
@@ -162,26 +202,17 @@ fn silent_services(
         max_points[0] = max_points[0].max(series.within(&(2 * start - end..start)).len());
         max_points[1] = max_points[1].max(series.within(&(start..end)).len());
     }
-    points.retain(|_, [before, after]| *before >= 10 && *after == 0);
+    let has_symptoms = context
+        .window
+        .series
+        .keys()
+        .any(|it| is_symptom(&it.metric));
+    points.retain(|_, [before, after]| *before >= crate::detect::MIN_POINTS && *after == 0);
     let observation = |service: &Name| {
-        let (score, certainty) = match is_missed(service) {
-            true => (SILENCE, 1.0),
-            false if is_slow => (SILENCE, LOCATION_ONLY),
-            false => (RELATED, LOCATION_ONLY),
-        };
         let text = format!("{service} has sent no metrics since the onset.");
         let query = crate::ingest::prometheus::query_of_service(service);
-        Observation {
-            step: RunbookStep::Dependencies,
-            source: Source::Metrics,
-            service: service.clone(),
-            kind: ServiceDown,
-            subject: Name::default(),
-            evidence: Evidence { text, query, score },
-            measure: None,
-            certainty,
-            is_independent: false,
-        }
+        Observation::new(service, ServiceDown, text, query)
+            .changed(SILENCE * f64::from(has_symptoms))
     };
     points.into_keys().map(observation).collect()
 }
@@ -198,31 +229,39 @@ fn has_twin(context: &Context<'_>, key: &SeriesKey) -> bool {
     })
 }
 
-/// Scores a signal of Stanchion, a symptom, or an unknown metric.
-fn scored(context: &Context<'_>, key: &SeriesKey, shift: &Shift) -> Observation {
-    let is_worse = shift.is_worse(key) || shift.surprise <= 1.0;
-    let surprise = shift.surprise.max(1.0).ln();
-    let signal = Signal::named(&key.metric);
-    let (kind, score) = match (signal, Quantity::of(&key.metric)) {
-        (Some(signal), _) => (signal.kind, known_score(signal, shift)),
-        (_, Some(Latency)) if is_worse => (SlowCode, surprise),
-        (_, Some(Outcomes)) if is_worse => (Errors, surprise),
-        _ if is_worse => (MetricShift, locality(&key.metric) * surprise),
-        _ => (MetricShift, 0.3 * surprise),
+fn judge(context: &Context<'_>, key: &SeriesKey, shift: &Shift) -> Observation {
+    let (signal, surprise) = (Signal::named(&key.metric), shift.surprise.ln());
+    let kind = match (signal, Quantity::of(&key.metric)) {
+        (Some(signal), _) => signal.kind,
+        (_, Some(Latency)) => SlowCode,
+        (_, Some(Outcomes)) => Errors,
+        _ => MetricShift,
     };
-    let mut found = observation(context, key, shift, kind);
-    found.evidence.score = score;
-    if signal.is_none() {
-        found.certainty = if kind == Errors { 1.0 } else { LOCATION_ONLY };
-        // The logarithm keeps the order of the changes.
-        if context.has_requests() {
-            found.evidence.score = (score.ln_1p() / 2.0).min(RELATED);
+    let seen = Observation {
+        is_symptom: is_symptom(&key.metric),
+        ..observation(context, key, shift, kind)
+    };
+    match signal {
+        // A metric without a known meaning has no bad direction.
+        None if kind == MetricShift && !shift.is_worse(key) && surprise > 0.0 => {
+            seen.changed(UNKNOWN * surprise)
         }
+        _ if !shift.is_worse(key) => seen,
+        // A value that was already near its threshold explains nothing new.
+        Some(signal) if shift.after < signal.threshold.max(MIN_FACTOR * shift.before) => seen,
+        // Most switches and exports before an incident are unrelated to it.
+        Some(_) if matches!(kind, ExpensiveFeature | MetricShift) => seen.changed(UNKNOWN),
+        Some(_) => seen.label(LOCAL * surprise),
+        None if kind == SlowCode && shift.after < MIN_RISE * shift.before => {
+            Observation { surprise, ..seen }
+        }
+        None if seen.is_symptom => seen.changed(surprise),
+        None if is_local(&key.metric) => seen.changed(LOCAL * surprise),
+        None => seen.changed(UNKNOWN * surprise),
     }
-    found
 }
 
-/// Describes the change of a series, with a score of 0.
+/// Describes a series before and after the onset.
 pub(super) fn observation(
     context: &Context<'_>,
     key: &SeriesKey,
@@ -233,45 +272,16 @@ pub(super) fn observation(
         true => format!(" on {}", key.instance),
         false => String::new(),
     };
-    let signal = Signal::named(&key.metric);
-    let related = if kind == MetricShift && shift.surprise > 1.0 {
-        " This is a related change, not a cause."
-    } else {
-        ""
-    };
     let measure = Measure::Series(key.clone());
     let [before, after] = [shift.before, shift.after].map(|value| measure.format(value));
+    let text = format!("{measure}{instance}: {before} before, {after} after.");
     Observation {
-        step: kind.step(),
-        source: Source::Metrics,
-        service: key.service.clone(),
-        kind,
-        subject: if signal.is_some() {
-            key.labels.clone()
-        } else {
-            format!("{}{instance}", key.metric).into()
-        },
-        evidence: Evidence {
-            text: format!("{measure}{instance}: {before} before, {after} after.{related}"),
-            query: context.window.query_of(key),
-            score: 0.0,
+        subject: match Signal::named(&key.metric) {
+            Some(_) => key.labels.clone(),
+            None => format!("{}{instance}", title(&key.metric).0).into(),
         },
         measure: (&*key.metric != SWITCH).then_some(measure),
-        certainty: 1.0,
-        is_independent: false,
-    }
-}
-
-fn known_score(signal: &Signal, shift: &Shift) -> f64 {
-    if shift.after < signal.threshold || shift.after <= shift.before || shift.surprise <= 1.0 {
-        return 0.0;
-    }
-    let score = shift.surprise.ln();
-    match signal.kind {
-        ExpensiveFeature | MetricShift => PRIOR,
-        // The duration of a statement includes waits for connections. Only traces separate them.
-        SlowStatement => score.min(1.0),
-        _ => score + score.min(ABOVE_THRESHOLD),
+        ..Observation::new(&key.service, kind, text, context.window.query_of(key))
     }
 }
 
@@ -280,29 +290,42 @@ fn known_score(signal: &Signal, shift: &Shift) -> f64 {
 /// The excess of a service is its shift times its number of requests, which is the additional time or the additional failures.
 fn subtract_callees(
     context: &Context<'_>,
+    calls: &BTreeSet<(&Name, &Name)>,
     kind: CauseKind,
     shifts: &[(&SeriesKey, Shift)],
     found: &mut [Observation],
 ) {
-    let is_count = |(key, _): &&(&SeriesKey, _)| has_word(&key.metric, &["requests"]);
-    let counts = shifts.iter().filter(is_count);
-    let counts = BTreeMap::from_iter(counts.map(|(key, shift)| (&key.service, shift.after)));
+    // A service without a count of its own has the calls that reach it in the graph.
+    let mut counts: BTreeMap<&Name, [f64; 2]> = BTreeMap::new();
+    for (key, series) in &context.window.series {
+        let level = || median(&series.values(&context.question.incident));
+        if Quantity::of(&key.metric) == Some(Requests) {
+            counts.entry(&key.service).or_default()[0] += level();
+        } else if *key.metric == *SERVICE_GRAPH {
+            counts.entry(&key.labels).or_default()[1] += level();
+        }
+    }
     let mut excess: BTreeMap<&Name, f64> = BTreeMap::new();
     for ((key, shift), seen) in shifts.iter().zip(&*found) {
-        if seen.kind == kind && seen.score() > 0.0 {
-            let requests = counts.get(&key.service).unwrap_or(&1.0);
-            excess.insert(&key.service, (shift.after - shift.before).abs() * requests);
+        if seen.kind == kind && seen.surprise > 0.0 {
+            let mut counts = counts.get(&key.service).into_iter().flatten();
+            let count = counts
+                .find(|it| **it > 0.0)
+                .filter(|_| !key.metric.ends_with("per_second"));
+            let largest = excess.entry(&key.service).or_default();
+            *largest = largest.max((shift.after - shift.before).abs() * count.unwrap_or(&1.0));
         }
     }
     let own = |service: &Name| {
-        let calls = context.window.calls.iter();
-        let calls = calls.filter(|(caller, callee)| caller == service && callee != service);
+        let calls = calls
+            .iter()
+            .filter(|(caller, callee)| *caller == service && *callee != service);
         let explained: f64 = calls.filter_map(|(_, callee)| excess.get(callee)).sum();
         let total = excess.get(service).unwrap_or(&0.0);
         (total - explained).max(0.1 * total)
     };
     let largest = excess.keys().copied().map(own).fold(0.0, f64::max);
     for seen in found.iter_mut().filter(|seen| seen.kind == kind) {
-        seen.evidence.score *= 2.0 * ratio(own(&seen.service), largest).sqrt();
+        seen.surprise *= LOCAL * ratio(own(&seen.service), largest).sqrt();
     }
 }

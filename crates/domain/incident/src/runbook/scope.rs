@@ -3,18 +3,17 @@
 use std::collections::BTreeSet;
 
 use super::load::{Loads, request_rate};
-use super::{Context, Measure, Observation, Source, traceql};
+use super::{Context, Measure, Observation, traceql};
 use crate::CauseKind::{self, *};
+use crate::detect::{MIN_FACTOR, MIN_RISE};
 use crate::statistics::{millis, number, percent, ratio};
 use crate::window::per_second;
-use crate::{Evidence, Name, RunbookStep, Span, Tag};
+use crate::{Evidence, Name, Span, Tag};
 
 /// Smallest growth of a group, relative to the growth of the other requests.
 const MIN_GROWTH: f64 = 3.0;
 /// Smallest share of a group in the number or in the time of all requests.
 const MIN_SHARE: f64 = 0.4;
-/// Score of a deployment. It is small, because most deployments before an incident are unrelated.
-const DEPLOYMENT_PRIOR: f64 = 0.5;
 
 pub(super) fn observe(context: &Context<'_>) -> Vec<Observation> {
     let traces = context.traces.iter().flatten();
@@ -37,13 +36,10 @@ fn traffic(context: &Context<'_>, service: &Name) -> Vec<Observation> {
     let outside = growth(total) / amplification;
     // Most requests create no jobs.
     let is_queue = |endpoint| context.window.is_queue(endpoint);
-    let is_surge = outside >= 2.0 && !context.question.endpoint.as_ref().is_some_and(is_queue);
-    let score = if is_surge {
-        1.0 + 3.0 * outside.ln()
-    } else {
-        0.0
-    };
-    let mut found = vec![observation(service, None, TrafficSurge, total, score)];
+    let is_surge =
+        outside >= MIN_FACTOR && !context.question.endpoint.as_ref().is_some_and(is_queue);
+    let all = observation(service, None, TrafficSurge, total);
+    let mut found = vec![if is_surge { all.label(0.0) } else { all }];
     for (group, load) in &after.groups {
         let rates = [
             per_second(before.requests(group), periods[0]),
@@ -54,20 +50,27 @@ fn traffic(context: &Context<'_>, service: &Name) -> Vec<Observation> {
             ratio(load.requests, after.total.requests).max(ratio(load.time, after.total.time));
         // A proxy, or the only client, carries every surge without being its cause.
         let was_dominant = ratio(rates[0], total[0]) > 0.8;
-        let is_surge =
-            relative >= MIN_GROWTH && share >= MIN_SHARE && !was_dominant && amplification < 1.5;
+        let is_surge = relative >= MIN_GROWTH
+            && share >= MIN_SHARE
+            && !was_dominant
+            && amplification < MIN_RISE;
         // A client that only has a new identity, as when its key cannot be checked, adds no requests.
         let is_additional = total[1] - total[0] >= (rates[1] - rates[0]) / 4.0;
-        let score = 3.0 + relative.ln();
-        let (kind, score) = match group.0 {
-            Tag::Client if is_surge && is_additional => (GreedyClient, score),
-            Tag::Other if is_surge && outside >= 1.5 => (GreedyClient, score),
-            Tag::Sku if is_surge => (HotSku, score),
-            Tag::Feature if is_surge => (ExpensiveFeature, score),
-            Tag::Version if rates[0] == 0.0 => (Deployment, DEPLOYMENT_PRIOR),
+        let kind = match group.0 {
+            Tag::Client if is_surge && is_additional => GreedyClient,
+            Tag::Other if is_surge && outside >= MIN_RISE => GreedyClient,
+            Tag::Sku if is_surge => HotSku,
+            Tag::Feature if is_surge => ExpensiveFeature,
+            Tag::Version if rates[0] == 0.0 => Deployment,
             _ => continue,
         };
-        found.push(observation(service, Some(group), kind, rates, score));
+        let seen = observation(service, Some(group), kind, rates);
+        // Most deployments before an incident are unrelated, so a new version alone is no label.
+        found.push(if kind == Deployment {
+            seen.changed(0.0)
+        } else {
+            seen.label(0.0)
+        });
     }
     found
 }
@@ -77,7 +80,6 @@ fn observation(
     group: Option<&(Tag, Name)>,
     kind: CauseKind,
     rates: [f64; 2],
-    score: f64,
 ) -> Observation {
     let [old, new] = rates.map(number);
     let (with, filter) = group.map_or_else(Default::default, |(tag, value)| {
@@ -85,20 +87,12 @@ fn observation(
         let filter = format!(" && .{key} = {}", Name::from(value).quoted());
         (format!(" with {key} {value}"), filter)
     });
+    let text = format!("Requests to {service}{with}: {old} per second before, {new} after.");
+    let query = traceql(service, &format!("kind = server{filter}")) + " | rate()";
     Observation {
-        step: RunbookStep::Scope,
-        source: Source::Traces,
-        service: service.clone(),
-        kind,
         subject: group.map(|(_, value)| value.clone()).unwrap_or_default(),
-        evidence: Evidence {
-            text: format!("Requests to {service}{with}: {old} per second before, {new} after."),
-            query: traceql(service, &format!("kind = server{filter}")) + " | rate()",
-            score,
-        },
         measure: Some(Measure::Requests(service.clone(), group.cloned())),
-        certainty: 1.0,
-        is_independent: false,
+        ..Observation::new(service, kind, text, query)
     }
 }
 
@@ -130,7 +124,12 @@ pub(super) fn describe(context: &Context<'_>) -> Option<(String, Evidence)> {
     let endpoint = question.endpoint.as_ref()?;
     let ([old, new], name) = (window.latencies(endpoint, question), &*endpoint.name);
     let slow = percent(ratio(new.slower_than(2.0 * old.p95()), new.admitted()));
-    let mut affected = format!("{slow} of {name} take more than twice the usual p95.");
+    let what = if window.is_queue(endpoint) {
+        "waits in the queue"
+    } else {
+        "requests to"
+    };
+    let mut affected = format!("{slow} of the {what} {name} take more than twice the usual p95.");
     for tag in Tag::ALL {
         if let Some(value) = slow_group(context, tag) {
             affected += &format!(" The slow requests have {} {value}.", tag.attribute());
@@ -139,6 +138,9 @@ pub(super) fn describe(context: &Context<'_>) -> Option<(String, Evidence)> {
     let p95 =
         |buckets: String| format!("histogram_quantile(0.95, sum by (le) (rate({buckets}[1m])))");
     let query = match name.split_once(' ') {
+        _ if !context.is_stanchion(&endpoint.service) && window.is_queue(endpoint) => {
+            traceql(&endpoint.service, "kind = consumer") + " | rate()"
+        }
         _ if !context.is_stanchion(&endpoint.service) => {
             let name = format!("name = {}", endpoint.name.quoted());
             traceql(&endpoint.service, &name) + " | quantile_over_time(duration, .95)"
@@ -155,6 +157,13 @@ pub(super) fn describe(context: &Context<'_>) -> Option<(String, Evidence)> {
             .map(|it| millis(it.quantile(quantile)))
             .join(" to ")
     });
-    let (text, score) = (format!("Median {median}, p95 {p95}, p99 {p99}."), 0.0);
-    Some((affected, Evidence { text, query, score }))
+    let (text, is_change) = (format!("Median {median}, p95 {p95}, p99 {p99}."), false);
+    Some((
+        affected,
+        Evidence {
+            text,
+            query,
+            is_change,
+        },
+    ))
 }

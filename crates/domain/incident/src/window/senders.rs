@@ -35,8 +35,7 @@ pub(super) struct Senders {
 impl Senders {
     pub(super) fn add(&mut self, request: &Span) {
         let Some(now) = self.now else { return };
-        let instance = request.tags.iter().find(|(tag, _)| *tag == Tag::Instance);
-        let instance = instance.map(|(_, name)| name.clone());
+        let instance = request.tag(Tag::Instance).cloned();
         let key = (request.operation.service.clone(), instance);
         if self.by_name.len() < MAX_SENDERS || self.by_name.contains_key(&key) {
             let sender = self.by_name.entry(key).or_default();

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::{SLOT, floor, within};
+use crate::secrets::{REMOVED, without_secrets};
 use crate::{Defect, LogLine, Micros, Name, Period};
 
 /// Number of words that identify a line.
@@ -15,9 +16,9 @@ const WILDCARD: &str = "<*>";
 pub(crate) struct Template {
     pub(crate) service: Name,
     /// Start of the first line, without words that contain digits.
-    pub(crate) text: Name,
+    text: Name,
     /// Newest line.
-    pub(crate) example: Name,
+    example: Name,
     pub(crate) is_error: bool,
     counts: BTreeMap<Micros, f32>,
 }
@@ -29,9 +30,20 @@ impl Template {
             .sum()
     }
 
+    /// Returns the constant words, for readers.
+    pub(crate) fn pattern(&self) -> Name {
+        without_secrets(&self.text.replace(WILDCARD, REMOVED))
+    }
+
+    /// Returns the newest line, for readers.
+    pub(crate) fn example(&self) -> Name {
+        without_secrets(&self.example)
+    }
+
     /// Returns a LogQL query for the longest constant part.
     pub(crate) fn query(&self) -> String {
-        let constant = self.text.split(WILDCARD).max_by_key(|part| part.len());
+        let pattern = self.pattern();
+        let constant = pattern.split(REMOVED).max_by_key(|part| part.len());
         format!(
             "{{service_name={}}} |= {}",
             self.service.quoted(),
@@ -124,7 +136,9 @@ fn words(text: &str) -> Vec<&str> {
         word.rsplit_once('#')
             .is_some_and(|(class, line)| class.contains('.') && line.parse::<u16>().is_ok())
     };
-    let words = text.split_whitespace().take(MAX_WORDS);
+    // Fields and exceptions follow the message in parentheses.
+    let message = text.split_once(" (").map_or(text, |(message, _)| message);
+    let words = message.split_whitespace().take(MAX_WORDS);
     if let Some(location) = words.clone().find(is_location) {
         return vec![location];
     }

@@ -8,10 +8,12 @@ use std::hash::BuildHasher as _;
 use foldhash::quality::FixedState;
 use foldhash::{HashMap, HashSet};
 
-use crate::{Defect, LogLine, Micros, Operation, Outcome, Period, SECOND, Span};
+use crate::{Defect, LogLine, Micros, Name, Operation, Outcome, Period, SECOND, Span};
 
 /// Largest number of spans, and of log lines, in a trace.
 const MAX_ITEMS: usize = 1_024;
+/// Number of log lines of a trace whose text is kept. Twice as many are kept for errors.
+const MAX_TEXTS: usize = 8;
 /// Memory of a trace without its items, including its entry in the table.
 const TRACE_BYTES: usize = 160;
 /// Number of ids in each of the two generations of dropped traces.
@@ -20,13 +22,22 @@ const DROPPED_IDS: usize = 57_000;
 #[derive(Clone, Debug)]
 pub(crate) struct Trace {
     pub(crate) spans: Vec<Span>,
-    /// Span, time and template of each log line.
-    pub(crate) logs: Vec<(u64, Micros, u32)>,
+    pub(crate) logs: Vec<TraceLine>,
     /// Factor for the weights of the spans, which accounts for dropped traces.
     pub(crate) weight: f64,
     /// Latest time of an item.
     pub(crate) end: Micros,
     bytes: usize,
+}
+
+/// A log line of a trace.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct TraceLine {
+    pub(crate) span: u64,
+    pub(crate) at: Micros,
+    pub(crate) template: u32,
+    /// Message as it was received; `None` beyond [`MAX_TEXTS`].
+    pub(crate) text: Option<Name>,
 }
 
 impl Trace {
@@ -98,15 +109,15 @@ impl Traces {
         traces.into_iter().map(|(_, trace)| trace).collect()
     }
 
-    pub(super) fn contains(&self, key: u128, span: &Span) -> bool {
-        self.by_id
-            .get(&key)
-            .is_some_and(|trace| trace.spans.iter().any(|known| known.id == span.id))
+    /// Lists the spans of a trace that have arrived.
+    pub(super) fn spans(&self, key: u128) -> &[Span] {
+        self.by_id.get(&key).map_or(&[], |trace| &trace.spans)
     }
 
     pub(super) fn add_span(&mut self, key: u128, span: Span) -> Result<(), Defect> {
         let tags: usize = span.tags.iter().map(|(_, value)| 48 + value.len()).sum();
         let names = 16 + span.operation.name.len() + span.operation.service.len();
+        let names = names + span.publisher.as_ref().map_or(0, |it| 64 + it.queue.len());
         self.update(
             key,
             span.end(),
@@ -116,9 +127,19 @@ impl Traces {
     }
 
     pub(super) fn add_log(&mut self, line: &LogLine, template: u32) -> Result<(), Defect> {
-        let event = (line.span, line.at, template);
+        let earlier = self.by_id.get(&line.trace).into_iter();
+        let texts = (earlier.flat_map(|it| &it.logs)).filter(|it| it.text.is_some());
+        let has_room = texts.count() < MAX_TEXTS << u8::from(line.is_error);
+        let text = has_room.then(|| line.text.clone());
+        let bytes = size_of::<TraceLine>() * 5 / 4 + text.as_ref().map_or(0, |it| 16 + it.len());
+        let event = TraceLine {
+            span: line.span,
+            at: line.at,
+            template,
+            text,
+        };
         // The count of the template includes further lines of a trace, so that they are not lost.
-        self.update(line.trace, line.at, 32, |trace| {
+        self.update(line.trace, line.at, bytes, |trace| {
             push(&mut trace.logs, event)
         })
         .or(Ok(()))

@@ -43,10 +43,12 @@ async fn conforms(url: &str) {
         .filter_map(|(_, incident)| incident)
         .collect();
     assert_eq!(oldest, [incident(4, "new"), incident(3, "old")]);
+    announces_each_event_once(&store, incident(2_000, "")).await;
+}
 
+async fn announces_each_event_once(store: &Store, mut changing: Incident) {
     store.ready().await.unwrap();
     let before = store.newest_change().await.unwrap();
-    let mut changing = incident(2_000, "");
     for kinds in [
         &[Detected, MitigationStarted][..],
         &[],
@@ -57,7 +59,7 @@ async fn conforms(url: &str) {
         for kind in kinds {
             changing.announce(IncidentEvent::new(0, *kind, ""));
         }
-        backend::save(&store, &changing).await.unwrap();
+        backend::save(store, &changing).await.unwrap();
     }
     let announced = store.changes(&before, 9).await.unwrap().unwrap().entries;
     let states: Vec<_> = announced

@@ -21,17 +21,29 @@ fn small_window() -> Window {
 }
 
 #[test]
-fn defects_lower_the_confidence_and_keep_the_cause() {
-    let clean = assert_cause(&incident(slow, |_, _| {}), SlowStatement, "shop");
-    let defects: [Edit<'_>; 4] = [
-        &spans(|span| span.id >= 3, |span| span.start -= 3 * SECOND),
-        &|_, batch| batch.spans.retain(|it| it.id != 3 || it.trace % 5 != 0),
-        &|_, batch| (batch.points, batch.logs) = (Vec::new(), Vec::new()),
-        &spans(|span| span.trace % 4 == 0, |span| span.duration = -1),
+fn defects_are_reported_and_keep_the_cause() {
+    let defects: [(Edit<'_>, _); 4] = [
+        (
+            &spans(|span| span.id >= 3, |span| span.start -= 3 * SECOND),
+            Strength::Unclear,
+        ),
+        (
+            &|_, batch| batch.spans.retain(|it| it.id != 3 || it.trace % 5 != 0),
+            Strength::Unclear,
+        ),
+        (
+            &|_, batch| (batch.points, batch.logs) = (Vec::new(), Vec::new()),
+            Strength::Confirmed,
+        ),
+        (
+            &spans(|span| span.trace % 4 == 0, |span| span.duration = -1),
+            Strength::Confirmed,
+        ),
     ];
-    for defect in defects {
+    for (defect, strength) in defects {
         let incident = incident(slow, defect);
-        assert!(assert_cause(&incident, SlowStatement, "shop") < clean - 0.05);
+        assert_cause(&incident, SlowStatement, "shop");
+        assert_eq!(incident.causes[0].strength, strength);
         assert!(!incident.limitations.is_empty());
     }
 }
@@ -192,7 +204,10 @@ fn a_name_cannot_start_a_markdown_block() {
         ("# cpu", r"* \# cpu"),
         ("12) cpu", r"* 12\) cpu"),
     ] {
-        let incident = incident(slow, metric("shop", name, |at| (at / ONSET) as f64));
+        let incident = incident(slow, |at, batch| {
+            batch.spans.clear();
+            metric("shop", name, |at| (at / ONSET) as f64)(at, batch);
+        });
         assert_contains(&report::markdown(&incident), item);
     }
 }
@@ -224,10 +239,10 @@ fn the_clock_of_a_callee_does_not_move_traces_out_of_the_incident() {
 }
 
 #[test]
-fn queries_keep_combining_marks_and_escape_quotes() {
+fn the_name_of_a_service_cannot_end_the_string_of_a_query() {
     let add = metric("cafe\u{301} \"a\"", "process.cpu.time", |_| 1.0);
     let text = report::plain(&incident(slow, add));
-    assert!(text.contains("job=\"cafe\u{301} \\\"a\\\"\"}"), "{text}");
+    assert_contains(&text, r#"job=~"(.+/)?cafe. .a."}"#);
 }
 
 #[test]

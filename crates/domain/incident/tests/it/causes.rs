@@ -37,7 +37,7 @@ fn each_fault_is_charged_to_the_callee() {
 fn healthy_telemetry_has_no_shift_and_no_cause() {
     let window = window(healthy, |_, _| {});
     assert_eq!(Detector::default().shifts(&window, &(0..END * SECOND)), []);
-    assert!(report::plain(&explain(&window)).contains("Cause: none of these"));
+    assert!(report::plain(&explain(&window)).contains("Cause: none found"));
 }
 
 #[test]
@@ -111,10 +111,14 @@ fn a_gap_is_the_network_only_if_the_metrics_of_the_callee_show_that_it_is_idle()
     for (name, is_sure) in [("process.cpu.utilization", true), ("unknown", false)] {
         let incident = incident(slow_network, metric("shop", name, |_| 0.1));
         let cause = incident.cause.unwrap();
-        assert_eq!(cause.confidence > 0.6, is_sure);
-        assert_eq!(cause.subject.contains("too busy"), !is_sure);
-        assert!(cause.confidence < 0.7, "nothing has measured the network");
-        assert!(cause.kind == NetworkDelay && cause.service_confidence > 0.9);
+        let strength = if is_sure {
+            Strength::Excluded
+        } else {
+            Strength::Located
+        };
+        assert_eq!((cause.kind, cause.strength), (NetworkDelay, strength));
+        assert_eq!(cause.title.contains("busy callee"), !is_sure);
+        assert_eq!(cause.service_confidence_level, ConfidenceLevel::High);
     }
 }
 
@@ -221,10 +225,10 @@ fn a_surge_of_one_group_explains_a_slow_statement_and_a_deployment_does_not() {
 
 #[test]
 fn a_small_rise_across_a_threshold_explains_nothing() {
-    for (after, kind) in [(0.7, SlowStatement), (6.0, CpuLoad)] {
+    for (after, kind) in [(0.6, SlowCode), (6.0, CpuLoad)] {
         let waiting = |at| (at % 3) as f64 / 20.0 + if at < ONSET { 0.35 } else { after };
         let cpu = metric("shop", "threads_waiting_for_cpu", waiting);
-        let incident = incident(slow, cpu);
+        let incident = incident(slow_code, cpu);
         assert_cause(&incident, kind, "shop");
     }
 }
@@ -232,8 +236,11 @@ fn a_small_rise_across_a_threshold_explains_nothing() {
 #[test]
 fn a_small_loss_of_availability_is_significant() {
     let percent = |at| if at < ONSET { 100.0 } else { 98.0 };
-    let incident = incident(healthy, metric("shop", "availability", percent));
-    assert_eq!(incident.candidates[0].kind, Errors);
+    let incident = incident(healthy, |at, batch| {
+        batch.spans.clear();
+        metric("shop", "availability", percent)(at, batch);
+    });
+    assert_cause(&incident, Errors, "shop");
 }
 
 #[test]
@@ -251,9 +258,12 @@ fn evidence_names_the_service_and_one_of_several_instances() {
             .push(point("shop", "hikaricp.connections.pending", at, 1.0));
     };
     let text = report::plain(&incident(slow_code, add));
-    assert_contains(&text, "CPU load in shop: process.cpu on b ");
-    assert_contains(&text, "utilization in shop on b: ");
-    assert_contains(&text, "pending in shop: ");
+    assert_contains(&text, "CPU load in shop: CPU time on b ");
+    assert_contains(
+        &text,
+        "CPU utilization in shop on b: 10 % before, 90 % after.",
+    );
+    assert_contains(&text, "Wait for a connection in shop: ");
     assert_contains(&text, "Requests to ");
 }
 
@@ -266,7 +276,7 @@ fn a_database_outage_is_not_blamed_on_the_clients_whose_keys_cannot_be_checked()
     let unreachable = metric("shop", "database_unreachable", |at| f64::from(at >= ONSET));
     let incident = incident(fault, unreachable);
     assert_cause(&incident, DatabaseDown, "shop");
-    assert!(incident.candidates.iter().all(|it| it.kind != GreedyClient));
+    assert!(!report::plain(&incident).contains("with client.address"));
 }
 
 /// Returns an edit that adds metrics of `shop`, each with its levels before and after the onset.
@@ -279,17 +289,17 @@ fn levels(metrics: &[(&str, f64, f64)]) -> impl Fn(i64, &mut Batch) {
     }
 }
 
-/// Returns the kind of the cause, and whether its confidence is high.
+/// Returns the kind of the cause, and whether it has evidence of its own.
 fn finding(incident: &Incident) -> Option<(CauseKind, bool)> {
     let cause = incident.cause.as_ref()?;
-    Some((cause.kind, cause.confidence > 0.7))
+    Some((cause.kind, cause.strength == Strength::Confirmed))
 }
 
 #[test]
 fn ids_in_span_names_do_not_multiply_the_parts() {
     for (kind, text) in [
         (SpanKind::Internal, "Slow code in shop: render {id} "),
-        (SpanKind::Statement, "Checked values: 39"),
+        (SpanKind::Statement, "Cause: none found"),
     ] {
         let name = |span: &Span| format!("render {}?token=a", span.start).into();
         let rename = |span: &mut Span| (span.kind, span.operation.name) = (kind, name(span));
@@ -301,16 +311,16 @@ fn ids_in_span_names_do_not_multiply_the_parts() {
 #[test]
 fn without_traces_a_resource_needs_a_symptom() {
     for (other, expected) in [
-        (("latency", 0.1, 0.5), Some((CpuLoad, true))),
+        (("latency", 0.1, 0.5), Some((CpuLoad, Strength::Correlated))),
         (("latency", 0.1, 0.1), None),
-        (("error_budget", 0.1, 0.5), Some((CpuLoad, false))),
+        (("error_budget", 0.1, 0.5), Some((CpuLoad, Strength::Weak))),
     ] {
         let edit = |at, batch: &mut Batch| {
             batch.spans.clear();
             levels(&[("process.cpu.utilization", 0.1, 0.7), other])(at, batch);
         };
         let incident = incident(healthy, edit);
-        assert_eq!(finding(&incident), expected);
+        assert_eq!(incident.cause.map(|it| (it.kind, it.strength)), expected);
         assert_eq!(incident.services[0], "shop");
     }
 }

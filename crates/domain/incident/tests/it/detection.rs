@@ -117,7 +117,7 @@ fn a_dead_service_opens_an_incident_also_if_its_caller_has_a_fallback() {
         let incident = Arrivals::of_shop(|_, _| {}, dead).incident(30);
         let text = "The requests in shop fell from 10 per second to none";
         assert_contains(&report::plain(&incident), text);
-        assert_eq!(incident.title.contains(text), has_fallback);
+        assert_eq!(incident.title.contains("despite an error"), has_fallback);
     }
 }
 

@@ -149,30 +149,6 @@ fn traces_of_jaeger_and_tempo_equal_those_of_otlp() {
 }
 
 #[test]
-fn a_callee_in_the_graph_explains_the_latency_of_its_caller() {
-    let latencies = |start: i64, added: i64| {
-        let points = (start..start + 20).flat_map(|n| {
-            [("site", 100), ("search", 50 + n % 8)].map(|(service, usual)| {
-                point(service, "latency", n * 300 + 150, (usual + added) as f64)
-            })
-        });
-        points.collect()
-    };
-    for (caller, first) in [("site", "search"), ("search", "site")] {
-        let recording = Recording::new(Telemetry {
-            batch: latencies(100, 200),
-            baseline: latencies(500, 0),
-            onset: Some(30_000 * SECOND),
-            is_anomalous: false,
-            calls: [caller, "search"]
-                .map(|caller| (caller.into(), "search".into()))
-                .into(),
-        });
-        assert_eq!(explain_recording(&recording.unwrap()).services[0], first);
-    }
-}
-
-#[test]
 fn errors_name_the_file_and_the_reason() {
     let valid = "time,a_cpu\n1,1\n";
     #[rustfmt::skip]

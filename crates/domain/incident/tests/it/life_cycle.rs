@@ -448,7 +448,7 @@ fn the_recovery_does_not_wait_for_the_series_of_a_replaced_instance() {
     };
     server.window.add((0..66).map(load).collect());
     assert_eq!(server.run(26, |it| it.code = 200), Some(Open));
-    assert_contains(&server.report(), "Cause, cpu.utilization");
+    assert_contains(&server.report(), "Not passed. CPU utilization in shop");
     assert_eq!(server.run(100, healthy), Some(Recovered));
 }
 
@@ -474,4 +474,21 @@ fn other_services_cannot_use_all_open_incidents() {
         server.run(26, slow_search);
         assert_contains(&server.report(), "GET /orders in shop");
     }
+}
+
+#[test]
+fn an_alert_finds_a_fault_that_began_before_it() {
+    let mut investigator = investigator(InvestigatorConfig::new("shop"));
+    let window = window(
+        |_| {},
+        |at, batch| {
+            if at >= 30 {
+                *batch = second(at, |request| request.statement = 15);
+            }
+        },
+    );
+    investigator.alert(&window, END * SECOND, &alert("web", 70));
+    let incident = investigator.incidents().next().unwrap();
+    assert_cause(incident, CauseKind::SlowStatement, "shop");
+    assert_eq!(incident.onset.as_micros(), 30 * SECOND);
 }

@@ -13,4 +13,5 @@ mod life_cycle;
 mod otlp;
 mod recordings;
 mod shop;
+mod symptoms;
 mod tap;

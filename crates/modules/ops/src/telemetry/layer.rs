@@ -77,7 +77,7 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for LogLayer {
             line.at,
             trace.unwrap_or_default(),
             line.level <= tracing::Level::WARN,
-            line.message,
+            || line.summary(),
         );
         self.out.send(line.format(self.format));
     }

@@ -38,6 +38,15 @@ impl Line<'_> {
         line.into_bytes()
     }
 
+    /// Returns the message with its fields for the report of an incident, as in `slow request (status=200, duration_ms=312)`.
+    pub(super) fn summary(&self) -> String {
+        let field = |(name, value): &(&str, Value)| format!("{name}={value}");
+        match Vec::from_iter(self.fields.iter().map(field)).join(", ") {
+            fields if fields.is_empty() => self.message.to_owned(),
+            fields => format!("{} ({fields})", self.message),
+        }
+    }
+
     fn text(&self) -> String {
         let mut line = format!("{} {:>5} {}: ", self.at, self.level, self.target);
         line.push_str(&printable(self.message));

@@ -49,7 +49,7 @@ async fn start_prometheus(site: &Site) -> (Running, String) {
         let mut value = 0.0;
         for step in 0..=60 {
             value += 30.0 * values[usize::from(step > 40)];
-            writeln!(text, "{name}{{{labels}}} {value} {}", START + 30 * step).unwrap();
+            writeln!(text, "{name}{{{labels}}} {value} {}", START + 30 * step).expect("a string");
         }
     }
     site.write("metrics.txt", text + "# EOF\n");
@@ -127,10 +127,14 @@ async fn metrics_are_read_from_prometheus() {
     let line = format!("investigate --json --prometheus {url} --since 30m --until {end}");
     let investigate = || site.command(&[]).args(line.split(' '));
     let output = succeed(investigate()).await;
-    assert_contains(&output, r#""cause":{"kind":"cpu-load","service":"orders""#);
-    assert_contains(&output, "0.01 before, 0.4 after");
+    assert_contains(
+        &output,
+        r#""cause":{"kind":"cpu-load","title":"CPU load","service":"orders""#,
+    );
+    assert_contains(&output, "10 ms before, 400 ms after");
     assert_contains(&output, "irate(stanchion_cache_reads_total{");
-    assert_lacks(&output, "kubelet");
+    // The job of the containers is no service. Queries contain it with escaped quotes.
+    assert_lacks(&output, r#""kubelet""#);
 
     let rows = (0..60).map(|n| format!("{},{}\n", START + 30 * n, 1 + n / 41 * 90));
     site.write("a.csv", format!("time,db_cpu\n{}", String::from_iter(rows)));

@@ -14,7 +14,7 @@ const MAX_BYTES: usize = 48;
 #[rustfmt::skip]
 const IGNORED: &[&str] = &[
     "http.", "url.", "net.", "network.", "server.", "client.", "peer.", "rpc.", "db.", "error", "exception.", "code.", "thread.",
-    "express.", "messaging.message.", "messaging.kafka.", "otel.", "telemetry.", "process.", "os.", "host.", "container.id",
+    "express.", "user_agent.", "messaging.message.", "messaging.kafka.", "otel.", "telemetry.", "process.", "os.", "host.", "container.id",
     "service.", "stanchion.", "feature_flag.key",
 ];
 const KEPT: &[&str] = &["db.name", "db.namespace", "host.name"];
@@ -73,7 +73,7 @@ fn is_private(key: &str) -> bool {
             .any(|word| lower.contains(word))
 }
 
-fn first<'a>(attributes: &'a [KeyValue], keys: &[&str]) -> Option<&'a str> {
+pub(super) fn first<'a>(attributes: &'a [KeyValue], keys: &[&str]) -> Option<&'a str> {
     keys.iter().find_map(|key| text(attributes, key))
 }
 

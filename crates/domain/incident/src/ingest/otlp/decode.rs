@@ -1,12 +1,14 @@
 //! Converts OTLP messages by the semantic conventions of OpenTelemetry.
 
-use super::attributes::{call, comparable, scalar, statement, text, value};
+use super::attributes::{call, comparable, first, scalar, statement, text, value};
 use super::messages::{self, *};
 use super::{REJECTED, WAIT, WEIGHT};
-use crate::conventions::{Quantity, scale};
+use crate::conventions::{Quantity, SERVICE_GRAPH, scale};
+use crate::secrets::without_secrets;
 use crate::statistics::ratio;
 use crate::{
-    Batch, LogLine, Micros, Name, Operation, Outcome, Point, SeriesKey, Span, SpanKind, Tag, Value,
+    Batch, LogLine, Micros, Name, Operation, Outcome, Point, Publisher, SeriesKey, Span, SpanKind,
+    Tag, Value,
 };
 
 /// Names of the spans in which common database clients wait for a connection.
@@ -16,6 +18,12 @@ const POOL_SPANS: [&str; 5] = [
     "pool.acquire",
     "connect",
     "HikariDataSource.getConnection",
+];
+
+/// Commands of Redis and SQS that wait for a message.
+#[rustfmt::skip]
+const BLOCKING_READS: [&str; 11] = [
+    "BRPOP", "BLPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP", "XREAD", "XREADGROUP", "ReceiveMessage",
 ];
 
 pub(super) fn add(request: &JsonRequest, batch: &mut Batch) {
@@ -75,7 +83,8 @@ impl Process {
             (_, Some("pool")) => SpanKind::PoolWait,
             (_, Some("queue")) => SpanKind::QueueWait,
             (_, Some("job")) => SpanKind::JobWait,
-            (KIND_CONSUMER, _) if is_receive(span) => SpanKind::Internal,
+            (_, Some("idle")) => SpanKind::Idle,
+            _ if is_blocking_read(span) => SpanKind::Idle,
             (KIND_SERVER | KIND_CONSUMER, _) => SpanKind::Request,
             _ if POOL_SPANS.contains(&&*span.name) && (is_database || span.name != "connect") => {
                 SpanKind::PoolWait
@@ -91,6 +100,16 @@ impl Process {
             SpanKind::Request => endpoint_name(span),
             _ => span.name.as_str().into(),
         };
+        let status = error_status(attributes);
+        let outcome = outcome(span, kind, status.as_deref());
+        let mut tags = self.tags(kind, attributes);
+        if outcome != Outcome::Success {
+            tags.extend(status.map(|status| (Tag::Status, status.into())));
+            tags.extend(error_message(span).map(|message| (Tag::Message, message)));
+        }
+        tags.shrink_to_fit();
+        let is_consumer = (span.kind == KIND_CONSUMER && kind == SpanKind::Request)
+            || (kind == SpanKind::Idle && !span.links.is_empty());
         Span {
             trace: u128::from_be_bytes(id(&span.trace_id)),
             id: u64::from_be_bytes(id(&span.span_id)),
@@ -102,13 +121,10 @@ impl Process {
             kind,
             start: micros(span.start_time_unix_nano),
             duration: micros(span.end_time_unix_nano) - micros(span.start_time_unix_nano),
-            outcome: match &span.status {
-                _ if has(REJECTED) => Outcome::Rejection,
-                Some(SpanStatus { code: STATUS_ERROR }) => Outcome::Failure,
-                _ => Outcome::Success,
-            },
+            outcome,
             weight: weight(attributes),
-            tags: self.tags(kind, attributes),
+            tags,
+            publisher: is_consumer.then(|| Box::new(publisher(span))),
         }
     }
 
@@ -122,18 +138,14 @@ impl Process {
             }
             tags.extend_from_slice(&self.others);
         }
-        if kind == SpanKind::Dependency {
-            let keys = [Tag::Status.attribute(), "http.status_code"];
-            let status = keys.iter().find_map(|key| scalar(value(attributes, key)?));
-            let status = status.filter(|status| status.starts_with(['4', '5']));
-            tags.extend(status.map(|status| (Tag::Status, status.into())));
-        }
         tags.extend(comparable(attributes, Tag::Other));
-        tags.shrink_to_fit();
         tags
     }
 
     fn series(&self, metric: &Name, attributes: &[KeyValue]) -> SeriesKey {
+        if let Some(key) = graph_series(metric, attributes) {
+            return key;
+        }
         SeriesKey {
             service: self.service.clone(),
             metric: metric.clone(),
@@ -201,23 +213,135 @@ impl Process {
             trace: u128::from_be_bytes(id(&record.trace_id)),
             span: u64::from_be_bytes(id(&record.span_id)),
             is_error: record.severity_number >= SEVERITY_WARN,
-            text: record
-                .body
-                .as_ref()
-                .and_then(|body| body.string_value.as_deref())
-                .unwrap_or_default()
-                .into(),
+            text: log_text(record),
             weight: weight(&record.attributes),
         }
     }
 }
 
-/// Whether a consumer span is the wait for a message, which is long while the queue is idle.
-fn is_receive(span: &messages::Span) -> bool {
-    let keys = ["messaging.operation.type", "messaging.operation"];
-    match keys.iter().find_map(|key| text(&span.attributes, key)) {
-        Some(operation) => operation == "receive",
-        None => span.name.split(' ').any(|word| word == "receive"),
+/// Files a metric of the service graph under the service that it describes, instead of the collector that has sent it.
+fn graph_series(metric: &str, attributes: &[KeyValue]) -> Option<SeriesKey> {
+    let ending = metric.strip_prefix(SERVICE_GRAPH.strip_suffix("_total")?)?;
+    let (client, server) = (text(attributes, "client")?, text(attributes, "server")?);
+    let (service, metric, other) = match ending {
+        "" | "_total" => (client, SERVICE_GRAPH, server),
+        "_failed" | "_failed_total" => (server, "failures_per_second", client),
+        "_server" | "_server_seconds" => (server, "latency_seconds", client),
+        _ => return None,
+    };
+    Some(SeriesKey {
+        service: service.into(),
+        metric: metric.into(),
+        labels: other.into(),
+        // An edge can have several series, such as one for its failed calls.
+        instance: labels(attributes),
+    })
+}
+
+/// Whether a span is the wait for a message, which is long while the queue is idle.
+fn is_blocking_read(span: &messages::Span) -> bool {
+    let get = |keys: &[&str]| first(&span.attributes, keys);
+    if let Some(operation) = get(&["messaging.operation.type", "messaging.operation"]) {
+        return operation == "receive";
+    }
+    let command = get(&[
+        "db.operation.name",
+        "db.operation",
+        "db.statement",
+        "db.query.text",
+    ]);
+    let verb = command.and_then(|it| it.split(' ').next());
+    let is_read = |word: &str| match span.kind {
+        KIND_SERVER => false,
+        KIND_CONSUMER if word == "receive" => true,
+        _ => (BLOCKING_READS.iter()).any(|it| it.eq_ignore_ascii_case(word)),
+    };
+    span.name.split([' ', '.', '-']).chain(verb).any(is_read)
+}
+
+fn publisher(consumer: &messages::Span) -> Publisher {
+    let (trace, span) = match consumer.links.first() {
+        Some(link) => (&link.trace_id, &link.span_id),
+        None => (&consumer.trace_id, &consumer.parent_span_id),
+    };
+    let keys = ["messaging.destination.name", "messaging.destination"];
+    let words = consumer.name.split(' ').filter(|word| *word != "process");
+    let queue = match first(&consumer.attributes, &keys) {
+        Some(queue) => queue.to_owned(),
+        None => Vec::from_iter(words).join(" "),
+    };
+    Publisher {
+        trace: u128::from_be_bytes(id(trace)),
+        span: u64::from_be_bytes(id(span)),
+        queue: queue.into(),
+    }
+}
+
+/// Returns the HTTP status of a span if it is 4xx or 5xx.
+fn error_status(attributes: &[KeyValue]) -> Option<String> {
+    let keys = [Tag::Status.attribute(), "http.status_code"];
+    let status = keys.iter().find_map(|key| scalar(value(attributes, key)?));
+    status.filter(|status| status.starts_with(['4', '5']))
+}
+
+fn outcome(span: &messages::Span, kind: SpanKind, status: Option<&str>) -> Outcome {
+    let is_error = (span.status.as_ref()).is_some_and(|it| it.code == STATUS_ERROR);
+    let has_exception = (span.events.iter()).any(|it| exception(&it.attributes).is_some());
+    let grpc_status = value(&span.attributes, "rpc.grpc.status_code").and_then(scalar);
+    match status {
+        _ if text(&span.attributes, REJECTED).is_some() => Outcome::Rejection,
+        _ if is_error => Outcome::Failure,
+        Some(status) if status.starts_with('5') => Outcome::Failure,
+        _ if kind != SpanKind::Request && has_exception => Outcome::Failure,
+        _ if kind != SpanKind::Request => Outcome::Success,
+        // By the conventions, a server does not mark the errors of its clients.
+        Some(_) => Outcome::ClientError,
+        None if grpc_status.is_some_and(|code| code != "0") => Outcome::ClientError,
+        None if has_exception => Outcome::HiddenError,
+        None => Outcome::Success,
+    }
+}
+
+/// Returns the type and the message of an exception. Its stack trace is not kept.
+fn exception(attributes: &[KeyValue]) -> Option<String> {
+    let get = |key| text(attributes, key).filter(|it| !it.is_empty());
+    let kind = get("exception.type").filter(|it| it.parse::<i64>().is_err());
+    match (kind, get(Tag::Message.attribute())) {
+        (Some(kind), Some(message)) if !message.starts_with(kind) => {
+            Some(format!("{kind}: {message}"))
+        }
+        (kind, message) => message.or(kind).map(str::to_owned),
+    }
+}
+
+fn error_message(span: &messages::Span) -> Option<Name> {
+    let status = span.status.as_ref().map_or("", |it| &it.message);
+    let events = span.events.iter().rev().map(|it| &it.attributes);
+    let exception = events
+        .chain([&span.attributes])
+        .find_map(|it| exception(it));
+    let kind = text(&span.attributes, "error.type").filter(|it| it.parse::<u16>().is_err());
+    let message = with_exception(status, exception).or(kind.map(str::to_owned));
+    Some(without_secrets(&message?))
+}
+
+fn log_text(record: &LogRecord) -> Name {
+    let body = record
+        .body
+        .as_ref()
+        .and_then(|it| it.string_value.as_deref());
+    let text = with_exception(body.unwrap_or_default(), exception(&record.attributes));
+    text.unwrap_or_default().into()
+}
+
+/// Joins a message and an exception, unless one contains the other.
+fn with_exception(message: &str, exception: Option<String>) -> Option<String> {
+    match exception {
+        Some(exception) if exception.contains(message) => Some(exception),
+        Some(exception) if !message.contains(&exception) => {
+            Some(format!("{message} ({exception})"))
+        }
+        _ => (!message.is_empty()).then(|| message.to_owned()),
     }
 }
 

@@ -76,6 +76,7 @@ fn span(span: &Span) -> messages::Span {
         SpanKind::PoolWait => (KIND_INTERNAL, Some((WAIT, "pool"))),
         SpanKind::QueueWait => (KIND_INTERNAL, Some((WAIT, "queue"))),
         SpanKind::JobWait => (KIND_INTERNAL, Some((WAIT, "job"))),
+        SpanKind::Idle => (KIND_INTERNAL, Some((WAIT, "idle"))),
     };
     let tags = span.tags.iter().map(|(tag, value)| tag.pair(value));
     let rejected = (span.outcome == Outcome::Rejection).then_some((REJECTED, "true"));
@@ -88,7 +89,11 @@ fn span(span: &Span) -> messages::Span {
         start_time_unix_nano: nanos(span.start),
         end_time_unix_nano: nanos(span.end()),
         attributes: attributes(tags.chain(role).chain(rejected), span.weight),
-        status: (span.outcome != Outcome::Success).then_some(SpanStatus { code: STATUS_ERROR }),
+        status: (span.outcome != Outcome::Success).then(|| SpanStatus {
+            code: STATUS_ERROR,
+            message: String::new(),
+        }),
+        ..messages::Span::default()
     }
 }
 

@@ -39,6 +39,15 @@ pub(super) struct Span {
     references: Vec<Reference>,
     #[serde(default, deserialize_with = "nullable")]
     tags: Vec<Tag>,
+    #[serde(default, deserialize_with = "nullable")]
+    logs: Vec<Log>,
+}
+
+/// An event of a span.
+#[derive(Deserialize)]
+struct Log {
+    #[serde(default, deserialize_with = "nullable")]
+    fields: Vec<Tag>,
 }
 
 #[derive(Deserialize)]
@@ -96,6 +105,15 @@ impl Span {
             || tag("otel.status_code").is_some_and(|code| code == "ERROR");
         let references = self.references.iter().filter(|it| it.trace == self.trace);
         let parent = references.min_by_key(|it| it.kind != "CHILD_OF");
+        let links = (self.references.iter()).filter(|it| it.kind != "CHILD_OF");
+        let links = links.map(|it| Link {
+            trace_id: id(&it.trace, 16),
+            span_id: id(&it.span, 8),
+        });
+        let message = tag("otel.status_description").and_then(Value::as_str);
+        let events = self.logs.into_iter().map(|log| Event {
+            attributes: attributes(log.fields),
+        });
         let end = self.start_time.saturating_add(self.duration);
         messages::Span {
             trace_id: id(&self.trace, 16),
@@ -105,7 +123,12 @@ impl Span {
             kind,
             start_time_unix_nano: self.start_time.saturating_mul(1_000),
             end_time_unix_nano: end.saturating_mul(1_000),
-            status: has_failed.then_some(SpanStatus { code: STATUS_ERROR }),
+            status: has_failed.then(|| SpanStatus {
+                code: STATUS_ERROR,
+                message: message.unwrap_or_default().to_owned(),
+            }),
+            events: events.collect(),
+            links: links.collect(),
             attributes: attributes(self.tags),
         }
     }

@@ -65,9 +65,19 @@ messages! {
         #[prost(fixed64, tag = 7)] #[serde(deserialize_with = "number")] start_time_unix_nano: u64,
         #[prost(fixed64, tag = 8)] #[serde(deserialize_with = "number")] end_time_unix_nano: u64,
         #[prost(message, repeated, tag = 9)] #[serde(deserialize_with = "nullable")] attributes: Vec<KeyValue>,
+        #[prost(message, repeated, tag = 11)] #[serde(deserialize_with = "nullable")] events: Vec<Event>,
+        #[prost(message, repeated, tag = 13)] #[serde(deserialize_with = "nullable")] links: Vec<Link>,
         #[prost(message, optional, tag = 15)] status: Option<SpanStatus>,
     }
-    SpanStatus { #[prost(int32, tag = 3)] #[serde(deserialize_with = "enumeration")] code: i32, }
+    Event { #[prost(message, repeated, tag = 3)] #[serde(deserialize_with = "nullable")] attributes: Vec<KeyValue>, }
+    Link {
+        #[prost(bytes = "vec", tag = 1)] #[serde(deserialize_with = "hex")] trace_id: Vec<u8>,
+        #[prost(bytes = "vec", tag = 2)] #[serde(deserialize_with = "hex")] span_id: Vec<u8>,
+    }
+    SpanStatus {
+        #[prost(string, tag = 2)] #[serde(deserialize_with = "nullable")] message: String,
+        #[prost(int32, tag = 3)] #[serde(deserialize_with = "enumeration")] code: i32,
+    }
 
     MetricsRequest { #[prost(message, repeated, tag = 1)] #[serde(deserialize_with = "nullable")] resources: Vec<ResourceMetrics>, }
     ResourceMetrics {

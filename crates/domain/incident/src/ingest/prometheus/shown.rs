@@ -1,6 +1,6 @@
 //! The queries that a report shows for its metrics.
 
-use super::GRAPH_REQUESTS;
+use crate::conventions::SERVICE_GRAPH;
 use crate::signals::Signal;
 use crate::{Name, SeriesKey, Value, Window};
 
@@ -13,9 +13,9 @@ impl Window {
         if let Some(signal) = Signal::named(&key.metric) {
             return signal.promql();
         }
-        if &*key.metric == GRAPH_REQUESTS {
+        if &*key.metric == SERVICE_GRAPH {
             let (client, server) = (key.service.quoted(), key.labels.quoted());
-            return format!("sum(rate({GRAPH_REQUESTS}{{client={client},server={server}}}[5m]))");
+            return format!("sum(rate({SERVICE_GRAPH}{{client={client},server={server}}}[5m]))");
         }
         // Prometheus appends the unit and the type. It usually replaces dots with underscores, and a dot in a pattern matches both.
         let name = key

@@ -1,0 +1,481 @@
+//! The time budget: splits the requests before and after the onset into the parts of their critical paths, and finds the parts with
+//! a lasting symptom.
+
+use foldhash::{HashMap, HashSet};
+
+use super::critical_path::{Segment, Tree};
+use super::lasting::{MIN_SEARCHED_LIKELIHOOD, Rise, Sample, rise};
+use crate::detect::{FAILURE_COST, MIN_CLIENT_ERRORS, MIN_ERRORS, MIN_RISE};
+use crate::statistics::{Share, median, ratio, weighted_quantile};
+use crate::window::Trace;
+use crate::{Micros, Name, Operation, Outcome, Period, Question, Span, SpanKind, Tag, Window};
+
+/// Smallest increase that makes one call slow, in microseconds.
+const MIN_SLOWDOWN: f64 = 2_000.0;
+/// Smallest increase of the calls per request.
+const MIN_CALLS: f64 = 0.25;
+/// Added time that a user notices in the fastest and in the slowest requests, in microseconds. Between them, it is half the duration.
+pub(super) const NOTICEABLE: [f64; 2] = [20_000.0, 100_000.0];
+/// Largest number of parts that are compared, because each comparison visits all requests.
+const MAX_PARTS: usize = 200;
+
+/// Whether a span counts as a request. The second argument says whether it is a root of its trace.
+pub(super) type IsRequest<'a> = &'a dyn Fn(&Span, bool) -> bool;
+
+/// Use of the time in a part.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) enum Role {
+    /// The span itself, without its children.
+    Own,
+    /// Gap between a client span and the server span of its callee.
+    Gap,
+    /// Pause between a failed call and its retry.
+    Pause,
+    /// A failure that starts in this span, with the time that it took.
+    Failed,
+    /// A response with a 4xx status.
+    Refused,
+    /// A failed call without spans of the callee, and without its response.
+    Unreached,
+    /// A call that has failed although the callee succeeded, as after a timeout.
+    Abandoned,
+}
+
+impl Role {
+    pub(super) fn is_failure(self) -> bool {
+        self >= Self::Failed
+    }
+
+    /// Returns the role of a span in which a failure starts.
+    fn of_failure(segment: &Segment<'_>) -> Self {
+        let span = segment.span;
+        // A proxy sends these statuses in place of a callee that is down.
+        let is_response = |status: &Name| !["502", "503", "504"].contains(&&**status);
+        match segment.callee {
+            _ if span.outcome == Outcome::ClientError => Self::Refused,
+            _ if span.kind != SpanKind::Dependency => Self::Failed,
+            _ if span.tag(Tag::Status).is_some_and(is_response) => Self::Failed,
+            Some(_) => Self::Abandoned,
+            None => Self::Unreached,
+        }
+    }
+}
+
+/// A part of the critical path.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Part<'a> {
+    pub(super) operation: &'a Operation,
+    pub(super) kind: SpanKind,
+    pub(super) role: Role,
+    /// Service whose span answers this one.
+    callee: Option<&'a Name>,
+}
+
+/// Use of a part by one request.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Usage {
+    /// Index in [`Phase::requests`].
+    pub(super) request: usize,
+    pub(super) time: f64,
+    /// Duration of the calls, including their children.
+    duration: f64,
+    pub(super) calls: f64,
+    /// Number of calls without an error. Retries are no additional work of the caller.
+    successes: f64,
+}
+
+impl Usage {
+    pub(super) fn per_call(&self) -> f64 {
+        self.time / self.calls
+    }
+}
+
+pub(super) struct Request<'a> {
+    pub(super) span: &'a Span,
+    pub(super) trace: &'a Trace,
+    pub(super) weight: f64,
+    /// Spans in which a failure starts.
+    pub(super) failures: Vec<&'a Span>,
+}
+
+/// Requests of the baseline or of the incident.
+#[derive(Default)]
+pub(super) struct Phase<'a> {
+    parts: HashMap<Part<'a>, Vec<Usage>>,
+    pub(super) requests: Vec<Request<'a>>,
+    weight: f64,
+    pub(super) damaged: Share,
+}
+
+impl<'a> Phase<'a> {
+    /// Collects the requests that end in a period. Their own clocks decide, because those of their callees can differ.
+    fn new(traces: &[&'a Trace], period: &Period, matches: IsRequest<'_>) -> Self {
+        let mut phase = Self::default();
+        let is_request =
+            |span: &Span, is_root| period.contains(&span.end()) && matches(span, is_root);
+        for trace in traces
+            .iter()
+            .filter(|it| it.spans.iter().any(|it| is_request(it, true)))
+        {
+            let tree = Tree::new(trace);
+            let spans = trace.spans.iter().enumerate();
+            for (root, span) in
+                spans.filter(|(index, it)| is_request(it, tree.roots.binary_search(index).is_ok()))
+            {
+                let weight = trace.weight * f64::from(span.weight);
+                phase.damaged.count(tree.is_damaged, 1.0);
+                phase.weight += weight;
+                phase.requests.push(Request {
+                    span,
+                    trace,
+                    weight,
+                    failures: Vec::new(),
+                });
+                tree.segments(root).iter().for_each(|it| phase.add(it));
+            }
+        }
+        phase
+    }
+
+    fn add(&mut self, segment: &Segment<'a>) {
+        let (span, request) = (segment.span, self.requests.len() - 1);
+        let mut add = |role, time, duration| {
+            let part = Part {
+                operation: &span.operation,
+                kind: span.kind,
+                role,
+                callee: segment.callee.map(|callee| &callee.operation.service),
+            };
+            let usages = self.parts.entry(part).or_default();
+            let earlier = usages.pop_if(|it| it.request == request);
+            let mut usage = earlier.unwrap_or_default();
+            usage.request = request;
+            usage.time += time;
+            usage.duration += duration;
+            usage.calls += 1.0;
+            usage.successes += f64::from(role == Role::Pause || !span.has_error());
+            usages.push(usage);
+        };
+        let duration = span.duration as f64;
+        if segment.callee.is_some() {
+            add(Role::Gap, segment.time, duration);
+        } else if !segment.is_first_failure && span.kind != SpanKind::Idle {
+            add(Role::Own, segment.time, duration);
+        }
+        if segment.is_first_failure {
+            let time = if segment.callee.is_some() {
+                0.0
+            } else {
+                segment.time
+            };
+            add(Role::of_failure(segment), time, duration);
+            self.requests[request].failures.push(span);
+        }
+        if segment.pause > 0.0 {
+            add(Role::Pause, segment.pause, segment.pause);
+        }
+    }
+
+    pub(super) fn usages(&self, part: &Part<'a>) -> &[Usage] {
+        self.parts.get(part).map_or(&[], Vec::as_slice)
+    }
+
+    /// Lists the parts with their uses.
+    pub(super) fn parts(&self) -> impl Iterator<Item = (&Part<'a>, &Vec<Usage>)> {
+        self.parts.iter()
+    }
+
+    /// Returns the sum of a quantity in a part, divided by the number of all requests.
+    pub(super) fn mean(&self, part: &Part<'a>, quantity: impl Fn(&Usage) -> f64) -> f64 {
+        let weighted = |it: &Usage| self.requests[it.request].weight * quantity(it);
+        ratio(self.usages(part).iter().map(weighted).sum(), self.weight)
+    }
+
+    fn sample(&self, request: usize, value: f64) -> Sample {
+        let Request { span, weight, .. } = self.requests[request];
+        let at = span.end();
+        Sample { at, value, weight }
+    }
+
+    /// Samples the requests that use a part.
+    fn of_users(&self, part: &Part<'a>, quantity: impl Fn(&Usage) -> f64) -> Vec<Sample> {
+        let usages = self.usages(part).iter();
+        usages
+            .map(|it| self.sample(it.request, quantity(it)))
+            .collect()
+    }
+
+    /// Samples some requests. Those that do not use the part have the value 0.
+    fn of_peers(
+        &self,
+        peers: &[usize],
+        part: &Part<'a>,
+        quantity: fn(&Usage) -> f64,
+    ) -> Vec<Sample> {
+        let mut usages = self.usages(part).iter().peekable();
+        let sample = |request: &usize| {
+            while usages.next_if(|it| it.request < *request).is_some() {}
+            let usage = usages.next_if(|it| it.request == *request);
+            self.sample(*request, usage.map_or(0.0, quantity))
+        };
+        peers.iter().map(sample).collect()
+    }
+
+    fn durations(&self, requests: &[usize]) -> Vec<Sample> {
+        let sample = |it: &usize| self.sample(*it, self.requests[*it].span.duration as f64);
+        requests.iter().map(sample).collect()
+    }
+}
+
+/// Returns the mean time of an operation on the critical path of a request, in milliseconds.
+pub(super) fn time_per_request(window: &Window, operation: &Operation, period: &Period) -> f64 {
+    let mut traces = window.traces.within(period);
+    traces.retain(|trace| trace.spans.iter().any(|it| it.operation == *operation));
+    let phase = Phase::new(&traces, period, &|it, is_root| {
+        is_root && it.outcome != Outcome::Rejection
+    });
+    let parts = phase.parts.keys().filter(|it| it.operation == operation);
+    parts
+        .map(|part| phase.mean(part, |it| it.time))
+        .sum::<f64>()
+        / 1e3
+}
+
+/// The way in which a part has changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Way {
+    /// Each call takes longer.
+    Slower,
+    /// Requests make more calls.
+    More,
+    /// More requests fail.
+    Failing,
+}
+
+/// A lasting symptom of a part.
+pub(super) struct Change<'a> {
+    pub(super) part: Part<'a>,
+    pub(super) way: Way,
+    /// Duration of a call, calls per request or share of failed requests, in the baseline and in the incident.
+    pub(super) levels: [f64; 2],
+    /// Added time of a request that uses the part, in microseconds. A failure counts as [`FAILURE_COST`].
+    pub(super) delay: f64,
+    /// The same as a mean of all requests.
+    pub(super) harm: f64,
+    pub(super) likelihood: f64,
+    /// Whether the delay is large enough for a user to notice.
+    pub(super) is_noticeable: bool,
+    /// Requests of the incident that could have the symptom, and those that have it, in ascending order.
+    pub(super) peers: Vec<usize>,
+    pub(super) affected: Vec<usize>,
+}
+
+/// Added time of a request in one service, in microseconds.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Split {
+    /// Self time, waits, and gaps before and after the server spans.
+    pub(super) inside: f64,
+    /// Statements and calls.
+    pub(super) outside: f64,
+}
+
+pub(super) struct Budget<'a> {
+    pub(super) phases: [Phase<'a>; 2],
+    /// Lasting symptoms, the most harmful first.
+    pub(super) changes: Vec<Change<'a>>,
+    /// Service that usually answers a client span; `None` if there are several.
+    callees: HashMap<&'a Operation, Option<&'a Name>>,
+}
+
+impl<'a> Budget<'a> {
+    pub(super) fn new(
+        traces: &[&'a Trace],
+        question: &Question,
+        is_request: IsRequest<'_>,
+    ) -> Self {
+        let phases = question
+            .periods()
+            .map(|period| Phase::new(traces, period, is_request));
+        let mut callees = HashMap::default();
+        for part in phases.iter().flat_map(|phase| phase.parts.keys()) {
+            if let Some(callee) = part.callee {
+                let known = callees.entry(part.operation).or_insert(Some(callee));
+                known.take_if(|known| *known != callee);
+            }
+        }
+        let mut parts = Vec::from_iter(phases[1].parts.keys().copied());
+        parts.sort_by_cached_key(|part| {
+            let cost = |it: &Usage| it.time + FAILURE_COST * f64::from(part.role.is_failure());
+            (-phases[1].mean(part, cost) as i64, *part)
+        });
+        let mut budget = Self {
+            phases,
+            changes: Vec::new(),
+            callees,
+        };
+        let parts = parts.into_iter().take(MAX_PARTS);
+        let mut changes = Vec::from_iter(parts.flat_map(|part| budget.changes_of(part)).flatten());
+        changes.retain(|it| !question.is_searched || it.likelihood >= MIN_SEARCHED_LIKELIHOOD);
+        changes.sort_by(|one, other| other.harm.total_cmp(&one.harm));
+        // Everything below an additional call also runs more often. The time of the call includes it.
+        let more = changes
+            .iter()
+            .filter(|it| it.way == Way::More && it.part.role == Role::Gap);
+        let more = more.filter(|it| it.part.callee != Some(&it.part.operation.service));
+        let callees: HashSet<_> = more.filter_map(|it| it.part.callee).collect();
+        changes.retain(|it| it.way != Way::More || !callees.contains(&it.part.operation.service));
+        budget.changes = changes;
+        budget
+    }
+
+    fn changes_of(&self, part: Part<'a>) -> [Option<Change<'a>>; 2] {
+        // The mix of requests varies, so a part is compared among the requests to the endpoints that use it.
+        let [old, new] = &self.phases;
+        let endpoint = |usage: &Usage| &new.requests[usage.request].span.operation;
+        let mut endpoints: HashSet<_> = new.usages(&part).iter().map(endpoint).collect();
+        let peers = |phase: &Phase<'_>, endpoints: &HashSet<&Operation>| {
+            let is_peer = |it: &usize| endpoints.contains(&phase.requests[*it].span.operation);
+            Vec::from_iter((0..phase.requests.len()).filter(is_peer))
+        };
+        let before = peers(old, &endpoints);
+        endpoints = (before.iter().map(|it| &old.requests[*it].span.operation)).collect();
+        let peers = [before, peers(new, &endpoints)];
+        match part.role.is_failure() {
+            true => [self.failing(part, &peers), None],
+            false => [self.slower(part, &peers), self.more(part, &peers)],
+        }
+    }
+
+    fn slower(&self, part: Part<'a>, peers: &[Vec<usize>; 2]) -> Option<Change<'a>> {
+        let [old, new] = &self.phases;
+        let before = match self.untraced_callee(&part) {
+            Some(callee) => {
+                let (role, callee) = (Role::Gap, Some(callee));
+                let traced = Part {
+                    role,
+                    callee,
+                    ..part
+                };
+                old.of_users(&traced, |it| it.duration / it.calls)
+            }
+            None => old.of_users(&part, Usage::per_call),
+        };
+        let rise = rise(
+            &[before, new.of_users(&part, Usage::per_call)],
+            MIN_SLOWDOWN,
+        )?;
+        let calls = ratio(new.mean(&part, |it| it.calls), new.mean(&part, |_| 1.0));
+        let is_slow = |it: &Usage| it.per_call() > rise.usual + rise.excess / 2.0;
+        let mut change = self.change(part, Way::Slower, &rise, calls, peers, is_slow);
+        change.peers = new.usages(&part).iter().map(|it| it.request).collect();
+        Some(change)
+    }
+
+    fn more(&self, part: Part<'a>, peers: &[Vec<usize>; 2]) -> Option<Change<'a>> {
+        if (part.kind == SpanKind::Request && part.role == Role::Own)
+            || self.untraced_callee(&part).is_some()
+        {
+            return None;
+        }
+        let calls = [0, 1].map(|it| self.phases[it].of_peers(&peers[it], &part, |it| it.successes));
+        let more = rise(&calls, MIN_CALLS)?;
+        // A call that only replaces another one, as after a deployment, costs nothing.
+        rise(
+            &[0, 1].map(|it| self.phases[it].durations(&peers[it])),
+            MIN_SLOWDOWN,
+        )?;
+        let usages = self.phases[1].usages(&part).iter();
+        let cost = median(&Vec::from_iter(usages.map(|it| it.duration / it.calls)));
+        let is_more = |it: &Usage| it.successes > MIN_RISE * more.usual;
+        Some(self.change(part, Way::More, &more, cost, peers, is_more))
+    }
+
+    fn failing(&self, part: Part<'a>, peers: &[Vec<usize>; 2]) -> Option<Change<'a>> {
+        let margin = match part.role {
+            Role::Refused => MIN_CLIENT_ERRORS,
+            _ => MIN_ERRORS / 2.0,
+        };
+        let failures = [0, 1].map(|it| self.phases[it].of_peers(&peers[it], &part, |_| 1.0));
+        let rise = rise(&failures, margin).filter(|rise| rise.excess >= margin)?;
+        let usages = self.phases[1].usages(&part).iter();
+        let cost = FAILURE_COST + median(&Vec::from_iter(usages.map(|it| it.time)));
+        Some(self.change(part, Way::Failing, &rise, cost, peers, |_| true))
+    }
+
+    /// `cost` is the time that a request loses if the risen value grows by 1.
+    fn change(
+        &self,
+        part: Part<'a>,
+        way: Way,
+        rise: &Rise,
+        cost: f64,
+        peers: &[Vec<usize>; 2],
+        is_affected: impl Fn(&Usage) -> bool,
+    ) -> Change<'a> {
+        let ([old, new], delay) = (&self.phases, rise.excess * cost);
+        let durations = old.durations(&peers[0]).into_iter();
+        let usual = weighted_quantile(durations.map(|it| (it.value, it.weight)).collect(), 0.5);
+        let affected = new.usages(&part).iter().filter(|it| is_affected(it));
+        Change {
+            part,
+            way,
+            levels: [rise.usual, rise.usual + rise.excess],
+            delay,
+            harm: delay * ratio(rise.weight, new.weight),
+            likelihood: rise.likelihood,
+            is_noticeable: delay >= (usual / 2.0).clamp(NOTICEABLE[0], NOTICEABLE[1]),
+            peers: peers[1].clone(),
+            affected: affected.map(|it| it.request).collect(),
+        }
+    }
+
+    /// Returns the service that a part calls, also if its spans are missing.
+    pub(super) fn callee(&self, part: &Part<'a>) -> Option<&'a Name> {
+        let usual = || *self.callees.get(part.operation)?;
+        part.callee
+            .or_else(|| usual().filter(|_| part.kind == SpanKind::Dependency))
+    }
+
+    /// Returns the callee of a successful call that lacks the usual spans of that callee.
+    pub(super) fn untraced_callee(&self, part: &Part<'a>) -> Option<&'a Name> {
+        self.callee(part).filter(|_| part.role == Role::Own)
+    }
+
+    /// Lists the pairs of caller and callee.
+    pub(super) fn calls(&self) -> impl Iterator<Item = (&'a Name, &'a Name)> {
+        let parts = self.phases.iter().flat_map(|phase| phase.parts.keys());
+        parts.filter_map(|part| Some((&part.operation.service, part.callee?)))
+    }
+
+    /// Returns the harm of all lasting symptoms.
+    pub(super) fn harm(&self) -> f64 {
+        self.changes.iter().map(|change| change.harm).sum()
+    }
+
+    /// Returns the sum of that harm for all requests of the incident.
+    pub(super) fn total_harm(&self) -> f64 {
+        self.harm() * self.phases[1].weight
+    }
+
+    /// Returns the added time in a service; `None` if it has none.
+    pub(super) fn split(&self, service: &Name) -> Option<Split> {
+        let mut split = Split::default();
+        for Change { part, delay, .. } in &self.changes {
+            let is_own = part.operation.service == *service;
+            let is_call = matches!(part.kind, SpanKind::Statement | SpanKind::Dependency);
+            match part.role {
+                _ if part.kind == SpanKind::JobWait => {}
+                Role::Gap if is_own || part.callee == Some(service) => split.inside += delay,
+                Role::Own if is_own && !is_call => split.inside += delay,
+                Role::Own | Role::Failed if is_own => split.outside += delay,
+                _ => {}
+            }
+        }
+        (split.inside + split.outside > 0.0).then_some(split)
+    }
+
+    /// Returns the end of the request with this index in the incident.
+    pub(super) fn end_of(&self, request: usize) -> Micros {
+        self.phases[1].requests[request].span.end()
+    }
+}

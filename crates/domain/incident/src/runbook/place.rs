@@ -1,0 +1,226 @@
+//! Charges each lasting symptom to a service. Waiting belongs to whatever is waited for.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::budget::{Budget, Change, NOTICEABLE, Part, Role, Way};
+use super::{Context, Measure, load};
+use crate::CauseKind::{self, *};
+use crate::detect::{FAILURE_COST, MIN_FACTOR, MIN_RISE};
+use crate::statistics::{number, ratio};
+use crate::{Evidence, Name, Operation, SpanKind};
+
+/// Smallest ratio of two slowdowns that can have the same cause.
+pub(super) const COMPARABLE: f64 = 1.0 / 3.0;
+/// Mean number of requests in progress from which the workers of a service can be occupied.
+const OCCUPIED: f64 = 0.7;
+
+/// A lasting symptom in the service that is responsible for it.
+pub(super) struct Place<'a> {
+    pub(super) service: &'a Name,
+    /// What the traces alone show.
+    pub(super) kind: CauseKind,
+    pub(super) change: &'a Change<'a>,
+    /// Harm of all symptoms of the service, including the waits for it.
+    pub(super) harm: f64,
+    /// Largest wait that the symptom explains.
+    pub(super) wait: Option<&'a Change<'a>>,
+}
+
+/// Returns the main symptom of each service, the most harmful service first. `stalled` are services whose processes stand still at times.
+pub(super) fn places<'a>(
+    context: &Context<'_>,
+    budget: &'a Budget<'a>,
+    stalled: &BTreeSet<&Name>,
+) -> Vec<Place<'a>> {
+    let place = |change: &'a Change<'a>| {
+        let (service, kind) = owner(context, budget, stalled, change);
+        Place {
+            service,
+            kind,
+            change,
+            harm: change.harm,
+            wait: None,
+        }
+    };
+    let (waits, mut all): (Vec<_>, Vec<_>) =
+        budget.changes.iter().map(place).partition(Place::is_wait);
+    let work = all.len();
+    for wait in waits {
+        // A slow statement exhausts any pool, and a slow callee fills the queue of its caller.
+        let reached = reachable(budget, wait.service);
+        let explains = |it: &&mut Place<'_>| {
+            it.change.is_noticeable
+                && it.change.delay >= NOTICEABLE[1].min(COMPARABLE * wait.change.delay)
+                && reached.contains(it.service)
+                // If only the consumer's own code is slower, the lag says more.
+                && !(wait.kind == QueueBacklog && it.kind == SlowCode && it.service == wait.service)
+                && (wait.kind != ServiceDown || it.service != wait.service)
+                && (wait.kind != RetryStorm || (it.service != wait.service && it.change.way == Way::Failing))
+        };
+        match all[..work].iter_mut().find(explains) {
+            Some(cause) => {
+                cause.harm += wait.harm;
+                cause.wait.get_or_insert(wait.change);
+            }
+            None => all.push(wait),
+        }
+    }
+    all.sort_by(|one, other| other.harm.total_cmp(&one.harm));
+    let mut services: Vec<Place<'a>> = Vec::new();
+    for place in all {
+        match services.iter_mut().find(|it| it.service == place.service) {
+            Some(main) => main.harm += place.harm,
+            None => services.push(place),
+        }
+    }
+    services.sort_by(|one, other| other.harm.total_cmp(&one.harm));
+    services
+}
+
+impl Place<'_> {
+    fn is_wait(&self) -> bool {
+        let is_timeout = self.change.delay >= FAILURE_COST + NOTICEABLE[1];
+        matches!(
+            self.kind,
+            Queueing | PoolExhaustion | QueueBacklog | RetryStorm
+        ) || (self.kind == ServiceDown && is_timeout)
+            || self.change.part.role == Role::Abandoned
+    }
+
+    /// Returns the operation, with its service if that is a caller.
+    pub(super) fn subject(&self) -> Name {
+        let Operation { service, name } = self.change.part.operation;
+        match service == self.service {
+            true => name.clone(),
+            false => format!("calls from {service} ({name})").into(),
+        }
+    }
+
+    /// Returns the quantity that shows the end of the symptom. Failures have their own check.
+    pub(super) fn measure(&self) -> Option<Measure> {
+        let operation = self.change.part.operation.clone();
+        (self.change.way != Way::Failing).then_some(Measure::Time(operation))
+    }
+}
+
+/// Lists a service and all services that it calls, also indirectly.
+fn reachable<'a>(budget: &Budget<'a>, service: &'a Name) -> BTreeSet<&'a Name> {
+    let calls = BTreeSet::from_iter(budget.calls());
+    let (mut reached, mut open) = (BTreeSet::new(), vec![service]);
+    while let Some(next) = open.pop() {
+        if reached.insert(next) {
+            let own = calls.iter().filter(|(caller, _)| *caller == next);
+            open.extend(own.map(|(_, callee)| *callee));
+        }
+    }
+    reached
+}
+
+fn owner<'a>(
+    context: &Context<'_>,
+    budget: &Budget<'a>,
+    stalled: &BTreeSet<&Name>,
+    change: &Change<'a>,
+) -> (&'a Name, CauseKind) {
+    let (part, callee) = (&change.part, budget.callee(&change.part));
+    let caller = &part.operation.service;
+    let is_call = matches!(part.kind, SpanKind::Statement | SpanKind::Dependency);
+    // One new statement that is slow is no loop.
+    let is_loop = change.way == Way::More && change.levels[1] >= MIN_FACTOR;
+    // Stanchion runs some statements in batches, whose wait for a connection has no span of its own.
+    let is_pool_wait = || {
+        let mut waits = budget
+            .changes
+            .iter()
+            .filter(|it| it.part.kind == SpanKind::PoolWait);
+        let is_similar =
+            |it: &Change<'_>| it.delay.max(change.delay) <= MIN_RISE * it.delay.min(change.delay);
+        context.is_stanchion(caller) && waits.any(is_similar)
+    };
+    let kind = match (part.role, part.kind) {
+        (Role::Pause, _) => RetryStorm,
+        (Role::Refused, _) => ClientErrors,
+        (Role::Unreached, _) if callee.is_some() => ServiceDown,
+        (_, SpanKind::PoolWait) => PoolExhaustion,
+        (Role::Failed | Role::Unreached | Role::Abandoned, _) => Errors,
+        _ if is_call && is_loop => return (caller, RepeatedCalls),
+        (Role::Gap, _) if change.way == Way::More => return (caller, RepeatedCalls),
+        (Role::Gap, _) => return gap_owner(context, budget, stalled, change),
+        (_, SpanKind::Statement) if is_pool_wait() => PoolExhaustion,
+        (_, SpanKind::Statement) => SlowStatement,
+        (_, SpanKind::Dependency) => SlowDependency,
+        (_, SpanKind::QueueWait) => Queueing,
+        (_, SpanKind::JobWait) => QueueBacklog,
+        (_, SpanKind::Request | SpanKind::Internal | SpanKind::Idle) => SlowCode,
+    };
+    (callee.unwrap_or(caller), kind)
+}
+
+/// Decides between the network, a callee that accepts requests late, and a caller that reads responses late.
+fn gap_owner<'a>(
+    context: &Context<'_>,
+    budget: &Budget<'a>,
+    stalled: &BTreeSet<&Name>,
+    gap: &Change<'a>,
+) -> (&'a Name, CauseKind) {
+    let caller = &gap.part.operation.service;
+    let callee = budget.callee(&gap.part).unwrap_or(caller);
+    // A delay at the network interface of a service affects both its requests and its calls.
+    let leads_to_caller = |other: &Change<'a>| {
+        (other.part.role, other.way) == (Role::Gap, Way::Slower)
+            && budget.callee(&other.part) == Some(caller)
+            && other.delay >= COMPARABLE * gap.delay
+    };
+    let is_occupied = || {
+        let periods = context.question.periods();
+        let [old, new] = periods.map(|it| load::concurrency(context.window, callee, it));
+        new >= (MIN_FACTOR * old).max(OCCUPIED)
+    };
+    match [callee, caller].into_iter().find(|it| stalled.contains(it)) {
+        Some(service) => (service, Queueing),
+        None if budget.changes.iter().any(leads_to_caller) => (caller, NetworkDelay),
+        None if is_occupied() => (callee, Queueing),
+        None => (callee, NetworkDelay),
+    }
+}
+
+/// Recognizes a fault that several services share: their code, their calls and their statements are all slower by a similar factor.
+pub(super) fn shared_slowdown(budget: &Budget<'_>) -> Option<Evidence> {
+    let main = budget.changes.first().filter(|it| it.way == Way::Slower)?;
+    let mut groups: BTreeMap<_, [[f64; 2]; 2]> = BTreeMap::new();
+    for (index, phase) in budget.phases.iter().enumerate() {
+        for (part, _) in phase.parts().filter(|(it, _)| it.role <= Role::Gap) {
+            let group = (&part.operation.service, class(part));
+            let [time, calls] = &mut groups.entry(group).or_default()[index];
+            *time += phase.mean(part, |it| it.time);
+            *calls += phase.mean(part, |it| it.calls);
+        }
+    }
+    groups.retain(|(_, class), [old, new]| *class != "waiting" && old[0] > 0.0 && new[0] > 0.0);
+    let services = BTreeSet::from_iter(groups.keys().map(|(service, _)| service)).len();
+    let factor = |[old, new]: &[[f64; 2]; 2]| (new[0] / new[1]) / (old[0] / old[1]);
+    let least = groups.values().map(factor).reduce(f64::min)?;
+    let most = ratio(main.levels[1], main.levels[0]);
+    let is_shared =
+        services > 1 && groups.len() > services && least >= MIN_RISE.max(COMPARABLE * most);
+    is_shared.then(|| Evidence {
+        text: format!(
+            "The code and the calls of all {services} services take at least {} times as long as before.",
+            number(least)
+        ),
+        query: "{ kind = server } | quantile_over_time(duration, .5) by (resource.service.name)".to_owned(),
+        is_change: true,
+    })
+}
+
+/// Returns the use of the time in a part, for readers.
+pub(super) fn class(part: &Part<'_>) -> &'static str {
+    match (part.role, part.kind) {
+        (role, _) if role.is_failure() => "failed operations",
+        (Role::Gap, _) => "gaps between services",
+        (Role::Own, SpanKind::Statement) => "database",
+        (Role::Own, SpanKind::Dependency) => "other calls",
+        (Role::Own, SpanKind::Request | SpanKind::Internal) => "self time",
+        _ => "waiting",
+    }
+}
