@@ -12,7 +12,7 @@ const COLUMNS = [
   { title: "Incident", kind: "wide", cell: ({ id, title }) => h("a", { href: href(["incidents", id]) }, title) },
   { title: "Status", cell: ({ status }) => statusBadge(status) },
   { title: "Cause", kind: "wide", cell: ({ cause }) => causeOf(cause) },
-  { title: "Confidence", kind: "number", cell: ({ cause }) => confidenceOf(cause) },
+  { title: "Confidence", cell: ({ cause }) => confidenceOf(cause) },
   { title: "Onset", kind: "number", cell: ({ onset }) => time(onset) },
 ];
 

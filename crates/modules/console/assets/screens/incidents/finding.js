@@ -1,5 +1,5 @@
 // The words for an incident that the overview, the list and the report share.
-import { percent, words } from "../../lib/format.js";
+import { words } from "../../lib/format.js";
 import { notice, stateBadge } from "../../lib/ui.js";
 
 /** @param {Schemas["IncidentStatus"]} status */
@@ -10,16 +10,15 @@ export const isUnresolved = ({ status }) => status === "open" || status === "mit
 
 export const incompleteNotice = () => notice("warn", "The database is unavailable. These are only the recent incidents of this server.");
 
-/** Names a kind of cause, or the drill of the same name. @param {string} kind */
+/** Names a drill. @param {string} kind */
 export const nameOf = (kind) => words(kind).replace(/\b(sku|cpu|io)\b/i, (acronym) => acronym.toUpperCase());
 
 /** Returns "Slow statement: product_get". A long subject, such as SQL, is cut.
  * @param {Schemas["IncidentCause"] | null | undefined} cause */
 export function causeOf(cause) {
   if (!cause) return "No known cause";
-  return cause.subject ? `${nameOf(cause.kind)}: ${cause.subject.replace(/^(.{80}).+/su, "$1…")}` : nameOf(cause.kind);
+  return cause.subject ? `${cause.title}: ${cause.subject.replace(/^(.{80}).+/su, "$1…")}` : cause.title;
 }
 
-/** Rounds a confidence as the report of the server does.
- * @param {Schemas["IncidentCause"] | null | undefined} cause @param {"confidence" | "service_confidence"} [field] */
-export const confidenceOf = (cause, field = "confidence") => percent(cause && Math.round(100 * cause[field]) / 100);
+/** Returns "High", "Medium" or "Low". @param {Schemas["IncidentCause"] | null | undefined} cause */
+export const confidenceOf = (cause) => (cause ? words(cause.confidence_level) : "–");

@@ -6,7 +6,7 @@ import { clock, dateTime, number, plural, words } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
 import { badge, button, card, notice, page, region } from "../../lib/ui.js";
 import { isStoryOf, story } from "../overview/story.js";
-import { causeOf, confidenceOf, isUnresolved, nameOf, statusBadge } from "./finding.js";
+import { causeOf, confidenceOf, isUnresolved, statusBadge } from "./finding.js";
 import { findMitigation, suggestionCard } from "./mitigation.js";
 
 /** @typedef {Schemas["Incident"]} Incident */
@@ -38,10 +38,11 @@ export async function report(view, id) {
     fill(subtitle, statusBadge(incident.status), `Began ${dateTime(incident.onset)}`);
     const { suggestion, exemplar, limitations } = incident;
     const advice = suggestion && suggestionCard(suggestion, { active, isNeeded: isUnresolved(incident), changed: content.refresh });
-    const main = h("div", { class: "stack" }, advice, exemplar && waterfall(exemplar), runbook(incident.steps, opened));
+    const main = h("div", { class: "stack" }, advice, exemplar && waterfall(exemplar), failures(incident), runbook(incident.steps, opened));
     const aside = h("div", { class: "stack" }, timeline(incident), verification(incident.checks));
     return [
       summary(incident),
+      incident.cause && evidence(incident.cause),
       limitations.map((text) => notice("warn", text)),
       charts(incident),
       h("div", { class: "split" }, main, aside),
@@ -62,23 +63,40 @@ async function download(id) {
 }
 
 /** @param {Incident} incident */
-function summary({ cause, causes, impact }) {
+function summary({ cause, causes, failures: [failure], impact }) {
   /** @param {string} label @param {string} value @param {Child} detail */
   const cell = (label, value, detail) => h("div", {}, h("span", {}, label), h("strong", {}, value), h("small", {}, detail));
   /** @param {Schemas["IncidentCause"]} cause */
-  const place = ({ subject, service }) => [subject && [h("code", {}, subject), " "], `in ${service}`];
+  const place = ({ kind, subject, service }) =>
+    kind === "shared-slowdown" ? "in all services" : [subject && [h("code", {}, subject), " "], `in ${service}`];
   const further = causes
     .slice(1)
-    .map((other) => h("p", {}, h("b", {}, `Also: ${nameOf(other.kind)}`), ` (${confidenceOf(other)}) `, place(other)));
+    .map((other) => h("p", {}, h("b", {}, `Also: ${other.title}`), ` (${other.confidence_level} confidence) `, place(other)));
   return h(
     "section",
     { class: "card summary", "aria-label": "Finding" },
-    cell("Cause", cause ? nameOf(cause.kind) : causeOf(cause), cause ? place(cause) : "No candidate has enough evidence."),
-    cell("Confidence", confidenceOf(cause), cause && `${confidenceOf(cause, "service_confidence")} for the service alone`),
+    cell("Cause", cause?.title ?? causeOf(cause), cause ? place(cause) : "The telemetry does not explain the symptom."),
+    cell("Confidence", confidenceOf(cause), cause && `${words(cause.service_confidence_level)} for the service alone`),
     cell("Slow or failed", number(impact.bad_requests), `of ${plural(impact.requests, "request")}`),
     cell("Error budget used", `${number(100 * impact.budget_used, 2)}%`, "of the budget for 30 days"),
+    failure?.is_new && failure.message !== "" && h("p", {}, h("b", {}, "Most common new error: "), h("code", {}, failure.message)),
     further,
   );
+}
+
+/** @param {Schemas["Evidence"]} evidence */
+const proof = ({ text, query }) => h("li", {}, text, query && h("code", {}, query));
+
+/** @param {Schemas["IncidentCause"]} cause */
+const evidence = ({ evidence, advice }) =>
+  card({ title: "Evidence", subtitle: advice }, h("div", { class: "runbook" }, h("ul", {}, evidence.map(proof))));
+
+/** @param {Incident} incident */
+function failures({ failures }) {
+  const items = failures.map(({ service, operation, message, before, after }) =>
+    h("li", {}, `${plural(after, "request")} in ${service}, ${number(before)} before the onset`, h("code", {}, message || operation)),
+  );
+  return items.length > 0 && card({ title: "Failures by message" }, h("div", { class: "runbook" }, h("ul", {}, items)));
 }
 
 /** Draws all charts on the same time axis. @param {Incident} incident */
@@ -97,20 +115,24 @@ function charts({ charts, timeline, onset }) {
   return figures.length > 0 && card({}, h("div", { class: "charts" }, figures), legend(axis));
 }
 
+const EXEMPLARS = { slow: "A slow request", failed: "A failed request", delayed: "A delayed message" };
+
 /** @param {Schemas["Exemplar"]} exemplar */
-function waterfall({ trace_id, spans, logs }) {
+function waterfall({ kind, trace_id, spans, logs }) {
   const total = Math.max(0.001, ...spans.map(({ start_ms, duration_ms }) => start_ms + duration_ms));
-  const rows = spans.map(({ name, depth, start_ms, duration_ms }) => {
+  const rows = spans.map(({ name, depth, start_ms, duration_ms, error }) => {
     const label = h("span", { class: "truncate", title: name }, name);
     label.style.setProperty("--depth", String(Math.min(depth, 8)));
     const width = Math.max(0.5, (100 * duration_ms) / total);
     const bar = svg("rect", { x: `${Math.min((100 * start_ms) / total, 100 - width)}%`, width: `${width}%`, height: "100%", rx: 2 });
-    return h("li", {}, label, svg("svg", { "aria-hidden": "true" }, bar), h("span", { class: "muted" }, quantity(duration_ms, "ms")));
+    const duration = h("span", { class: "muted" }, quantity(duration_ms, "ms"));
+    const attributes = { class: error ? "failed" : "" };
+    return h("li", attributes, label, svg("svg", { "aria-hidden": "true" }, bar), duration, error && h("small", {}, error));
   });
   return card(
-    { title: "A slow request", subtitle: h("span", { class: "mono" }, `trace ${trace_id}`) },
+    { title: EXEMPLARS[kind], subtitle: h("span", { class: "mono" }, `trace ${trace_id}`) },
     h("ol", { class: "waterfall" }, rows),
-    logs.length > 0 && [h("p", { class: "muted" }, "Examples of its log lines"), h("pre", {}, logs.join("\n"))],
+    logs.length > 0 && [h("p", { class: "muted" }, "Its log lines"), h("pre", {}, logs.join("\n"))],
   );
 }
 
@@ -118,13 +140,12 @@ function waterfall({ trace_id, spans, logs }) {
  * @param {Schemas["RunbookResult"][]} steps @param {Map<string, boolean>} opened */
 function runbook(steps, opened) {
   const items = steps.map(({ step, finding, evidence }) => {
-    const changes = evidence.filter(({ score }) => score > 0).length;
+    const changes = evidence.filter(({ is_change }) => is_change).length;
     const state = changes > 0 ? badge(plural(changes, "finding"), "warn") : step !== "scope" && h("small", {}, "No finding");
     const heading = h("summary", { onclick: () => opened.set(step, !details.open) }, icon("right"), h("strong", {}, words(step)), state);
-    const proofs = evidence.map(({ text, query }) => h("li", {}, text, query && h("code", {}, query)));
     const open = opened.get(step) ?? (changes > 0 || step === "scope");
     /** @type {HTMLDetailsElement} */
-    const details = h("details", { open }, heading, h("p", {}, finding), h("ul", {}, proofs));
+    const details = h("details", { open }, heading, h("p", {}, finding), h("ul", {}, evidence.map(proof)));
     return details;
   });
   return card({ title: "Investigation", subtitle: "Each step of the runbook, with its evidence" }, h("div", { class: "runbook" }, items));

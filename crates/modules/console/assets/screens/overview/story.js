@@ -3,7 +3,7 @@ import { api, hasStatus } from "../../lib/api.js";
 import { h, icon } from "../../lib/dom.js";
 import { href } from "../../lib/router.js";
 import { button, card, linkButton, notice, region, time } from "../../lib/ui.js";
-import { causeOf, confidenceOf, isUnresolved } from "../incidents/finding.js";
+import { causeOf, isUnresolved } from "../incidents/finding.js";
 import { applySuggestion, effectOf, endMitigation, findMitigation } from "../incidents/mitigation.js";
 import { startDrill } from "./drills.js";
 
@@ -115,7 +115,7 @@ function narrate({ story, step, incident, mitigation }) {
   return [
     null,
     step === 1 && ["The server learns what is normal. The fault starts ", time(story.faultAt), "."],
-    step === 2 ? "Detection takes about 25 seconds. Watch the charts." : cause && `${causeOf(cause)}, ${confidenceOf(cause)} confident.`,
+    step === 2 ? "Detection takes about 25 seconds. Watch the charts." : cause && `${causeOf(cause)}, with ${cause.confidence_level} confidence.`,
     step === 3 && (mitigation ? `Applied. The server watches its effect: ${passed}` : advice),
     step === 4 ? `Fault and mitigation have ended. ${passed}` : step === 5 && "The latency is normal without a mitigation.",
   ];
