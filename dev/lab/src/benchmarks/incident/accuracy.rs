@@ -1,36 +1,47 @@
 //! Public cases, by the definitions of RCAEval.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::Context as _;
 use serde::Serialize;
 use serde_json::Value;
-use stanchion_incident::ingest::files::{Recording, Telemetry};
-use stanchion_incident::{Detector, SECOND, Slo, investigate};
 use stanchion_kernel::{Clock, Timestamp};
 use tempfile::TempDir;
 
-use super::datasets;
-use super::score::{Claim, Finding, add_calibration};
+use super::calibration::{Calibration, add_targets};
+use super::datasets::{Telemetry, nezha, petshop};
+use super::score::{Claim, Truth, investigate};
+use super::{Micros, SECOND, read_json};
 use crate::report::Report;
+use crate::server::Binary;
 use crate::tool;
 
-const SETS: [(&str, f64, f64); 5] = [
+/// Name, and the targets for Avg@5 and AC@1.
+const SETS: [(&str, f64, f64); 7] = [
     ("Train Ticket", 0.9, 0.8),
     ("PetShop train latency", 0.65, 0.0),
     ("PetShop train availability", 0.65, 0.0),
+    ("PetShop train with both metrics", 0.65, 0.0),
     ("PetShop test latency", 0.65, 0.0),
     ("PetShop test availability", 0.65, 0.0),
+    ("PetShop test with both metrics", 0.65, 0.0),
 ];
 const ONSETS: [&str; 3] = ["true onset", "onset 60 s late", "estimated onset"];
 
+/// An entry of `labels.json` in the directory of the converted files.
+#[derive(Serialize)]
 struct Case {
     set: String,
-    name: String,
-    truth: String,
-    /// Reads the telemetry. Only one case at a time is in memory.
-    read: Box<dyn Fn() -> anyhow::Result<Telemetry>>,
+    /// Name of the file.
+    file: String,
+    /// Name of the file for `--baseline`.
+    baseline: String,
+    /// Start of the fault in Unix seconds.
+    onset: i64,
+    /// The true service.
+    service: String,
 }
 
 #[derive(Serialize)]
@@ -41,12 +52,27 @@ struct Ranked {
     /// Place of the true service from 0.
     place: Option<usize>,
     baro_place: Option<usize>,
-    /// Confidence of the service; `None` for "none of these".
-    confidence: Option<f64>,
-    milliseconds: f64,
+    service: Claim,
+    seconds: f64,
 }
 
-pub(super) fn measure(report: &mut Report) -> anyhow::Result<()> {
+/// Converts and investigates the cases. Only one case at a time is in memory.
+struct Run<'a> {
+    binary: &'a Binary,
+    directory: &'a Path,
+    /// Baselines by the name of their file.
+    baselines: BTreeMap<String, Telemetry>,
+    cases: Vec<Case>,
+    results: Vec<Ranked>,
+}
+
+/// Writes the converted files to `directory`, and scores the binary on them.
+pub(super) async fn measure(
+    binary: &Binary,
+    directory: &Path,
+    report: &mut Report,
+    calibration: &mut Calibration,
+) -> anyhow::Result<()> {
     let Some(data) = super::data() else {
         report.note(
             "public cases",
@@ -55,44 +81,90 @@ pub(super) fn measure(report: &mut Report) -> anyhow::Result<()> {
         );
         return Ok(());
     };
-    let (unpacked, mut results) = (TempDir::new()?, Vec::new());
-    for case in nezha(&data, unpacked.path())?
-        .into_iter()
-        .chain(petshop(&data)?)
-    {
-        results.extend(rank(&case)?);
+    std::fs::create_dir_all(directory)?;
+    let mut run = Run {
+        binary,
+        directory,
+        baselines: BTreeMap::new(),
+        cases: Vec::new(),
+        results: Vec::new(),
+    };
+    run.train_ticket(&data.join("nezha-train-ticket-2023-01-29"))
+        .await?;
+    for (traffic, part, count) in [
+        ("low", "train", 8),
+        ("high", "train", 8),
+        ("low", "test", 18),
+    ] {
+        for number in 0..count {
+            run.petshop(&data.join("petshop"), traffic, part, number)
+                .await?;
+        }
     }
+    std::fs::write(
+        directory.join("labels.json"),
+        serde_json::to_string_pretty(&run.cases)?,
+    )?;
+    let results = run.results;
     add_accuracy(report, &results);
-    let claims = results.iter().map(|result| Claim {
-        confidence: result.confidence,
-        is_right: result.place == Some(0),
-    });
+    add_petshop_test(report, &results);
+    add_confidence(report, calibration, &results);
+    let slowest = results
+        .iter()
+        .map(|result| result.seconds)
+        .fold(0.0, f64::max);
+    report.note(
+        "public cases: slowest run, including reading the files",
+        format!("{slowest:.1} s"),
+        String::new(),
+    );
+    report.data("cases", results)
+}
+
+fn add_confidence(report: &mut Report, calibration: &mut Calibration, results: &[Ranked]) {
+    let claims: Vec<_> = results.iter().map(|result| &result.service).collect();
+    add_targets(
+        report,
+        "public cases, all onsets: confidence in the service (training)",
+        &claims,
+    );
     let none = claims
-        .clone()
+        .iter()
         .filter(|claim| claim.confidence.is_none())
         .count();
-    add_calibration(
-        report,
-        "public cases, all onsets: confidence of the service (training)",
-        claims,
-    );
     report.note(
-        "public cases, all onsets: \"none of these\" (training)",
+        "public cases, all onsets: no cause (training)",
         format!("{none} of {}", results.len()),
         String::new(),
     );
-    let slowest = results
-        .iter()
-        .map(|result| result.milliseconds)
-        .fold(0.0, f64::max);
-    report.row(
-        "slowest investigation after loading",
-        format!("{slowest:.1} ms"),
-        String::new(),
-        "< 100 ms",
-        Some(slowest < 100.0),
-    );
-    report.data("cases", results)
+    calibration.add("public, training", claims);
+}
+
+/// Counts the first places in the 18 cases of `low_traffic/test`.
+fn add_petshop_test(report: &mut Report, results: &[Ranked]) {
+    for (input, sets) in [
+        ("the symptom's metric", &SETS[4..6]),
+        ("both metrics", &SETS[6..]),
+    ] {
+        let results = results.iter().filter(|result| {
+            result.onset == ONSETS[0] && sets.iter().any(|set| set.0 == result.set)
+        });
+        let first = results
+            .clone()
+            .filter(|result| result.place == Some(0))
+            .count();
+        let baro = results
+            .clone()
+            .filter(|result| result.baro_place == Some(0))
+            .count();
+        report.row(
+            &format!("PetShop `low_traffic/test` with {input}, true onset (training)"),
+            format!("ranked first in {first} of {}", results.count()),
+            format!("BARO: {baro}"),
+            "≥ 16",
+            Some(first >= 16),
+        );
+    }
 }
 
 fn add_accuracy(report: &mut Report, results: &[Ranked]) {
@@ -134,46 +206,139 @@ fn accuracy(places: &[Option<usize>]) -> (f64, f64) {
     (within(1), (1..=5).map(within).sum::<f64>() / 5.0)
 }
 
-fn rank(case: &Case) -> anyhow::Result<Vec<Ranked>> {
-    let (mut recording, clock) = (Recording::new((case.read)()?)?, Clock::system());
-    let onsets = [
-        recording.onset,
-        recording.onset.map(|onset| onset + 60 * SECOND),
-        None,
-    ];
-    let rank = |(onset, at)| {
-        recording.onset = at;
-        let question = recording.question(Detector::default());
-        let started = clock.monotonic();
-        let incident = investigate(&recording.window, &question, Slo::default());
-        let milliseconds = (clock.monotonic() - started).as_secs_f64() * 1e3;
-        let series = recording
-            .window
-            .values(&question.baseline)
-            .zip(recording.window.values(&question.incident));
-        let mut scores: Vec<_> = series
-            .filter_map(|((key, before), (_, after))| Some((baro(before, &after)?, &*key.service)))
-            .collect();
-        scores.sort_by(|one, other| other.0.total_cmp(&one.0));
-        let mut seen = std::collections::BTreeSet::new();
-        scores.retain(|(_, service)| seen.insert(*service));
-        let finding: Finding = serde_json::from_value(serde_json::to_value(&incident)?)?;
-        Ok(Ranked {
-            set: case.set.clone(),
-            case: case.name.clone(),
-            onset,
-            place: incident
-                .services
-                .iter()
-                .position(|service| *service == case.truth),
-            baro_place: scores
-                .iter()
-                .position(|(_, service)| *service == case.truth),
-            confidence: finding.cause.map(|cause| cause.service_confidence()),
-            milliseconds,
-        })
-    };
-    ONSETS.into_iter().zip(onsets).map(rank).collect()
+impl Run<'_> {
+    async fn train_ticket(&mut self, day: &Path) -> anyhow::Result<()> {
+        let unpack = |name: &str| {
+            let (directory, mut tar) = (TempDir::new()?, Command::new("tar"));
+            tar.arg("xf")
+                .arg(day.join(name))
+                .arg("-C")
+                .arg(directory.path());
+            tool::text(&mut tar, "tar").map(|_| directory)
+        };
+        let (faults, normal) = (unpack("faults.tar.xz")?, unpack("normal.tar.xz")?);
+        let case = |fault: &Value| {
+            let time = fault["inject_time"].as_str()?.replace(' ', "T");
+            let kind = fault["inject_type"].as_str()?;
+            Some(Case {
+                set: SETS[0].0.to_owned(),
+                file: format!("train-ticket-{}-{kind}.jsonl", time.replace(':', "")),
+                baseline: "train-ticket-baseline.jsonl".to_owned(),
+                onset: format!("{time}Z").parse::<Timestamp>().ok()?.as_micros() / SECOND,
+                service: nezha::service(fault["inject_pod"].as_str()?),
+            })
+        };
+        let hours: BTreeMap<String, Vec<Value>> = read_json(&day.join("fault_list.json"))?;
+        for fault in hours.values().flatten() {
+            let case = case(fault).context("invalid fault")?;
+            let telemetry = nezha::read(faults.path(), Some(case.onset * SECOND))?;
+            self.rank(case, &telemetry, || nezha::read(normal.path(), None))
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Investigates a case with only the metric of its alert, and with both metrics.
+    async fn petshop(
+        &mut self,
+        data: &Path,
+        traffic: &str,
+        part: &str,
+        number: u32,
+    ) -> anyhow::Result<()> {
+        let (scenario, issue) = (
+            data.join(format!("{traffic}_traffic")),
+            format!("{part}/issue_{number}"),
+        );
+        let label: Value = read_json(&scenario.join(&issue).join("target.json"))?;
+        let symptom = label["target"]["metric"].as_str().context("no metric")?;
+        let onset = label["target"]["timestamp"].as_f64().context("no time")? as i64;
+        let service = label["root_cause"]["node"].as_str().context("no cause")?;
+        for (input, symptoms) in [
+            (symptom, &[symptom][..]),
+            ("with both metrics", &["latency", "availability"]),
+        ] {
+            let metrics = symptoms.join("-");
+            let case = Case {
+                set: format!("PetShop {part} {input}"),
+                file: format!("petshop-{traffic}-{part}-{number}-{metrics}.jsonl"),
+                baseline: format!("petshop-{traffic}-baseline-{metrics}.jsonl"),
+                onset,
+                service: service.to_owned(),
+            };
+            let read = |directory| petshop::read(&scenario, directory, symptoms);
+            self.rank(case, &read(&issue)?, || read("noissue")).await?;
+        }
+        Ok(())
+    }
+
+    async fn rank(
+        &mut self,
+        case: Case,
+        telemetry: &Telemetry,
+        read_baseline: impl FnOnce() -> anyhow::Result<Telemetry>,
+    ) -> anyhow::Result<()> {
+        let [file, baseline_file] =
+            [&case.file, &case.baseline].map(|name| self.directory.join(name));
+        std::fs::write(&file, telemetry.to_otlp())?;
+        if !self.baselines.contains_key(&case.baseline) {
+            let baseline = read_baseline()?;
+            std::fs::write(&baseline_file, baseline.to_otlp())?;
+            self.baselines.insert(case.baseline.clone(), baseline);
+        }
+        let truth = Truth {
+            service: Some(case.service.clone()),
+            ..Truth::default()
+        };
+        let clock = Clock::system();
+        for (name, onset) in ONSETS
+            .into_iter()
+            .zip([Some(case.onset), Some(case.onset + 60), None])
+        {
+            let started = clock.monotonic();
+            let finding = investigate(self.binary, &file, Some(&baseline_file), onset).await?;
+            let seconds = (clock.monotonic() - started).as_secs_f64();
+            let estimate = finding.onset.context("no onset")?.as_micros();
+            let onset = onset.map_or(estimate, |onset| onset * SECOND);
+            let baro = rank_by_baro(&self.baselines[&case.baseline], telemetry, onset);
+            let [service, _] = truth.score(&finding);
+            self.results.push(Ranked {
+                set: case.set.clone(),
+                case: case.file.clone(),
+                onset: name,
+                place: finding.services.iter().position(|it| *it == case.service),
+                baro_place: baro.iter().position(|it| *it == case.service),
+                service,
+                seconds,
+            });
+        }
+        self.cases.push(case);
+        Ok(())
+    }
+}
+
+/// Ranks the services by their metric with the highest score.
+fn rank_by_baro<'a>(baseline: &Telemetry, case: &'a Telemetry, onset: Micros) -> Vec<&'a str> {
+    let mut scores = Vec::new();
+    for (series, points) in &case.gauges {
+        let earlier = points.iter().filter(|(at, _)| *at < onset);
+        let before = baseline
+            .gauges
+            .get(series)
+            .into_iter()
+            .flatten()
+            .chain(earlier);
+        let after = points.iter().filter(|(at, _)| *at >= onset);
+        let score = baro(
+            before.map(|point| point.1).collect(),
+            &Vec::from_iter(after.map(|point| point.1)),
+        );
+        scores.extend(score.map(|score| (score, series.service.as_str())));
+    }
+    scores.sort_by(|one, other| other.0.total_cmp(&one.0));
+    let mut seen = BTreeSet::new();
+    let services = scores.into_iter().map(|(_, service)| service);
+    services.filter(|service| seen.insert(*service)).collect()
 }
 
 /// Returns the score of BARO (Pham, Ha and Zhang, FSE 2024).
@@ -182,83 +347,6 @@ fn baro(mut before: Vec<f64>, after: &[f64]) -> Option<f64> {
     let quartile = |number: usize| before.get(before.len() * number / 4);
     let range = Some(quartile(3)? - quartile(1)?).filter(|range| *range > 0.0);
     Some((after.iter().copied().reduce(f64::max)? - quartile(2)?) / range.unwrap_or(1.0))
-}
-
-fn nezha(data: &Path, unpacked: &Path) -> anyhow::Result<Vec<Case>> {
-    let day = data.join("nezha-train-ticket-2023-01-29");
-    for part in ["faults", "normal"] {
-        std::fs::create_dir(unpacked.join(part))?;
-        let archive = day.join(format!("{part}.tar.xz"));
-        let mut tar = Command::new("tar");
-        tar.arg("xf")
-            .arg(archive)
-            .arg("-C")
-            .arg(unpacked.join(part));
-        tool::text(&mut tar, "tar")?;
-    }
-    let hours = json(&day.join("fault_list.json"))?;
-    let case = |fault: &Value| {
-        let time = format!("{}Z", fault["inject_time"].as_str()?.replace(' ', "T"));
-        let onset = time.parse::<Timestamp>().ok()?.as_micros();
-        let unpacked = unpacked.to_owned();
-        Some(Case {
-            set: SETS[0].0.to_owned(),
-            name: format!("{time} {}", fault["inject_type"].as_str()?),
-            truth: fault["inject_pod"]
-                .as_str()?
-                .rsplitn(3, '-')
-                .last()?
-                .to_owned(),
-            read: Box::new(move || datasets::nezha::read(&unpacked, onset)),
-        })
-    };
-    let faults = hours
-        .as_object()
-        .context("invalid fault list")?
-        .values()
-        .filter_map(Value::as_array)
-        .flatten();
-    faults
-        .map(case)
-        .collect::<Option<_>>()
-        .context("invalid fault")
-}
-
-fn petshop(data: &Path) -> anyhow::Result<Vec<Case>> {
-    let case = |(traffic, part, number): (&str, &str, u32)| {
-        let name = format!("{traffic}_traffic/{part}/issue_{number}");
-        let scenario = data.join(format!("petshop/{traffic}_traffic"));
-        let directory = data.join("petshop").join(&name);
-        let file = json(&directory.join("target.json"))?;
-        let symptom = file["target"]["metric"]
-            .as_str()
-            .context("no metric")?
-            .to_owned();
-        let onset = file["target"]["timestamp"].as_f64().context("no time")?;
-        Ok(Case {
-            set: format!("PetShop {part} {symptom}"),
-            name,
-            truth: file["root_cause"]["node"]
-                .as_str()
-                .context("no cause")?
-                .to_owned(),
-            read: Box::new(move || datasets::petshop::read(&scenario, &directory, &symptom, onset)),
-        })
-    };
-    let cases = [
-        ("low", "train", 8),
-        ("high", "train", 8),
-        ("low", "test", 18),
-    ]
-    .into_iter()
-    .flat_map(|(traffic, part, count)| (0..count).map(move |number| (traffic, part, number)));
-    cases.map(case).collect()
-}
-
-pub(super) fn json(path: &Path) -> anyhow::Result<Value> {
-    Ok(serde_json::from_slice(&std::fs::read(path).with_context(
-        || format!("cannot read {}", path.display()),
-    )?)?)
 }
 
 #[cfg(test)]

@@ -5,10 +5,11 @@ use std::time::Duration;
 use anyhow::bail;
 use clap::ValueEnum;
 use futures_util::future::join_all;
-use stanchion_incident::{CauseKind, Incident, report};
 use stanchion_kernel::{Clock, Timestamp};
 use tokio::time::{sleep, timeout};
 
+use super::calibration::Calibration;
+use super::score::{Finding, Truth};
 use super::shop::Shop;
 use super::{Options, faults};
 use crate::report::Report;
@@ -45,82 +46,81 @@ impl Drill {
             .map(|value| value.get_name().to_owned())
             .unwrap_or_default()
     }
+
+    fn truth(self) -> Truth {
+        let service = match self {
+            Self::MemoryPressure | Self::LogStorm | Self::GarbageCollection => "storefront",
+            _ => "stanchion",
+        };
+        Truth {
+            service: Some(service.to_owned()),
+            kinds: vec![self.name()],
+            ..Truth::default()
+        }
+    }
 }
 
-/// First incident after a fault, and the time until its detection.
-pub(super) type Found = anyhow::Result<(Incident, Duration)>;
+/// First incident after a fault.
+pub(super) struct Detection {
+    finding: Finding,
+    /// The server's report in Markdown.
+    report: String,
+    delay: Duration,
+}
 
-pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::Result<()> {
-    let binary = Binary::build()?;
+pub(super) type Found = anyhow::Result<Detection>;
+
+pub(super) async fn measure(
+    binary: &Binary,
+    options: &Options,
+    report: &mut Report,
+    calibration: &mut Calibration,
+) -> anyhow::Result<()> {
     let drills = if options.drills.is_empty() {
         Drill::value_variants()
     } else {
         &options.drills
     };
-    let (mut places, mut delays) = (Vec::new(), Vec::new());
+    let (mut right, mut delays) = (0, Vec::new());
     for group in drills.chunk_by(|one, other| *one < Drill::HotSku && *other < Drill::HotSku) {
         let results = join_all(
             group
                 .iter()
-                .map(|drill| Box::pin(faults::run(*drill, &binary))),
+                .map(|drill| Box::pin(faults::run(*drill, binary))),
         )
         .await;
-        for (name, found) in group.iter().map(|drill| drill.name()).zip(results) {
-            let expected: CauseKind = serde_json::from_value(name.as_str().into())?;
+        for (drill, found) in group.iter().zip(results) {
+            let (name, truth) = (drill.name(), drill.truth());
             let (measured, beside) = match found {
-                Ok((incident, delay)) => {
-                    let place = incident
-                        .candidates
-                        .iter()
-                        .position(|candidate| candidate.kind == expected);
-                    places.extend(place.filter(|_| incident.cause.is_some()));
-                    delays.push(delay.as_secs_f64());
+                Ok(found) => {
+                    let claims = truth.score(&found.finding);
+                    calibration.add("drills, training", &claims);
+                    right += usize::from(claims[1].is_right);
+                    delays.push(found.delay.as_secs_f64());
                     if let Some(directory) = &options.reports {
-                        std::fs::write(
-                            directory.join(format!("{name}.md")),
-                            report::markdown(&incident),
-                        )?;
+                        std::fs::create_dir_all(directory)?;
+                        std::fs::write(directory.join(format!("{name}.md")), found.report)?;
                     }
-                    let place = place.map_or("not listed".to_owned(), |place| {
-                        format!("in place {}", place + 1)
-                    });
-                    (
-                        report::verdict(&incident),
-                        format!("true cause {place}, detected after {} s", delay.as_secs()),
-                    )
+                    let delay = format!("detected after {} s", found.delay.as_secs());
+                    (truth.describe(&found.finding), delay)
                 }
                 Err(error) => (format!("{error:#}"), String::new()),
             };
-            report.note(
-                &format!("drill {name} (training)"),
-                measured.replace("<*>", "…"),
-                beside,
-            );
+            report.note(&format!("drill {name} (training)"), measured, beside);
         }
     }
-    summarize(report, drills.len(), &places, &delays);
+    summarize(report, drills.len(), right, &delays);
     Ok(())
 }
 
-fn summarize(report: &mut Report, drills: usize, places: &[usize], delays: &[f64]) {
-    for (name, within, misses, target) in [
-        ("drills: true cause first (training)", 1, 2, "≥ 13 of 15"),
-        (
-            "drills: true cause among the first three (training)",
-            3,
-            0,
-            "all",
-        ),
-    ] {
-        let count = places.iter().filter(|place| **place < within).count();
-        report.row(
-            name,
-            format!("{count} of {drills}"),
-            String::new(),
-            target,
-            Some(count + misses >= drills),
-        );
-    }
+fn summarize(report: &mut Report, drills: usize, right: usize, delays: &[f64]) {
+    report.row(
+        "drills: right cause (training)",
+        format!("{right} of {drills}"),
+        String::new(),
+        "all",
+        Some(right == drills),
+    );
     let slowest = delays.iter().copied().fold(0.0, f64::max);
     let is_met = slowest <= 60.0 && delays.len() == drills;
     report.row(
@@ -158,15 +158,27 @@ async fn first_incident(shop: &Shop, onset: Timestamp) -> Found {
             .as_array()
             .and_then(|items| items.last()?["id"].as_str())
         {
-            let incident: Incident = serde_json::from_value(
-                shop.call("GET", &format!("/v1/incidents/{id}"), "").await?,
-            )?;
-            anyhow::ensure!(
-                onset.since(incident.onset).as_secs() <= 10,
-                "an incident before the fault: {}",
-                incident.title
+            let (path, delay) = (
+                format!("/v1/incidents/{id}"),
+                Clock::system().now().since(onset),
             );
-            return Ok((incident, Clock::system().now().since(onset)));
+            let finding: Finding = serde_json::from_value(shop.call("GET", &path, "").await?)?;
+            anyhow::ensure!(
+                finding
+                    .onset
+                    .is_some_and(|found| onset.since(found).as_secs() <= 10),
+                "an incident before the fault: {}",
+                finding.title
+            );
+            let report = shop
+                .server
+                .call("GET", &format!("{path}/report"), &shop.key, "")
+                .await?;
+            return Ok(Detection {
+                finding,
+                report,
+                delay,
+            });
         }
     }
 }

@@ -1,116 +1,191 @@
 //! Findings of `stanchion investigate` for recordings of real systems.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use serde::Deserialize;
-use stanchion_incident::{Micros, SECOND};
+use futures_util::future::{try_join, try_join_all};
+use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
 
+use super::calibration::{Calibration, add_targets};
 use super::replay::exports;
-use super::score::{Claim, Finding, Truth, add_calibration};
+use super::score::{Claim, Finding, Truth, investigate};
+use super::{Micros, SECOND, system};
 use crate::report::Report;
 use crate::server::Binary;
 use crate::tool;
 
-/// Content of `labels.json`, by the name of the recording.
-pub(super) type Labels = BTreeMap<String, Label>;
+/// Number of draws on which the rules and their confidences may be tuned.
+const TRAINING_DRAWS: u32 = 2;
 
+/// An entry of `labels.json`.
 #[derive(Deserialize)]
 pub(super) struct Label {
     #[serde(flatten)]
     pub(super) truth: Truth,
     /// Start of the fault in Unix seconds.
     pub(super) onset: Option<i64>,
-    /// `false` if the rules were developed without this fault.
-    training: Option<bool>,
 }
 
 pub(super) struct Case {
-    /// Name with the system, and with the mark of a training result.
-    pub(super) name: String,
-    group: &'static str,
+    fault: String,
+    /// `None` for a recording of `otel-shop`.
+    pub(super) draw: Option<u32>,
     pub(super) label: Label,
-    /// OTLP as JSON lines.
-    pub(super) text: String,
+    path: PathBuf,
 }
 
-const GROUPS: [&str; 2] = ["training", "held out"];
+/// Recordings that are summarized together.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+enum Group {
+    Shop,
+    Training,
+    HeldOut,
+}
 
-/// Reads `labels.json` and the recordings in it, which can be compressed with xz.
-pub(super) fn load(system: &str, directory: &Path) -> anyhow::Result<Vec<Case>> {
-    let labels: Labels =
-        serde_json::from_value(super::accuracy::json(&directory.join("labels.json"))?)?;
-    let case = |(name, mut label): (String, Label)| {
-        let path = directory.join(format!("{name}.jsonl"));
-        let text = match path.exists() {
-            true => std::fs::read_to_string(path)?,
-            false => tool::text(
-                Command::new("xz")
-                    .arg("-dc")
-                    .arg(path.with_extension("jsonl.xz")),
-                "xz",
-            )?,
-        };
+/// A finding for a recording, compared with its label.
+#[derive(Serialize)]
+pub(super) struct Scored {
+    fault: String,
+    draw: Option<u32>,
+    group: Group,
+    finding: String,
+    /// The claims about the service and the cause.
+    claims: [Claim; 2],
+}
+
+impl Group {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Shop => "otel-shop (training)",
+            Self::Training => "training draws",
+            Self::HeldOut => "held-out draws",
+        }
+    }
+}
+
+impl Case {
+    /// Reads the OTLP JSON lines, which can be compressed with xz.
+    pub(super) fn text(&self) -> anyhow::Result<String> {
+        if self.path.exists() {
+            return Ok(std::fs::read_to_string(&self.path)?);
+        }
+        let compressed = self.path.with_extension("jsonl.xz");
+        tool::text(Command::new("xz").arg("-dc").arg(compressed), "xz")
+    }
+
+    pub(super) fn score(&self, finding: &Finding) -> Scored {
+        self.compare(&self.label.truth, finding)
+    }
+
+    fn compare(&self, truth: &Truth, finding: &Finding) -> Scored {
+        Scored {
+            fault: self.fault.clone(),
+            draw: self.draw,
+            group: match self.draw {
+                None => Group::Shop,
+                Some(..=TRAINING_DRAWS) => Group::Training,
+                Some(_) => Group::HeldOut,
+            },
+            finding: truth.describe(finding),
+            claims: truth.score(finding),
+        }
+    }
+}
+
+/// Lists the recordings in the `labels.json` of a directory.
+pub(super) fn load(directory: &Path, draw: Option<u32>) -> anyhow::Result<Vec<Case>> {
+    let labels: BTreeMap<String, Label> = super::read_json(&directory.join("labels.json"))?;
+    let case = |(fault, mut label): (String, Label)| {
         // The label of this recording demands the instance only in its description.
-        if (system, &*name) == ("otel-shop", "slow-instance") {
+        if draw.is_none() && fault == "slow-instance" {
             label.truth.subject = "orders-b".to_owned();
         }
-        let group = GROUPS[usize::from(label.training == Some(false))];
-        let name = format!("{system}/{name} ({group})");
-        Ok(Case {
-            name,
-            group,
+        let path = directory.join(format!("{fault}.jsonl"));
+        Case {
+            fault,
+            draw,
             label,
-            text,
-        })
+            path,
+        }
     };
-    labels.into_iter().map(case).collect()
+    Ok(labels.into_iter().map(case).collect())
 }
 
-pub(super) async fn measure(cases: &[Case], report: &mut Report) -> anyhow::Result<()> {
-    let binary = &Binary::build()?;
-    let (mut detected, mut known) = (Vec::new(), Vec::new());
+pub(super) async fn measure(
+    binary: &Binary,
+    cases: &[Case],
+    report: &mut Report,
+    calibration: &mut Calibration,
+) -> anyhow::Result<()> {
+    let (mut detected, mut known, mut untraced) = (Vec::new(), Vec::new(), Vec::new());
     for case in cases {
-        let truth = &case.label.truth;
-        let finding = investigate(binary, &case.text, None).await?;
-        let with_onset = investigate(binary, &case.text, case.label.onset).await?;
-        report.note(
-            &format!("file {}", case.name),
-            truth.describe(&finding),
-            format!("with the true onset: {}", truth.describe(&with_onset)),
-        );
-        detected.push((case, truth.score(&finding)));
-        known.push((case, truth.score(&with_onset)));
+        let text = case.text()?;
+        let others = text.lines().filter(|line| !line.contains("\"resourceSpans\""));
+        let file = temporary(&Vec::from_iter(others).join("\n"))?;
+        untraced.push(case.score(&investigate(binary, file.path(), None, None).await?));
+        let file = temporary(&text)?;
+        let run = |onset| investigate(binary, file.path(), None, onset);
+        let (finding, with_onset) = try_join(run(None), run(case.label.onset)).await?;
+        detected.push(case.score(&finding));
+        known.push(case.score(&with_onset));
     }
     summarize(report, "files", &detected);
     summarize(report, "files with the true onset", &known);
-    for group in GROUPS {
-        let (mut causes, mut all) = (0, 0);
-        for case in cases.iter().filter(|case| case.group == group) {
-            let (text, onsets) = healthy_part(case);
-            for onset in onsets {
-                causes += u32::from(investigate(binary, &text, onset).await?.cause.is_some());
-                all += 1;
-            }
-        }
-        let name = format!("healthy telemetry at many onsets ({group})");
-        report.row(
-            &name,
-            format!("a cause in {causes} of {all}"),
-            String::new(),
-            "none",
-            Some(causes == 0),
+    calibrate(calibration, "files", &detected);
+    calibrate(calibration, "files without traces", &untraced);
+    report.section("All draws", &draws(&detected));
+    report.data("files", detected)?;
+    report.data("files_without_traces", untraced)?;
+    report.data("files_with_onset", known)
+}
+
+pub(super) async fn measure_healthy(
+    binary: &Binary,
+    cases: &[Case],
+    report: &mut Report,
+    calibration: &mut Calibration,
+) -> anyhow::Result<()> {
+    let mut results = Vec::new();
+    for case in cases {
+        let (text, onsets) = healthy_part(&case.text()?, case.label.onset);
+        let file = temporary(&text)?;
+        let runs = onsets
+            .into_iter()
+            .map(|onset| investigate(binary, file.path(), None, onset));
+        let findings = try_join_all(runs).await?;
+        results.extend(
+            findings
+                .iter()
+                .map(|finding| case.compare(&Truth::default(), finding)),
         );
     }
-    Ok(())
+    for (group, results) in by_group(&results) {
+        let causes = results.iter().map(|result| &result.claims[1]);
+        let wrong = causes.clone().filter(|claim| !claim.is_right).count();
+        let high = causes.filter(|claim| claim.is_confidently_wrong()).count();
+        report.row(
+            &format!("healthy telemetry at many onsets, {}", group.name()),
+            format!("a cause in {wrong} of {}", results.len()),
+            format!("{high} with high confidence"),
+            "none",
+            Some(wrong == 0),
+        );
+    }
+    calibration.add(
+        "healthy telemetry",
+        results.iter().flat_map(|result| &result.claims),
+    );
+    results.retain(|result| !result.claims[1].is_right);
+    report.data("causes_in_healthy_telemetry", results)
 }
 
 /// Returns the telemetry before the fault. The onsets are the detected one, and one every five seconds except near both ends.
-fn healthy_part(case: &Case) -> (String, Vec<Option<i64>>) {
-    let onset = case.label.onset.map_or(Micros::MAX, |onset| onset * SECOND);
-    let mut exports = exports(&case.text);
+fn healthy_part(text: &str, onset: Option<i64>) -> (String, Vec<Option<i64>>) {
+    let onset = onset.map_or(Micros::MAX, |onset| onset * SECOND);
+    let mut exports = exports(text);
     exports.retain(|export| export.at < onset);
     let [start, end] = [exports.first(), exports.last()]
         .map(|export| export.map_or(0, |export| export.at / SECOND));
@@ -119,40 +194,136 @@ fn healthy_part(case: &Case) -> (String, Vec<Option<i64>>) {
     (lines.join("\n"), onsets.collect())
 }
 
-async fn investigate(binary: &Binary, text: &str, onset: Option<i64>) -> anyhow::Result<Finding> {
+fn temporary(text: &str) -> anyhow::Result<NamedTempFile> {
     let file = NamedTempFile::new()?;
     std::fs::write(&file, text)?;
-    let (path, onset) = (
-        file.path().to_string_lossy(),
-        onset.map(|onset| format!("--onset={onset}")),
-    );
-    let mut arguments = vec!["investigate", "--json", &path];
-    arguments.extend(onset.as_deref());
-    Ok(serde_json::from_str(
-        &binary.run("sqlite:unused.db", &arguments).await?,
-    )?)
+    Ok(file)
 }
 
-/// Adds the accuracy and the calibration for the service and for the cause, separately for training results.
-pub(super) fn summarize(report: &mut Report, name: &str, scores: &[(&Case, [Claim; 2])]) {
-    for group in GROUPS {
-        let scores: Vec<_> = scores
+fn by_group(results: &[Scored]) -> BTreeMap<Group, Vec<&Scored>> {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for result in results {
+        groups.entry(result.group).or_default().push(result);
+    }
+    groups
+}
+
+/// Adds the accuracy and the reliability of the confidence, separately for training results.
+pub(super) fn summarize(report: &mut Report, mode: &str, results: &[Scored]) {
+    for (group, results) in by_group(results) {
+        let (name, all) = (format!("{mode}, {}", group.name()), results.len());
+        let [services, causes] =
+            [0, 1].map(|index| Vec::from_iter(results.iter().map(|result| &result.claims[index])));
+        let [right_services, right] =
+            [&services, &causes].map(|claims| claims.iter().filter(|claim| claim.is_right).count());
+        let high = causes
             .iter()
-            .filter(|(case, _)| case.group == group)
-            .collect();
-        for (index, what) in ["service", "cause"].into_iter().enumerate() {
-            let claims = scores.iter().map(|(_, claims)| claims[index]);
-            let right = claims.clone().filter(|claim| claim.is_right).count();
-            report.note(
-                &format!("{name}: right {what} ({group})"),
-                format!("{right} of {}", scores.len()),
-                String::new(),
-            );
-            add_calibration(
+            .filter(|claim| claim.is_confidently_wrong())
+            .count();
+        let (target, is_enough) = match group {
+            Group::Shop => ("all", right == all),
+            _ => ("≥ 9 of 10; none", right * 10 >= all * 9),
+        };
+        report.row(
+            &format!("{name}: right cause"),
+            format!("{right} of {all}; {high} wrong with high confidence"),
+            format!("right service: {right_services} of {all}"),
+            target,
+            Some(is_enough && high == 0),
+        );
+        if group != Group::Shop {
+            add_targets(
                 report,
-                &format!("{name}: confidence of the {what} ({group})"),
-                claims,
+                &format!("{name}: confidence in the service"),
+                &services,
+            );
+            add_targets(report, &format!("{name}: confidence in the cause"), &causes);
+        }
+    }
+}
+
+pub(super) fn calibrate(calibration: &mut Calibration, mode: &str, results: &[Scored]) {
+    for result in results {
+        let set = match result.group {
+            Group::Shop | Group::Training => "training",
+            Group::HeldOut => "held out",
+        };
+        calibration.add(&format!("{mode}, {set}"), &result.claims);
+    }
+}
+
+/// Returns a table with a row for each fault and a column for each draw, and a table for `otel-shop`.
+fn draws(results: &[Scored]) -> String {
+    let mut text = "These are the findings for files without the onset, with the confidence in the cause. Wrong ones are bold.\n".to_owned();
+    let (own, shop): (Vec<_>, Vec<_>) = results.iter().partition(|result| result.draw.is_some());
+    for results in [own, shop]
+        .into_iter()
+        .filter(|results| !results.is_empty())
+    {
+        let columns = BTreeMap::from_iter(results.iter().map(|result| (result.draw, result.group)));
+        let title = |(draw, group): (&Option<u32>, &Group)| {
+            draw.map_or(group.name().to_owned(), |draw| {
+                let load = if system::is_busy(draw) {
+                    "busy"
+                } else {
+                    "quiet"
+                };
+                let set = if *group == Group::HeldOut {
+                    "held out"
+                } else {
+                    "training"
+                };
+                format!("draw {draw} ({load}, {set})")
+            })
+        };
+        let mut faults = BTreeMap::<_, BTreeMap<_, _>>::new();
+        for result in results {
+            faults
+                .entry(&result.fault)
+                .or_default()
+                .insert(result.draw, result.finding.clone());
+        }
+        let header = ["fault".to_owned()]
+            .into_iter()
+            .chain(columns.iter().map(title));
+        let rows = faults.into_iter().map(|(fault, mut findings)| {
+            let cells = columns
+                .keys()
+                .map(|draw| findings.remove(draw).unwrap_or_default());
+            [fault.clone()].into_iter().chain(cells).collect()
+        });
+        text += &format!(
+            "\n{}",
+            super::table([header.collect()].into_iter().chain(rows))
+        );
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    #[test]
+    fn the_table_shows_every_draw_and_marks_the_later_ones_as_held_out() -> anyhow::Result<()> {
+        let directory = tempfile::tempdir()?;
+        let labels = json!({"outage": {"service": "cart", "kinds": ["errors"], "onset": 1}});
+        std::fs::write(directory.path().join("labels.json"), labels.to_string())?;
+        let mut results = Vec::new();
+        for (draw, kind) in [(2, "errors"), (3, "slow-code")] {
+            let cause = json!({"service": "cart", "kind": kind, "subject": "", "confidence": 0.9, "confidence_level": "high", "service_confidence": 0.9});
+            results.push(
+                load(directory.path(), Some(draw))?[0].score(&from_value(json!({"cause": cause}))?),
             );
         }
+        let (table, expected) = (
+            draws(&results),
+            "| fault | draw 2 (busy, training) | draw 3 (quiet, held out) |\n|---|---|---|\n\
+            | outage | right (high) | **slow-code in cart** (high) |\n",
+        );
+        assert!(table.ends_with(expected), "{table}");
+        Ok(())
     }
 }

@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use stanchion_incident::{Micros, SECOND};
 use stanchion_kernel::Clock;
 use stanchion_testkit::free_port;
 use tempfile::TempDir;
 
-use super::recordings::{Case, summarize};
-use super::score::{Finding, Truth};
+use super::calibration::Calibration;
+use super::recordings::{Case, calibrate, summarize};
+use super::score::Finding;
+use super::{Micros, SECOND};
 use crate::connection::{Connection, request};
 use crate::products::items;
 use crate::report::Report;
@@ -33,35 +34,47 @@ pub(super) struct Export<'a> {
 struct Outcome {
     /// Number of incidents before the fault.
     false_alarms: usize,
-    /// Seconds from the fault to its first incident.
+    /// Seconds from the fault to its first incident. In a healthy recording, they count from its start.
     seconds: Option<i64>,
     finding: Finding,
 }
 
-impl Outcome {
-    fn describe(&self, truth: &Truth) -> String {
-        let time = self.seconds.map(|seconds| format!("after {seconds} s"));
-        let (time, alarms) = (time.as_deref().unwrap_or("no incident"), self.false_alarms);
-        let finding = truth.describe(&self.finding);
-        format!("{time}; {finding}; {alarms} false alarms")
-    }
-}
-
-pub(super) async fn measure(cases: &[Case], report: &mut Report) -> anyhow::Result<()> {
-    let binary = Binary::build()?;
-    let parsed: Vec<_> = cases.iter().map(|case| exports(&case.text)).collect();
+/// Replays one draw and the recordings of `otel-shop`.
+pub(super) async fn measure(
+    binary: &Binary,
+    cases: &[Case],
+    draw: u32,
+    report: &mut Report,
+    calibration: &mut Calibration,
+) -> anyhow::Result<()> {
+    let cases: Vec<_> = cases
+        .iter()
+        .filter(|case| case.draw.is_none_or(|it| it == draw))
+        .collect();
+    let texts = cases
+        .iter()
+        .map(|case| case.text())
+        .collect::<anyhow::Result<Vec<_>>>()?;
+    let parsed: Vec<_> = texts.iter().map(|text| exports(text)).collect();
     let all = |delay| {
         let cases = cases.iter().zip(&parsed);
-        try_join_all(cases.map(|(case, exports)| replay(&binary, case, exports, delay)))
+        try_join_all(cases.map(|(case, exports)| replay(binary, case, exports, delay)))
     };
     let (punctual, late) = (all(0).await?, all(LATE_SECONDS).await?);
     let (mut scores, mut failures, mut delays) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut details, mut quiet) = (Vec::new(), Vec::new());
     for ((case, punctual), late) in cases.iter().zip(punctual).zip(late) {
-        let (truth, name) = (&case.label.truth, format!("live {}", case.name));
-        let beside = format!("with late spans: {}", late.describe(truth));
-        report.note(&name, punctual.describe(truth), beside);
-        scores.push((case, truth.score(&punctual.finding)));
-        if truth.kinds.iter().any(|kind| kind == "errors") {
+        scores.push(case.score(&punctual.finding));
+        details.push([&punctual, &late].map(|outcome| {
+            let (seconds, false_alarms) = (outcome.seconds, outcome.false_alarms);
+            serde_json::json!({"result": case.score(&outcome.finding), "seconds": seconds, "false_alarms": false_alarms})
+        }));
+        if case.label.onset.is_none() {
+            quiet.push(punctual.seconds.is_none());
+            continue;
+        }
+        quiet.push(punctual.false_alarms == 0);
+        if case.label.truth.kinds.iter().any(|kind| kind == "errors") {
             failures.push(punctual.seconds.is_some_and(|seconds| seconds <= 30));
         }
         if let Some(seconds) = punctual.seconds {
@@ -70,13 +83,16 @@ pub(super) async fn measure(cases: &[Case], report: &mut Report) -> anyhow::Resu
         }
     }
     summarize(report, "live", &scores);
+    calibrate(calibration, "live", &scores);
+    report.data("live_punctual_and_late", details)?;
     for (name, results) in [
         ("errors and dead services detected within 30 s", failures),
         ("late spans add only their delay", delays),
+        ("no incident without a fault", quiet),
     ] {
         let (met, all) = (results.iter().filter(|met| **met).count(), results.len());
         let (name, result) = (
-            format!("{name} (partly training)"),
+            format!("live, draw {draw} and otel-shop: {name}"),
             format!("{met} of {all}"),
         );
         report.row(&name, result, String::new(), "all", Some(met == all));
@@ -104,7 +120,8 @@ async fn replay(
     let mut queue: Vec<_> = exports.iter().map(|it| (schedule(it), it.line)).collect();
     queue.sort_by_key(|((at, _), _)| *at);
     let now = || Clock::system().now().as_micros();
-    let offset = now() - exports.first().map_or(0, |export| export.at);
+    let start = exports.first().map_or(0, |export| export.at);
+    let offset = now() - start;
     let (mut queue, mut outcome) = (queue.into_iter().peekable(), Outcome::default());
     // The replay ends with the recording, because the following silence is not a part of it.
     while queue.peek().is_some() && outcome.seconds.is_none() {
@@ -115,7 +132,7 @@ async fn replay(
             connection.send(&export).await?;
         }
         let incidents = items(&get("/v1/incidents").await?)?;
-        let seconds = (now() - offset) / SECOND - case.label.onset.unwrap_or(i64::MAX);
+        let seconds = (now() - offset) / SECOND - case.label.onset.unwrap_or(start / SECOND);
         if seconds < 0 {
             outcome.false_alarms = incidents.len();
         } else if let Some(first) = incidents.iter().rev().nth(outcome.false_alarms) {

@@ -1,14 +1,18 @@
 //! Comparison of findings with the injected faults.
 
-use serde::Deserialize;
+use std::path::Path;
 
-use crate::report::Report;
+use anyhow::Context as _;
+use serde::{Deserialize, Serialize};
+use stanchion_kernel::Timestamp;
 
-/// Confidence from which the server may mitigate a cause by itself.
-const CONFIDENT: f64 = 0.7;
+use crate::server::Binary;
+
+/// A confidence above this value is high, and can start an automatic mitigation.
+const HIGH: f64 = 0.7;
 
 /// An injected fault.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Default, Deserialize)]
 pub(super) struct Truth {
     /// `None` for a healthy system.
     pub(super) service: Option<String>,
@@ -21,12 +25,16 @@ pub(super) struct Truth {
     pub(super) also: Option<Box<Truth>>,
 }
 
-/// The causes in the JSON of an incident. The types are loose, so that `LAB_SERVER_BINARY` can name another version.
+/// The JSON of an incident. The types are loose, so that `LAB_SERVER_BINARY` can name another version.
 #[derive(Debug, Default, Deserialize)]
+#[serde(default)]
 pub(super) struct Finding {
+    pub(super) title: String,
+    pub(super) onset: Option<Timestamp>,
     pub(super) cause: Option<Cause>,
-    #[serde(default)]
     causes: Vec<Cause>,
+    /// Services by their rank.
+    pub(super) services: Vec<String>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -35,21 +43,80 @@ pub(super) struct Cause {
     service: String,
     subject: String,
     confidence: f64,
-    service_confidence: Option<f64>,
+    confidence_level: Option<String>,
+    strength: Option<String>,
+    service_confidence: f64,
+    service_strength: Option<String>,
+}
+
+/// The two parts of a finding, which have separate confidences.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum About {
+    Service,
+    Cause,
 }
 
 /// A statement about the service or the cause.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug, Serialize)]
 pub(super) struct Claim {
-    /// `None` for "none of these".
-    pub(super) confidence: Option<f64>,
+    pub(super) about: About,
+    /// `None` for "no cause".
+    pub(super) confidence: Option<Confidence>,
     pub(super) is_right: bool,
 }
 
-impl Cause {
-    pub(super) fn service_confidence(&self) -> f64 {
-        self.service_confidence.unwrap_or(self.confidence)
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Confidence {
+    pub(super) value: f64,
+    strength: Option<String>,
+}
+
+impl About {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Service => "service",
+            Self::Cause => "cause",
+        }
     }
+}
+
+impl Claim {
+    pub(super) fn is_confidently_wrong(&self) -> bool {
+        !self.is_right && self.confidence.as_ref().is_some_and(Confidence::is_high)
+    }
+}
+
+impl Confidence {
+    pub(super) fn is_high(&self) -> bool {
+        self.value > HIGH
+    }
+
+    /// Returns the strength of the evidence, or a range of the confidence if the binary reports no strength.
+    pub(super) fn class(&self) -> String {
+        let side = if self.is_high() { "above" } else { "up to" };
+        self.strength
+            .clone()
+            .unwrap_or_else(|| format!("{side} {HIGH}"))
+    }
+}
+
+/// Runs `stanchion investigate` on a file. The onset is in Unix seconds.
+pub(super) async fn investigate(
+    binary: &Binary,
+    file: &Path,
+    baseline: Option<&Path>,
+    onset: Option<i64>,
+) -> anyhow::Result<Finding> {
+    let file = file.to_string_lossy();
+    let baseline = baseline.map(|path| format!("--baseline={}", path.display()));
+    let onset = onset.map(|onset| format!("--onset={onset}"));
+    let mut arguments = vec!["investigate", "--json", &file];
+    arguments.extend(baseline.iter().chain(&onset).map(String::as_str));
+    let json = binary.run("sqlite:unused.db", &arguments).await;
+    Ok(serde_json::from_str(
+        &json.with_context(|| arguments.join(" "))?,
+    )?)
 }
 
 impl Truth {
@@ -70,33 +137,40 @@ impl Truth {
     /// Scores the service and the cause. Of two faults, either may come first.
     pub(super) fn score(&self, finding: &Finding) -> [Claim; 2] {
         let cause = finding.cause.as_ref();
-        let claim = |confidence, matches: fn(&Self, &Cause) -> bool| Claim {
+        let claim = |about, confidence, matches: fn(&Self, &Cause) -> bool| Claim {
+            about,
             confidence,
             is_right: cause.map_or(self.service.is_none(), |cause| {
                 self.faults().any(|fault| matches(fault, cause))
             }),
         };
+        let of_service = cause.map(|cause| Confidence {
+            value: cause.service_confidence,
+            strength: cause.service_strength.clone(),
+        });
+        let of_cause = cause.map(|cause| Confidence {
+            value: cause.confidence,
+            strength: cause.strength.clone(),
+        });
         [
-            claim(cause.map(Cause::service_confidence), Self::has_service),
-            claim(cause.map(|cause| cause.confidence), Self::is),
+            claim(About::Service, of_service, Self::has_service),
+            claim(About::Cause, of_cause, Self::is),
         ]
     }
 
-    /// Describes a finding, and says whether it is right.
+    /// Describes a finding for a table. A wrong one is bold, and says what the binary named.
     pub(super) fn describe(&self, finding: &Finding) -> String {
-        let verdict = match self.score(finding).map(|claim| claim.is_right) {
-            [_, true] => "right",
-            [true, false] => "only the service is right",
-            [false, false] => "wrong",
+        let [_, claim] = self.score(finding);
+        let mut text = match (&finding.cause, claim.is_right) {
+            (_, true) => "right".to_owned(),
+            (Some(cause), false) => format!("**{} in {}**", cause.kind, cause.service),
+            (None, false) => "**no cause**".to_owned(),
         };
         let Some(cause) = &finding.cause else {
-            return format!("no cause: {verdict}");
+            return text;
         };
-        let (service, kind) = (cause.service_confidence() * 100.0, cause.confidence * 100.0);
-        let mut text = format!(
-            "{} ({service:.0} %), {} ({kind:.0} %): {verdict}",
-            cause.service, cause.kind
-        );
+        let number = format!("{:.2}", cause.confidence);
+        text += &format!(" ({})", cause.confidence_level.as_ref().unwrap_or(&number));
         if self.also.is_some() {
             let is_named = |fault: &&Self| {
                 finding
@@ -105,37 +179,10 @@ impl Truth {
                     .chain([cause])
                     .any(|cause| fault.is(cause))
             };
-            text += &format!(
-                "; {} of 2 faults named",
-                self.faults().filter(is_named).count()
-            );
+            text += &format!(", {} of 2 named", self.faults().filter(is_named).count());
         }
         text
     }
-}
-
-/// Adds the share of the confident claims that are right, and the share of the right claims that are confident.
-pub(super) fn add_calibration(
-    report: &mut Report,
-    name: &str,
-    claims: impl Iterator<Item = Claim>,
-) {
-    let (mut confident, mut right, mut both) = (0, 0, 0);
-    for claim in claims {
-        let Some(confidence) = claim.confidence else {
-            continue;
-        };
-        confident += u32::from(confidence > CONFIDENT);
-        right += u32::from(claim.is_right);
-        both += u32::from(claim.is_right && confidence > CONFIDENT);
-    }
-    report.row(
-        name,
-        format!("{both} of {confident} above 70 % are right"),
-        format!("{both} of {right} right ones are above 70 %"),
-        "≥ 9 of 10; most",
-        Some(both * 10 >= confident * 9 && both * 2 > right),
-    );
 }
 
 #[cfg(test)]
@@ -156,12 +203,11 @@ mod tests {
             ("b", "errors", "b-2", [true, false]),
             ("c", "errors", "", [false, false]),
         ] {
-            let cause =
-                json!({"service": service, "kind": kind, "subject": subject, "confidence": 0.9});
+            let cause = json!({"service": service, "kind": kind, "subject": subject, "confidence": 0.9, "service_confidence": 0.9});
             let claims = truth.score(&from_value(json!({"cause": cause}))?);
             assert_eq!(claims.map(|claim| claim.is_right), expected, "{cause}");
         }
-        assert_eq!(truth.describe(&Finding::default()), "no cause: wrong");
+        assert_eq!(truth.describe(&Finding::default()), "**no cause**");
         Ok(())
     }
 }

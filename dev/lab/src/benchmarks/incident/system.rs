@@ -1,13 +1,14 @@
 //! Records the faults of a small system of Express and Flask services with the official OpenTelemetry instrumentation.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::Context as _;
-use stanchion_testkit::{Postgres, PostgresOptions, Redis, RedisOptions};
+use serde::de::IgnoredAny;
+use stanchion_testkit::{Postgres, PostgresOptions, Process, Redis, RedisOptions};
 use tempfile::TempDir;
 
-use super::recordings::Labels;
 use crate::tool;
 
 const LABELS: &str = include_str!("system/labels.json");
@@ -21,14 +22,22 @@ const FILES: [(&str, &str); 7] = [
     ("services.js", include_str!("system/services.js")),
 ];
 
-/// Adds the recordings that `output` lacks, and their labels.
-pub(super) async fn record(output: &Path) -> anyhow::Result<()> {
-    let wanted: Labels = serde_json::from_str(LABELS)?;
-    let is_present = |name: &String| output.join(format!("{name}.jsonl")).exists();
-    if wanted.keys().all(is_present) {
+/// Whether a draw is recorded beside a process that keeps one core busy.
+pub(super) fn is_busy(draw: u32) -> bool {
+    draw.is_multiple_of(2)
+}
+
+/// Adds the recordings that `output/1` to `output/DRAWS` lack, and their labels.
+pub(super) async fn record(output: &Path, draws: u32) -> anyhow::Result<()> {
+    let wanted: BTreeMap<String, IgnoredAny> = serde_json::from_str(LABELS)?;
+    let is_complete = |draw: &u32| {
+        let is_present = |name| output.join(format!("{draw}/{name}.jsonl")).exists();
+        wanted.keys().all(is_present)
+    };
+    let missing: Vec<_> = (1..=draws).filter(|draw| !is_complete(draw)).collect();
+    if missing.is_empty() {
         return Ok(());
     }
-    std::fs::create_dir_all(output)?;
     let directory = TempDir::new()?;
     for (name, text) in FILES {
         std::fs::write(directory.path().join(name), text)?;
@@ -44,8 +53,18 @@ pub(super) async fn record(output: &Path) -> anyhow::Result<()> {
     }
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let redis = Redis::start(RedisOptions::default()).await;
-    eprintln!("recording the system, for about ten minutes");
-    let mut python = Command::new(directory.path().join("venv/bin/python"));
-    python.arg(directory.path().join("record.py")).arg(output);
-    tool::text(python.args([postgres.url(), redis.url()]), "python3").map(drop)
+    for draw in missing {
+        eprintln!("recording draw {draw} of the system, for about ten minutes");
+        let output = output.join(draw.to_string());
+        std::fs::create_dir_all(&output)?;
+        let _busy = is_busy(draw).then(|| {
+            Process::new("sh")
+                .args(["-c", "while :; do :; done"])
+                .start()
+        });
+        let mut python = Command::new(directory.path().join("venv/bin/python"));
+        python.arg(directory.path().join("record.py")).arg(output);
+        tool::text(python.args([postgres.url(), redis.url()]), "python3")?;
+    }
+    Ok(())
 }

@@ -2,22 +2,23 @@
 //!
 //! Its directories contain a whole day with a fault every few minutes. With a known onset, only the rows near it are read.
 
+use std::ops::Range;
 use std::path::Path;
 
 use anyhow::Context as _;
 use csv::StringRecord;
-use stanchion_incident::ingest::files::Telemetry;
-use stanchion_incident::{
-    Batch, LogLine, Micros, Name, Operation, Period, Point, SECOND, SeriesKey, Span, SpanKind,
-    Value,
-};
+use serde_json::json;
 
-use super::{cell, number, open, time};
+use super::{Micros, SECOND, Series, Telemetry, cell, nanos, number, open, time};
 
 const MINUTE: Micros = 60 * SECOND;
 /// Periods that are read, relative to the onset.
-const TRACES: Period = -2 * MINUTE..3 * MINUTE;
-const METRICS: Period = -30 * MINUTE..3 * MINUTE;
+const TRACES: Range<Micros> = -2 * MINUTE..3 * MINUTE;
+const METRICS: Range<Micros> = -30 * MINUTE..3 * MINUTE;
+/// Values of OTLP. The data set has no kinds of spans, and no severity beside the text of a log line.
+const KIND_INTERNAL: u8 = 1;
+const SEVERITY_INFO: u8 = 9;
+const SEVERITY_WARN: u8 = 13;
 /// Column, name of the metric, and factor for its unit.
 const COLUMNS: [(&str, &str, f64); 5] = [
     ("CpuUsageRate(%)", "cpu_utilization", 0.01),
@@ -27,18 +28,9 @@ const COLUMNS: [(&str, &str, f64); 5] = [
     ("PodSuccessRate(%)", "success_share", 0.01),
 ];
 
-/// Reads the fault at `onset` from the unpacked directories `faults` and `normal` of a day.
-pub(crate) fn read(day: &Path, onset: Micros) -> anyhow::Result<Telemetry> {
-    Ok(Telemetry {
-        batch: read_directory(&day.join("faults"), Some(onset))?,
-        baseline: read_directory(&day.join("normal"), None)?,
-        onset: Some(onset),
-        ..Telemetry::default()
-    })
-}
-
-fn read_directory(directory: &Path, onset: Option<Micros>) -> anyhow::Result<Batch> {
-    let mut batch = Batch::default();
+/// Reads the fault at `onset` from an unpacked archive, or all of the archive without an onset.
+pub(crate) fn read(directory: &Path, onset: Option<Micros>) -> anyhow::Result<Telemetry> {
+    let mut telemetry = Telemetry::default();
     for signal in ["log", "metric", "trace"] {
         let mut paths = std::fs::read_dir(directory.join(signal))?
             .map(|entry| Ok(entry?.path()))
@@ -46,16 +38,16 @@ fn read_directory(directory: &Path, onset: Option<Micros>) -> anyhow::Result<Bat
         paths.sort();
         for path in paths {
             match signal {
-                "log" => logs(&path, onset, &mut batch)?,
-                "trace" => spans(&path, onset, &mut batch)?,
-                _ => metrics(&path, onset, &mut batch)?,
+                "log" => logs(&path, onset, &mut telemetry)?,
+                "trace" => spans(&path, onset, &mut telemetry)?,
+                _ => metrics(&path, onset, &mut telemetry)?,
             }
         }
     }
-    Ok(batch)
+    Ok(telemetry)
 }
 
-fn spans(path: &Path, onset: Option<Micros>, batch: &mut Batch) -> anyhow::Result<()> {
+fn spans(path: &Path, onset: Option<Micros>, telemetry: &mut Telemetry) -> anyhow::Result<()> {
     let (header, rows) = open(path)?;
     let columns = positions(
         &header,
@@ -75,20 +67,25 @@ fn spans(path: &Path, onset: Option<Micros>, batch: &mut Batch) -> anyhow::Resul
         if let (Some(start), Some(end)) = (micros(start), micros(end))
             && is_near(onset, start, &TRACES)
         {
-            let operation = Operation::new(&service(pod), name);
-            let request = Span::request(id(trace), operation, start, end - start);
-            batch.spans.push(Span {
-                id: id(span) as u64,
-                parent: id(parent) as u64,
-                kind: SpanKind::Internal,
-                ..request
-            });
+            telemetry
+                .spans
+                .entry(service(pod))
+                .or_default()
+                .push(json!({
+                    "traceId": id(trace, 32),
+                    "spanId": id(span, 16),
+                    "parentSpanId": id(parent, 16),
+                    "name": name,
+                    "kind": KIND_INTERNAL,
+                    "startTimeUnixNano": nanos(start),
+                    "endTimeUnixNano": nanos(end),
+                }));
         }
     }
     Ok(())
 }
 
-fn logs(path: &Path, onset: Option<Micros>, batch: &mut Batch) -> anyhow::Result<()> {
+fn logs(path: &Path, onset: Option<Micros>, telemetry: &mut Telemetry) -> anyhow::Result<()> {
     let (header, rows) = open(path)?;
     let columns = positions(
         &header,
@@ -101,36 +98,30 @@ fn logs(path: &Path, onset: Option<Micros>, batch: &mut Batch) -> anyhow::Result
             && is_near(onset, at, &TRACES)
         {
             let line = field(json, "log").unwrap_or_else(|| json.to_owned());
-            batch.logs.push(LogLine {
-                service: service(pod),
-                at,
-                trace: id(trace),
-                span: id(span) as u64,
-                is_error: ["ERROR ", "WARN ", "\"error\""]
-                    .iter()
-                    .any(|level| line.contains(level)),
-                text: field(&line, "message").unwrap_or(line).into(),
-                weight: 1.0,
-            });
+            let is_error = ["ERROR ", "WARN ", "\"error\""]
+                .iter()
+                .any(|level| line.contains(level));
+            telemetry.logs.entry(service(pod)).or_default().push(json!({
+                "timeUnixNano": nanos(at),
+                "traceId": id(trace, 32),
+                "spanId": id(span, 16),
+                "severityNumber": if is_error { SEVERITY_WARN } else { SEVERITY_INFO },
+                "body": {"stringValue": field(&line, "message").unwrap_or(line)},
+            }));
         }
     }
     Ok(())
 }
 
-fn metrics(path: &Path, onset: Option<Micros>, batch: &mut Batch) -> anyhow::Result<()> {
+fn metrics(path: &Path, onset: Option<Micros>, telemetry: &mut Telemetry) -> anyhow::Result<()> {
     let (header, rows) = open(path)?;
     // Other files of metrics are not about a pod.
     if !header.iter().any(|name| name == "PodName") {
         return Ok(());
     }
     let [seconds, pod] = positions(&header, ["TimeStamp", "PodName"])?;
-    let columns = COLUMNS.map(|(column, metric, factor)| {
-        Some((
-            positions(&header, [column]).ok()?,
-            Name::from(metric),
-            factor,
-        ))
-    });
+    let columns = COLUMNS
+        .map(|(column, metric, factor)| Some((positions(&header, [column]).ok()?, metric, factor)));
     for row in rows {
         let row = row?;
         let Some(at) = number(&row, seconds)
@@ -141,19 +132,18 @@ fn metrics(path: &Path, onset: Option<Micros>, batch: &mut Batch) -> anyhow::Res
         };
         let pod = cell(&row, pod);
         for ([column], metric, factor) in columns.iter().flatten() {
-            let key = SeriesKey {
-                service: service(pod),
-                metric: metric.clone(),
-                labels: Name::default(),
-                instance: pod.into(),
-            };
-            batch
-                .points
-                .extend(number(&row, *column).map(|value| Point {
-                    key,
-                    at,
-                    value: Value::Gauge(value * factor),
-                }));
+            if let Some(value) = number(&row, *column) {
+                let series = Series {
+                    service: service(pod),
+                    instance: pod.to_owned(),
+                    metric: (*metric).to_owned(),
+                };
+                telemetry
+                    .gauges
+                    .entry(series)
+                    .or_default()
+                    .push((at, value * factor));
+            }
         }
     }
     Ok(())
@@ -174,12 +164,12 @@ fn positions<const N: usize>(
     Ok(positions)
 }
 
-fn is_near(onset: Option<Micros>, at: Micros, period: &Period) -> bool {
+fn is_near(onset: Option<Micros>, at: Micros, period: &Range<Micros>) -> bool {
     onset.is_none_or(|onset| period.contains(&at.saturating_sub(onset)))
 }
 
 /// Removes the two suffixes that Kubernetes adds to the name of a deployment.
-fn service(pod: &str) -> Name {
+pub(crate) fn service(pod: &str) -> String {
     pod.rsplitn(3, '-').nth(2).unwrap_or(pod).into()
 }
 
@@ -189,8 +179,9 @@ fn field(json: &str, name: &str) -> Option<String> {
         .map(str::to_owned)
 }
 
-fn id(hex: &str) -> u128 {
-    u128::from_str_radix(hex, 16).unwrap_or_default()
+/// Pads a hexadecimal id. It is empty for other text, such as the parent `root`.
+fn id(hex: &str, digits: usize) -> String {
+    u128::from_str_radix(hex, 16).map_or_else(|_| String::new(), |id| format!("{id:0digits$x}"))
 }
 
 fn micros(nanos: &str) -> Option<Micros> {
@@ -215,17 +206,21 @@ mod tests {
             std::fs::create_dir(directory.path().join(signal))?;
             std::fs::write(directory.path().join(signal).join("a.csv"), table)?;
         }
-        let batch = read_directory(directory.path(), Some(SECOND))?;
-        let ([span], [line], [point]) = (&batch.spans[..], &batch.logs[..], &batch.points[..])
-        else {
-            panic!("{batch:?}");
+        let telemetry = read(directory.path(), Some(SECOND))?;
+        let ([span], [line]) = (
+            &telemetry.spans["ts-shop"][..],
+            &telemetry.logs["ts-shop"][..],
+        ) else {
+            panic!("{telemetry:?}");
         };
+        assert_eq!(span["parentSpanId"], "0000000000000001");
+        assert_eq!(span["endTimeUnixNano"], "3000");
+        assert_eq!(line["body"]["stringValue"], "ERROR no cart");
+        assert_eq!(line["severityNumber"], SEVERITY_WARN);
         assert_eq!(
-            (&*span.operation.service, span.parent, span.duration),
-            ("ts-shop", 1, 2)
+            Vec::from_iter(telemetry.gauges.into_values()),
+            [[(SECOND, 0.5)]]
         );
-        assert_eq!((&*line.text, line.is_error), ("ERROR no cart", true));
-        assert_eq!(point.value, Value::Gauge(0.5));
         Ok(())
     }
 }

@@ -1,71 +1,64 @@
 //! Layout of the PetShop data set (Hardt et al., CLeaR 2024).
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::Context as _;
-use stanchion_incident::ingest::files::Telemetry;
-use stanchion_incident::{Batch, Micros, Name, Point, SECOND, SeriesKey, Value};
+use serde_json::json;
 
-use super::{cell, number, open, time};
+use super::{Micros, SECOND, Series, Telemetry, attributes, cell, nanos, number, open, time};
 
 /// Half the interval between two rows. A row has the time of its interval's start.
 const HALF_INTERVAL: Micros = 150 * SECOND;
 
-/// Reads the directory `case` of a scenario such as `low_traffic`. `symptom` is the metric of the alert, and `onset` is in Unix seconds.
+/// Reads a directory of a scenario such as `low_traffic`: the request counts, the means of `symptoms`, and the call graph.
 pub(crate) fn read(
     scenario: &Path,
-    case: &Path,
-    symptom: &str,
-    onset: f64,
+    directory: &str,
+    symptoms: &[&str],
 ) -> anyhow::Result<Telemetry> {
-    Ok(Telemetry {
-        batch: metrics(&case.join("metrics.csv"), symptom)?,
-        baseline: metrics(&scenario.join("noissue/metrics.csv"), symptom)?,
-        onset: Some(time(onset)),
-        is_anomalous: false,
-        calls: graph(&scenario.join("graph.csv"))?,
-    })
-}
-
-/// Reads the counts, and the means of `symptom`. The file has header rows for node, metric and statistic.
-fn metrics(path: &Path, symptom: &str) -> anyhow::Result<Batch> {
-    let (nodes, mut rows) = open(path)?;
+    // The file has header rows for node, metric and statistic.
+    let (nodes, mut rows) = open(&scenario.join(directory).join("metrics.csv"))?;
     let mut header = || rows.next().context("a header row is missing");
     let (metrics, statistics) = (header()??, header()??);
     let is_used = |column: &usize| match cell(&statistics, *column) {
-        "Average" => cell(&metrics, *column) == symptom,
+        "Average" => symptoms.contains(&cell(&metrics, *column)),
         statistic => statistic == "Sum",
     };
-    let key = |column| SeriesKey {
-        service: cell(&nodes, column).into(),
-        metric: cell(&metrics, column).into(),
-        ..SeriesKey::default()
-    };
-    let series: Vec<_> = (1..nodes.len())
-        .filter(is_used)
-        .map(|column| (column, key(column)))
-        .collect();
-    let mut batch = Batch::default();
+    let (mut telemetry, mut times) = (Telemetry::default(), Vec::new());
     for row in rows {
         let row = row?;
-        batch
-            .points
-            .extend(series.iter().filter_map(|(column, key)| {
-                Some(Point {
-                    key: key.clone(),
-                    at: time(number(&row, 0)?) + HALF_INTERVAL,
-                    value: Value::Gauge(number(&row, *column)?),
-                })
-            }));
+        let Some(at) = number(&row, 0).map(|seconds| time(seconds) + HALF_INTERVAL) else {
+            continue;
+        };
+        times.push(at);
+        for column in (1..nodes.len()).filter(is_used) {
+            if let Some(value) = number(&row, column) {
+                let series = Series {
+                    service: cell(&nodes, column).to_owned(),
+                    instance: String::new(),
+                    metric: cell(&metrics, column).to_owned(),
+                };
+                telemetry
+                    .gauges
+                    .entry(series)
+                    .or_default()
+                    .push((at, value));
+            }
+        }
     }
-    Ok(batch)
+    // The data set has no counts for its edges. A constant rate of one request per second says nothing about the fault.
+    for (client, server) in graph(&scenario.join("graph.csv"))? {
+        let edge = attributes([("client", &client), ("server", &server)]);
+        let point = |at: &Micros| json!({"attributes": edge, "timeUnixNano": nanos(*at), "asDouble": (at - times[0]) / SECOND});
+        telemetry.calls.extend(times.iter().map(point));
+    }
+    Ok(telemetry)
 }
 
 /// Reads a call graph from an adjacency matrix with one row for each caller.
-fn graph(path: &Path) -> anyhow::Result<BTreeSet<(Name, Name)>> {
+fn graph(path: &Path) -> anyhow::Result<Vec<(String, String)>> {
     let (callees, rows) = open(path)?;
-    let mut calls = BTreeSet::new();
+    let mut calls = Vec::new();
     for row in rows {
         let row = row?;
         let called = (1..callees.len())
@@ -83,21 +76,33 @@ mod tests {
     fn a_case_has_the_means_of_its_symptom_and_the_call_graph() -> anyhow::Result<()> {
         let directory = tempfile::tempdir()?;
         let path = directory.path();
-        let table = "microservice,site,site\nmetric,latency,availability\nstatistic,Average,Average\nunix_timestamp,,\n300,7,99\n";
-        std::fs::create_dir(path.join("noissue"))?;
-        std::fs::write(path.join("noissue/metrics.csv"), table)?;
+        let table = "microservice,site,site\nmetric,latency,availability\nstatistic,Average,Average\nunix_timestamp,,\n300,7,99\n600,8,98\n";
         std::fs::write(path.join("metrics.csv"), table)?;
         std::fs::write(
             path.join("graph.csv"),
             ",site,search\nsite,0,1\nsearch,0,0\n",
         )?;
-        let telemetry = read(path, path, "latency", 300.0)?;
-        let [point] = &telemetry.batch.points[..] else {
-            panic!("{telemetry:?}");
+        let text = read(path, ".", &["latency"])?.to_otlp();
+        let lines = text
+            .lines()
+            .map(serde_json::from_str)
+            .collect::<Result<Vec<serde_json::Value>, _>>()?;
+        let metrics = lines
+            .iter()
+            .map(|line| &line["resourceMetrics"][0]["scopeMetrics"][0]["metrics"][0]);
+        let [latency, calls] = metrics.collect::<Vec<_>>()[..] else {
+            panic!("{text}");
         };
-        assert_eq!((&*point.key.metric, point.at), ("latency", 450 * SECOND));
-        assert_eq!(telemetry.baseline, telemetry.batch);
-        assert_eq!(telemetry.calls, [("site".into(), "search".into())].into());
+        assert_eq!(latency["name"], "latency");
+        assert_eq!(
+            latency["gauge"]["dataPoints"][0],
+            json!({"timeUnixNano": "450000000000", "asDouble": 7.0})
+        );
+        let edge = attributes([("client", "site"), ("server", "search")]);
+        assert_eq!(
+            calls["sum"]["dataPoints"][1],
+            json!({"attributes": edge, "timeUnixNano": "750000000000", "asDouble": 300})
+        );
         Ok(())
     }
 }

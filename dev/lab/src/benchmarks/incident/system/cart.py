@@ -33,7 +33,7 @@ def follow_state():
 
 def key(item):
     # Several systems share one Redis.
-    return f"{os.environ['PORT']}:price:{item}:{random.random() if state['fault'] == 'cold-cache' else ''}"
+    return f"{os.environ['SYSTEM']}:price:{item}:{random.random() if state['fault'] == 'cold-cache' else ''}"
 
 
 def load_price(item):
@@ -50,6 +50,11 @@ def total(user):
         threading.Event().wait()
     if state["fault"] == "two-faults":
         time.sleep(0.4)
+    if state["fault"] == "client-errors" and user % 5:
+        log.warning("the session of user %d has an unknown signing key", user)
+        flask.abort(401)
+    if state["fault"] == "swallowed-errors" and user % 5:
+        raise LookupError(f"no tax rate for the region of user {user}")
     items = random.Random(user).sample(range(1, 21), 12)
     cached = cache.mget(map(key, items))
     amount = sum(int(price or load_price(item)) for item, price in zip(items, cached))

@@ -4,6 +4,10 @@ Usage: record.py DIRECTORY POSTGRES_URL REDIS_URL
 
 web -> products (two instances) -> proxy -> PostgreSQL
 web -> proxy -> cart -> products, and cart -> proxy -> Redis
+web -> a list in Redis -> worker, in the cases with a `queue`
+
+The cases of one `round` run at the same time. Faults that load the CPU share their round only with faults that are much larger than
+the delay that they cause in other systems.
 """
 
 import asyncio
@@ -18,6 +22,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import uuid
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -30,9 +35,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 
 HERE = Path(__file__).parent
 WARM_UP_SECONDS, BASELINE_SECONDS, FAULT_SECONDS = 10, 60, 50
-REQUESTS_PER_SECOND = 8
-# Each round runs every fourth case. The order of labels.json keeps the faults that load the CPU apart.
-ROUNDS = 4
+VISITS_PER_SECOND, ORDERS_PER_SECOND = 8, 3
 TENANTS = ["acme", "globex", "hooli", "initech", "umbrella"]
 MESSAGES = {"/v1/traces": TracesData, "/v1/metrics": MetricsData, "/v1/logs": LogsData}
 # Ports below the ephemeral range, so that no outgoing connection takes one before its service starts.
@@ -55,9 +58,9 @@ def json_line(path, media_type, body):
 
 
 class System:
-    def __init__(self, fault, database_url, redis_url, directory):
-        self.fault, self.database_url, self.redis_url = fault, database_url, redis_url
-        self.ports = {name: free_port() for name in ["collector", "web", "cart", "products-a", "products-b", "products-c"]}
+    def __init__(self, fault, queue, database_url, redis_url, directory):
+        self.fault, self.queue, self.database_url, self.redis_url = fault, queue, database_url, redis_url
+        self.ports = {name: free_port() for name in ["collector", "web", "worker", "cart", "products-a", "products-b", "products-c"]}
         self.state, self.state_file = {"fault": None}, Path(directory, f"{fault}.json")
         self.processes, self.exports, self.tasks, self.variables = {}, [], set(), {}
 
@@ -118,17 +121,21 @@ class System:
         return aiohttp.web.Response(body=b"{}" if "json" in request.content_type else b"", content_type=request.content_type)
 
     async def start(self):
-        name = f"shop_{self.ports['web']}"
+        name = f"shop_{uuid.uuid4().hex[:8]}"
         async with await psycopg.AsyncConnection.connect(self.database_url, autocommit=True) as database:
             await database.execute(f"CREATE DATABASE {name}")
         self.database_url = urlsplit(self.database_url)._replace(path=f"/{name}").geturl()
         async with await psycopg.AsyncConnection.connect(self.database_url) as database:
             await database.execute((HERE / "schema.sql").read_text())
+            if self.fault == "database-timeout":
+                await database.execute(f"ALTER DATABASE {name} SET statement_timeout = '1s'")
         await asyncio.get_running_loop().create_server(aiohttp.web.Server(self.collect), "127.0.0.1", self.ports["collector"])
         self.variables = {
+            "SYSTEM": name,
             "STATE": str(self.state_file),
             "DATABASE_URL": await self.proxied(self.database_url, "database-delay", 0.05),
             "REDIS_URL": await self.proxied(self.redis_url, "redis-down", None),
+            "QUEUE_URL": self.redis_url,
             "OTEL_EXPORTER_OTLP_ENDPOINT": f"http://127.0.0.1:{self.ports['collector']}",
             "OTEL_METRIC_EXPORT_INTERVAL": "5000",
             "OTEL_METRIC_EXPORT_TIMEOUT": "5000",
@@ -136,8 +143,8 @@ class System:
             "OTEL_BLRP_SCHEDULE_DELAY": "1000",
         }
         cart = await self.proxy(self.ports["cart"], "proxy-delay", 0.15)
-        self.publish(cart=cart, products=[self.ports["products-a"], self.ports["products-b"]])
-        for instance in ["products-a", "products-b", "cart", "web"]:
+        self.publish(cart=cart, products=[self.ports["products-a"], self.ports["products-b"]], links=self.queue == "links")
+        for instance in ["products-a", "products-b", "cart", "web"] + ["worker"] * bool(self.queue):
             await self.start_service(instance)
 
     async def get(self, client, instance, path, tenant=TENANTS[0]):
@@ -148,10 +155,20 @@ class System:
     async def visit(self, client):
         """Sends Poisson arrivals, which do not wait for earlier responses."""
         while True:
-            await asyncio.sleep(random.expovariate(REQUESTS_PER_SECOND))
+            await asyncio.sleep(random.expovariate(VISITS_PER_SECOND))
             tenant = random.choice(TENANTS)
             category = 0 if (self.state["fault"], tenant) == ("heavy-tenant", "globex") else random.randint(1, 100)
             self.spawn(self.get(client, "web", random.choice([f"/browse/{category}", f"/cart/{random.randint(1, 500)}"]), tenant))
+
+    async def order(self, client):
+        while self.queue:
+            await asyncio.sleep(random.expovariate(ORDERS_PER_SECOND))
+            self.spawn(self.get(client, "web", f"/order/{random.randint(1, 100_000)}"))
+
+    async def lock(self, tables, seconds):
+        async with await psycopg.AsyncConnection.connect(self.database_url) as database:
+            await database.execute(f"LOCK TABLE {tables}")
+            await asyncio.sleep(seconds)
 
     async def inject(self, client):
         """Injects the faults that are not in a service or a proxy."""
@@ -160,6 +177,13 @@ class System:
             self.publish(products=[self.ports["products-a"], self.ports["products-c"]])
             await asyncio.sleep(3)
             self.processes["products-b"].kill()
+        if self.fault == "stalled-consumer":
+            self.processes["worker"].kill()
+        if self.fault == "database-timeout":
+            await self.lock("categories, products", FAULT_SECONDS + WARM_UP_SECONDS)
+        if self.fault == "blip":
+            await asyncio.sleep(10)
+            await self.lock("categories", 4)
         while self.fault == "crash-loop":
             self.processes["cart"].kill()
             await asyncio.sleep(3)
@@ -168,13 +192,12 @@ class System:
         while self.fault == "busy-workers":
             await asyncio.gather(*(self.get(client, "cart", "/export") for _ in range(4)))
         while self.fault == "two-faults":
-            async with await psycopg.AsyncConnection.connect(self.database_url) as database:
-                await database.execute("LOCK TABLE categories")
-                await asyncio.sleep(0.8)
+            await self.lock("categories", 0.8)
             await asyncio.sleep(0.1)
 
     async def run(self, client):
         self.spawn(self.visit(client))
+        self.spawn(self.order(client))
         await asyncio.sleep(WARM_UP_SECONDS)
         self.exports.clear()
         await asyncio.sleep(BASELINE_SECONDS)
@@ -194,8 +217,7 @@ class System:
 async def record(systems):
     async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0)) as client:
         try:
-            for system in systems:
-                await system.start()
+            await asyncio.gather(*(system.start() for system in systems))
             await asyncio.gather(*(system.run(client) for system in systems))
         finally:
             for system in systems:
@@ -205,10 +227,11 @@ async def record(systems):
 def main(output, database_url, redis_url):
     truths, labels_file = json.loads((HERE / "labels.json").read_text()), Path(output, "labels.json")
     labels = json.loads(labels_file.read_text()) if labels_file.exists() else {}
-    missing = [fault for fault in truths if not Path(output, f"{fault}.jsonl").exists()]
-    for number in range(min(ROUNDS, len(missing))):
+    missing = [fault for fault in truths if fault not in labels or not Path(output, f"{fault}.jsonl").exists()]
+    for number in sorted({truths[fault]["round"] for fault in missing}):
+        faults = [fault for fault in missing if truths[fault]["round"] == number]
         with tempfile.TemporaryDirectory(dir=HERE) as directory:
-            systems = [System(fault, database_url, redis_url, directory) for fault in missing[number::ROUNDS]]
+            systems = [System(fault, truths[fault].get("queue"), database_url, redis_url, directory) for fault in faults]
             asyncio.run(record(systems))
         # The conversion would delay the proxies, so it follows the run.
         for system in systems:
