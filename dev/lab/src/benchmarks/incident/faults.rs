@@ -174,7 +174,7 @@ async fn poison_images(binary: &Binary) -> Found {
         };
         arrive(shop.server.address(), per_second, request).await
     };
-    let poison = upload(jpeg(6_000)?, 4);
+    let poison = upload(jpeg(7_000)?, 4);
     beside(upload(jpeg(64)?, 2), async {
         // The long waits of the demo images must leave the baseline of the queue, which has 60 points.
         sleep(Duration::from_secs(80)).await;
