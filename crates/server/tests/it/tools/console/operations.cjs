@@ -32,7 +32,7 @@ exports.tour = async (user) => {
   await user.press("Start the tour");
   await user.reach("You mitigate");
   // On a busy machine the cause can be CPU load. The tests of the drills check the diagnosis.
-  await user.sees(/% confident/, user.page.locator(".steps"));
+  await user.sees(/with high confidence/, user.page.locator(".steps"));
   await user.audit();
   await user.link("Open the report").click();
   await user.sees("A slow request");
