@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Series;
 use crate::{Micros, Name, SECOND, SeriesKey};
 
-/// Largest number of series of one metric in one process.
-const MAX_LABEL_VALUES: usize = 64;
+/// Largest number of series of one metric in one process. A Stanchion server runs about 80 different statements.
+const MAX_LABEL_VALUES: usize = 128;
 /// Time without a point after which any new series can displace a series.
 const STALE_AFTER: Micros = 150 * SECOND;
 

@@ -259,3 +259,14 @@ fn known_and_fresh_series_displace_others_and_floods_are_no_losses() {
     }
     assert!(!explain(&window).limitations.concat().contains("a limit"));
 }
+
+#[test]
+fn the_statements_of_a_server_fit_into_the_window() {
+    let statement = |number: u32| {
+        let mut point = point("shop", "statement_seconds", 1, 0.001);
+        point.key.labels = number.to_string().into();
+        point
+    };
+    let mut window = Window::new(WindowConfig::default());
+    assert!(window.add_own((0..100).map(statement).collect()).is_empty());
+}
