@@ -129,7 +129,7 @@ pub fn local(directory: &str) -> Result<Place, ObjectsError> {
 fn s3(bucket: &str, settings: &[Setting]) -> Result<Arc<dyn ObjectStore>, ObjectsError> {
     use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
 
-    let endpoints = ["AWS_ENDPOINT", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"];
+    let endpoints = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"];
     check_plain_http(settings, &endpoints, "AWS_ALLOW_HTTP")?;
     let mut builder = AmazonS3Builder::new();
     for (name, value) in settings.iter().filter(|(name, _)| name.starts_with("AWS_")) {
@@ -188,19 +188,21 @@ fn azure(_container: &str, _settings: &[Setting]) -> Result<Arc<dyn ObjectStore>
     Err(invalid("this build does not include the feature `azure`"))
 }
 
-/// Rejects an `http://` URL in one of the variables `endpoints`, unless the variable `allow` is set. `object_store` would fail
-/// each request with nothing but "builder error".
+/// Rejects an `http://` URL in the first of the variables `endpoints` that is set, unless the variable `allow` is true.
+/// `object_store` would fail each request with nothing but "builder error".
 #[cfg(any(feature = "s3", feature = "azure", test))]
 fn check_plain_http(
     settings: &[Setting],
     endpoints: &[&str],
     allow: &str,
 ) -> Result<(), ObjectsError> {
-    let is_plain =
-        |(name, url): &&Setting| endpoints.contains(&name.as_str()) && url.starts_with("http://");
-    let allows = |(name, value): &Setting| name == allow && value != "false";
-    match settings.iter().find(is_plain) {
-        Some((name, _)) if !settings.iter().any(allows) => Err(invalid(&format!(
+    // The spellings that `object_store` accepts.
+    const TRUE: [&str; 5] = ["true", "1", "on", "yes", "y"];
+    let find = |wanted: &str| settings.iter().find(|(name, _)| name == wanted);
+    let is_allowed =
+        find(allow).is_some_and(|(_, value)| TRUE.contains(&value.to_ascii_lowercase().as_str()));
+    match endpoints.iter().find_map(|name| find(name)) {
+        Some((name, url)) if url.starts_with("http://") && !is_allowed => Err(invalid(&format!(
             "{name} is not encrypted; use https://, or set {allow}=true if you trust the network"
         ))),
         _ => Ok(()),
@@ -228,7 +230,9 @@ mod tests {
     fn an_endpoint_without_tls_names_the_variable_that_allows_it() {
         for (url, allowed, is_valid) in [
             ("http://minio", "false", false),
+            ("http://minio", "0", false),
             ("http://minio", "true", true),
+            ("http://minio", "On", true),
             ("https://minio", "false", true),
         ] {
             let settings = [("AWS_ENDPOINT_URL", url), ("AWS_ALLOW_HTTP", allowed)];
@@ -240,6 +244,13 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn an_endpoint_that_another_variable_overrides_may_lack_tls() {
+        let settings = [("GENERAL", "http://localstack"), ("S3", "https://minio")];
+        let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        assert!(super::check_plain_http(&settings, &["S3", "GENERAL"], "ALLOW").is_ok());
     }
 
     #[test]
