@@ -34,12 +34,20 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let key = binary
         .create_key(&url, "catalog:read,catalog:write,stock:write")
         .await?;
-    // The first start builds the search index, which would take long under Callgrind.
-    binary.serve(&url, &[]).await?.end().await;
     let dumps = directory.path().join("callgrind");
     let output = format!("--callgrind-out-file={}", dumps.display());
-    let binary = binary.under(vec!["valgrind".into(), "--tool=callgrind".into(), output]);
-    let server = binary.serve(&url, &[]).await?;
+    // Work on a timer grows with the duration of the run, so a slow machine would count more of it for each request. Most of it is in
+    // the rendering of the metrics for the incident detection, and in the commits of the search index.
+    let valgrind = [
+        "valgrind",
+        "--tool=callgrind",
+        "--toggle-collect=*PrometheusHandle::render",
+        "--collect-atstart=yes",
+        &output,
+    ];
+    let binary = binary.under(valgrind.map(str::to_owned).into());
+    let no_search = [("STANCHION_SEARCH__ENABLED", "false")];
+    let server = binary.serve_with(&url, &[], &no_search).await?;
     measure(&server, &key, &dumps)
         .await?
         .write(&options.out, "instructions")
