@@ -129,14 +129,16 @@ pub fn local(directory: &str) -> Result<Place, ObjectsError> {
 fn s3(bucket: &str, settings: &[Setting]) -> Result<Arc<dyn ObjectStore>, ObjectsError> {
     use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
 
-    let endpoints = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"];
-    check_plain_http(settings, &endpoints, "AWS_ALLOW_HTTP")?;
     let mut builder = AmazonS3Builder::new();
     for (name, value) in settings.iter().filter(|(name, _)| name.starts_with("AWS_")) {
         if let Ok(key) = name.to_ascii_lowercase().parse::<AmazonS3ConfigKey>() {
             builder = builder.with_config(key, value);
         }
     }
+    let endpoint = builder
+        .get_config_value(&AmazonS3ConfigKey::S3Endpoint)
+        .or_else(|| builder.get_config_value(&AmazonS3ConfigKey::Endpoint));
+    check_plain_http(endpoint.as_deref(), settings, "AWS_ALLOW_HTTP")?;
     let builder = builder
         .with_retry(retries())
         .with_http_connector(stanchion_http_client::Connector);
@@ -155,13 +157,14 @@ fn s3(_bucket: &str, _settings: &[Setting]) -> Result<Arc<dyn ObjectStore>, Obje
 fn azure(container: &str, settings: &[Setting]) -> Result<Arc<dyn ObjectStore>, ObjectsError> {
     use object_store::azure::{AzureConfigKey, MicrosoftAzureBuilder};
 
-    check_plain_http(settings, &["AZURE_STORAGE_ENDPOINT"], "AZURE_ALLOW_HTTP")?;
     let mut builder = MicrosoftAzureBuilder::new();
     for (name, value) in settings.iter().filter_map(azure_setting) {
         if let Ok(key) = name.to_ascii_lowercase().parse::<AzureConfigKey>() {
             builder = builder.with_config(key, value);
         }
     }
+    let endpoint = builder.get_config_value(&AzureConfigKey::Endpoint);
+    check_plain_http(endpoint.as_deref(), settings, "AZURE_ALLOW_HTTP")?;
     let builder = builder
         .with_retry(retries())
         .with_http_connector(stanchion_http_client::Connector);
@@ -188,25 +191,25 @@ fn azure(_container: &str, _settings: &[Setting]) -> Result<Arc<dyn ObjectStore>
     Err(invalid("this build does not include the feature `azure`"))
 }
 
-/// Rejects an `http://` URL in the first of the variables `endpoints` that is set, unless the variable `allow` is true.
-/// `object_store` would fail each request with nothing but "builder error".
-#[cfg(any(feature = "s3", feature = "azure", test))]
+/// Rejects an `http://` endpoint unless the variable `allow` is true. `object_store` would fail each request with nothing but
+/// "builder error".
+#[cfg(any(feature = "s3", feature = "azure"))]
 fn check_plain_http(
+    endpoint: Option<&str>,
     settings: &[Setting],
-    endpoints: &[&str],
     allow: &str,
 ) -> Result<(), ObjectsError> {
-    // The spellings that `object_store` accepts.
+    // The spellings that `object_store` accepts. Its parser is private.
     const TRUE: [&str; 5] = ["true", "1", "on", "yes", "y"];
-    let find = |wanted: &str| settings.iter().find(|(name, _)| name == wanted);
-    let is_allowed =
-        find(allow).is_some_and(|(_, value)| TRUE.contains(&value.to_ascii_lowercase().as_str()));
-    match endpoints.iter().find_map(|name| find(name)) {
-        Some((name, url)) if url.starts_with("http://") && !is_allowed => Err(invalid(&format!(
-            "{name} is not encrypted; use https://, or set {allow}=true if you trust the network"
-        ))),
-        _ => Ok(()),
+    let is_allowed = settings
+        .iter()
+        .any(|(name, value)| name == allow && TRUE.contains(&value.to_ascii_lowercase().as_str()));
+    if endpoint.is_some_and(|url| url.starts_with("http://")) && !is_allowed {
+        return Err(invalid(&format!(
+            "the endpoint is not encrypted; use https://, or set {allow}=true if you trust the network"
+        )));
     }
+    Ok(())
 }
 
 /// Up to three retries within ten seconds, so that clients get an error soon; jobs have their own retries. The timeout of an
@@ -226,31 +229,45 @@ fn invalid(reason: &str) -> ObjectsError {
 
 #[cfg(test)]
 mod tests {
+    /// Whether opening `url` fails with an error that names `allow`. Each of the `variables` is `NAME=VALUE`.
+    #[cfg(any(feature = "s3", feature = "azure"))]
+    fn asks_for(allow: &str, url: &str, variables: &str) -> bool {
+        let pairs = variables.split(' ').map(|it| it.split_once('=').unwrap());
+        let settings = Vec::from_iter(pairs.map(|(name, value)| (name.into(), value.into())));
+        let Err(error) = super::open(url, &settings, "media.url") else {
+            return false;
+        };
+        assert!(error.to_string().contains(allow), "{variables}: {error}");
+        true
+    }
+
     #[test]
-    fn an_endpoint_without_tls_names_the_variable_that_allows_it() {
-        for (url, allowed, is_valid) in [
-            ("http://minio", "false", false),
-            ("http://minio", "0", false),
-            ("http://minio", "true", true),
-            ("http://minio", "On", true),
-            ("https://minio", "false", true),
+    #[cfg(feature = "s3")]
+    fn the_s3_endpoint_in_use_needs_tls_or_a_permission() {
+        for variables in [
+            "AWS_ENDPOINT=http://a",
+            "AWS_ENDPOINT_URL=http://a AWS_ALLOW_HTTP=0",
+            "AWS_ENDPOINT_URL_S3=http://a AWS_ENDPOINT_URL=https://b",
+            "AWS_ENDPOINT_URL=https://a AWS_ENDPOINT=http://b",
         ] {
-            let settings = [("AWS_ENDPOINT_URL", url), ("AWS_ALLOW_HTTP", allowed)];
-            let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned()));
-            match super::check_plain_http(&settings, &["AWS_ENDPOINT_URL"], "AWS_ALLOW_HTTP") {
-                Ok(()) => assert!(is_valid, "{url}"),
-                Err(error) => {
-                    assert!(!is_valid && error.to_string().contains("AWS_ALLOW_HTTP=true"));
-                }
-            }
+            assert!(asks_for("AWS_ALLOW_HTTP", "s3://a", variables));
+        }
+        for variables in [
+            "AWS_ENDPOINT=https://a",
+            "AWS_ENDPOINT_URL=http://a AWS_ALLOW_HTTP=On",
+            "AWS_ENDPOINT_URL_S3=https://a AWS_ENDPOINT_URL=http://b",
+        ] {
+            assert!(!asks_for("AWS_ALLOW_HTTP", "s3://a", variables));
         }
     }
 
     #[test]
-    fn an_endpoint_that_another_variable_overrides_may_lack_tls() {
-        let settings = [("GENERAL", "http://localstack"), ("S3", "https://minio")];
-        let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        assert!(super::check_plain_http(&settings, &["S3", "GENERAL"], "ALLOW").is_ok());
+    #[cfg(feature = "azure")]
+    fn the_azure_endpoint_needs_tls_under_each_of_its_names() {
+        for name in ["AZURE_STORAGE_ENDPOINT", "AZURE_ENDPOINT"] {
+            let variables = format!("AZURE_STORAGE_ACCOUNT_NAME=shop {name}=http://a");
+            assert!(asks_for("AZURE_ALLOW_HTTP", "az://a", &variables));
+        }
     }
 
     #[test]
