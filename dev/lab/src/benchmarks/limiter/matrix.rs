@@ -219,7 +219,7 @@ fn targets(bench: &mut Bench) {
         report.row(
             "leases at twice the rate, utilization, lowest of all numbers of servers",
             format!("{:.1} %", 100.0 * measured.utilization),
-            format!("{servers} servers, burst {BURST}, rate {RATE}/s"),
+            format!("servers: {servers}, burst: {BURST}, rate: {RATE}/s"),
             "≥ 95 %",
             Some(measured.utilization >= 0.95),
         );
