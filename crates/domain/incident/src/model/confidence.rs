@@ -27,7 +27,9 @@ pub enum Strength {
 
 impl Strength {
     /// Returns the right and all findings of the service, and the same for the cause. They are the sums of the columns for the public
-    /// cases and the training recordings in the table "Confidence" of `cargo lab incident`. Update them after a change of the rules.
+    /// cases and the training recordings in the table "Confidence" of `cargo lab incident`, from a run before the published one.
+    ///
+    /// Check the levels when you update them. Three right findings out of three make a class high, and so allow automatic mitigations.
     #[rustfmt::skip]
     fn measured(self) -> [[u32; 2]; 2] {
         match self {
