@@ -308,7 +308,8 @@ async function showLocationsAndBundles(user) {
   await user.audit();
   await user.open("inventory?state=backorder");
   await user.link("Product TENT-1").click();
-  await user.row(/Berlin store.*0\s*5\s*5/).waitFor();
+  // Only the row of the location: a movement also names it, followed by a random ID that can contain these digits.
+  await user.row(/^Berlin store\D*0\s*5\s*5/).waitFor();
   await user.sees("5 from berlin");
   await user.sees("2 backordered");
   await user.audit();
