@@ -14,7 +14,6 @@ on_both! {
     a_long_backlog_is_delivered_completely_and_in_order
     a_consumer_knows_the_transactions_that_it_has_read
     a_tail_from_the_middle_of_a_read_continues_until_it_has_all_changes
-    a_client_continues_at_its_cursor_until_changes_are_pruned
 }
 
 pub(crate) fn change(key: &str, version: i64) -> Change {
@@ -193,7 +192,12 @@ async fn a_long_backlog_is_delivered_completely_and_in_order(store: Store, _guar
 }
 
 /// Opens the database with the shortest retention.
+///
+/// A consumer cannot know what a transaction wrote that was open at its last poll and is older than a pruned entry, so it reports
+/// missed changes. Without a retention, any transaction of another test on the same server can be such a transaction.
 pub(crate) async fn without_retention(guard: &Guard) -> Store {
+    let is_shared = matches!(guard, Guard::Database(_));
+    assert!(!is_shared, "use `postgres_alone` for a test that prunes");
     guard
         .open_with(|config| config.feed_retention = Duration::ZERO)
         .await
@@ -397,6 +401,19 @@ async fn consumers_detect_a_replaced_sqlite_file_with_as_many_changes() {
     sqlite.write("replace", replace).await.unwrap();
     assert!(tail.poll().await.unwrap().lagged);
     assert_eq!(delivered(&mut tail).await, []);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_client_continues_at_its_cursor_until_changes_are_pruned_on_sqlite() {
+    let (store, guard) = sqlite().await;
+    a_client_continues_at_its_cursor_until_changes_are_pruned(store, guard).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_client_continues_at_its_cursor_until_changes_are_pruned_on_postgres() {
+    let (store, guard) = postgres_alone().await;
+    a_client_continues_at_its_cursor_until_changes_are_pruned(store, guard).await;
 }
 
 async fn a_client_continues_at_its_cursor_until_changes_are_pruned(store: Store, guard: Guard) {
