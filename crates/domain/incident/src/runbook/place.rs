@@ -48,9 +48,13 @@ pub(super) fn places<'a>(
     for wait in waits {
         // A slow statement exhausts any pool, and a slow callee fills the queue of its caller.
         let reached = reachable(budget, wait.service);
+        let min_delay = NOTICEABLE[1].min(COMPARABLE * wait.change.delay);
+        // The delay must also matter if it is spread over all requests that wait. A few slow calls cannot explain 150 timeouts.
+        let min_harm = COMPARABLE * min_delay * ratio(wait.harm, wait.change.delay);
         let explains = |it: &&mut Place<'_>| {
             it.change.is_noticeable
-                && it.change.delay >= NOTICEABLE[1].min(COMPARABLE * wait.change.delay)
+                && it.change.delay >= min_delay
+                && it.change.harm >= min_harm
                 && reached.contains(it.service)
                 // If only the consumer's own code is slower, the lag says more.
                 && !(wait.kind == QueueBacklog && it.kind == SlowCode && it.service == wait.service)

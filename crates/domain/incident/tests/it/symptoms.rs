@@ -450,6 +450,29 @@ fn the_link_of_a_message_can_be_on_the_span_of_its_receipt() {
 }
 
 #[test]
+fn a_rare_slow_call_does_not_explain_a_hanging_service() {
+    let build = |trace: &mut Trace| {
+        // Each 25th request still gets through `api`, and then waits for a service behind it.
+        let is_rare = (trace.at * 5.0).round() % 25.0 == 0.0;
+        match trace.is_faulty() {
+            true if is_rare => trace.times[3] += 300.0,
+            true => trace.times[1] += 2_000.0,
+            false => {}
+        }
+        trace.request();
+        let [web, gap, api, call] = trace.times;
+        trace.spans[3].1["attributes"] = json!([]);
+        let times = ((web + gap + api) / 2.0, call);
+        trace.span("stock", ("GET /stock", SERVER), 4, times);
+        if trace.is_faulty() && !is_rare {
+            trace.spans.truncate(2);
+            (0..2).for_each(|index| trace.fail(index, "timeout"));
+        }
+    };
+    assert_found(build, ServiceDown, "api");
+}
+
+#[test]
 fn an_onset_that_is_given_too_late_keeps_the_fault_out_of_the_baseline() {
     let batch = telemetry(|trace| {
         trace.times[3] += if trace.is_faulty() { 500.0 } else { 0.0 };
