@@ -211,6 +211,34 @@ pub(crate) fn rate_onset(window: &Window, question: &Question) -> (f64, f64) {
     (symptom, analysis.surprise)
 }
 
+/// Returns a later onset if the metric that shows the cause changes only then, because a cause does not follow its effects.
+///
+/// For example, a disk is slow for ten seconds, and a flood of requests begins shortly afterwards. The latency alone suggests one fault
+/// that began with the disk.
+pub(crate) fn onset_of_cause(
+    window: &Window,
+    question: &Question,
+    latest: Micros,
+) -> Option<Micros> {
+    let series_of_cause = |question| {
+        let context = Context::new(window, question);
+        let findings = analyze(&context, &context.budget()).findings;
+        match findings.first()?.measures.first()? {
+            Measure::Series(key) => Some(key.clone()),
+            _ => None,
+        }
+    };
+    let key = series_of_cause(question)?;
+    let onset = metrics::later_step(window, &key, question, latest)?;
+    let later = Question {
+        baseline: question.baseline.start..onset,
+        incident: onset..question.incident.end,
+        ..question.clone()
+    };
+    // The baseline now contains the early symptoms, which must not hide the cause.
+    (series_of_cause(&later)? == key).then_some(onset)
+}
+
 struct Analysis<'a> {
     observations: Vec<Observation>,
     findings: Vec<Finding>,

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use stanchion_kernel::Timestamp;
 
 use crate::detect::{MIN_DURATION, MIN_ERRORS, spike};
-use crate::runbook::{MIN_TRACES, likely_onsets, rate_onset};
+use crate::runbook::{MIN_TRACES, likely_onsets, onset_of_cause, rate_onset};
 use crate::statistics::percent;
 use crate::window::{SLOT, Series, floor};
 use crate::{
@@ -274,7 +274,9 @@ impl Recording {
         let clearest = best.filter(|_| !is_scan).and_then(|((_, highest), _)| {
             (rated.iter()).find(|((_, surprise), _)| *surprise >= NEAR_TIE * highest)
         });
-        searched(clearest.or(best).map_or(start, |(_, onset)| *onset))
+        let question = searched(clearest.or(best).map_or(start, |(_, onset)| *onset));
+        let later = clearest.and_then(|_| onset_of_cause(&self.window, &question, latest));
+        later.map_or(question, searched)
     }
 
     fn split(&self, onset: Micros) -> Question {

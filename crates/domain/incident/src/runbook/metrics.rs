@@ -111,42 +111,67 @@ pub(crate) fn likely_onsets(window: &Window, period: &Period, latest: Micros) ->
         .series
         .iter()
         .filter(|(key, _)| is_symptom(&key.metric));
-    let steps = symptoms.filter_map(|(key, series)| {
-        let (points, values) = (series.within(period), series.values(period));
-        let best = quantile(&values, 1.0);
-        let badness = |value: &f64| {
-            if is_success_share(&key.metric) {
-                best - value
-            } else {
-                *value
-            }
-        };
-        let values = Vec::from_iter(values.iter().map(badness));
-        // The logarithm makes series of any unit comparable. The offset keeps it from magnifying the values near zero.
-        let offset = values.iter().sum::<f64>() / values.len() as f64;
-        let levels = Vec::from_iter(values.iter().map(|it| ratio(it.max(0.0), offset).ln_1p()));
-        let splits = MIN_POINTS..points.partition_point(|(at, _)| *at <= latest);
-        let (mut split, _) = change_point(&levels, splits)?;
-        // The best step of a gradual rise is in its middle.
-        let usual = median(&values[..split]);
-        while split > MIN_POINTS && values[split - 1] > MIN_FACTOR * usual {
-            split -= 1;
-        }
-        // A rate or a mean describes the interval before its point.
-        let onset = points[split - 1].0.midpoint(points[split].0);
-        let question = Question {
-            endpoint: None,
-            baseline: window.series[key].points[0].0..onset,
-            incident: onset..period.end,
-            is_searched: true,
-        };
-        let shift = Shift::new(key, series, &question)?;
-        shift.is_worse(key).then_some((shift.surprise, onset))
-    });
+    let steps = symptoms.filter_map(|(key, series)| step(key, series, period, latest));
     let (mut steps, mut known) = (Vec::from_iter(steps), BTreeSet::new());
     steps.sort_by(|one, other| other.0.total_cmp(&one.0));
     let onsets = steps.into_iter().map(|(_, onset)| onset);
     onsets.filter(|onset| known.insert(*onset)).collect()
+}
+
+/// Returns the time at which a series becomes worse, if it is still at its usual level between the onset of `question` and that time.
+pub(super) fn later_step(
+    window: &Window,
+    key: &SeriesKey,
+    question: &Question,
+    latest: Micros,
+) -> Option<Micros> {
+    let series = window.series.get(key)?;
+    let period = question.baseline.start..question.incident.end;
+    let (_, onset) = step(key, series, &period, latest)?;
+    let between = Question {
+        incident: question.incident.start..onset.max(question.incident.start),
+        ..question.clone()
+    };
+    (!Shift::new(key, series, &between)?.is_worse(key)).then_some(onset)
+}
+
+/// Returns the surprise and the time of the clearest step before `latest` that makes a series worse.
+fn step(
+    key: &SeriesKey,
+    series: &Series,
+    period: &Period,
+    latest: Micros,
+) -> Option<(f64, Micros)> {
+    let (points, values) = (series.within(period), series.values(period));
+    let best = quantile(&values, 1.0);
+    let badness = |value: &f64| {
+        if is_success_share(&key.metric) {
+            best - value
+        } else {
+            *value
+        }
+    };
+    let values = Vec::from_iter(values.iter().map(badness));
+    // The logarithm makes series of any unit comparable. The offset keeps it from magnifying the values near zero.
+    let offset = values.iter().sum::<f64>() / values.len() as f64;
+    let levels = Vec::from_iter(values.iter().map(|it| ratio(it.max(0.0), offset).ln_1p()));
+    let splits = MIN_POINTS..points.partition_point(|(at, _)| *at <= latest);
+    let (mut split, _) = change_point(&levels, splits)?;
+    // The best step of a gradual rise is in its middle.
+    let usual = median(&values[..split]);
+    while split > MIN_POINTS && values[split - 1] > MIN_FACTOR * usual {
+        split -= 1;
+    }
+    // A rate or a mean describes the interval before its point.
+    let onset = points[split - 1].0.midpoint(points[split].0);
+    let question = Question {
+        endpoint: None,
+        baseline: series.points[0].0..onset,
+        incident: onset..period.end,
+        is_searched: true,
+    };
+    let shift = Shift::new(key, series, &question)?;
+    shift.is_worse(key).then_some((shift.surprise, onset))
 }
 
 /// Compares the signals of Stanchion, the symptoms of other services, and unknown metrics. The other known metrics are resources.

@@ -111,6 +111,23 @@ fn a_small_step_before_the_fault_does_not_become_its_onset() {
 }
 
 #[test]
+fn an_onset_is_not_before_the_change_of_its_cause() {
+    // The disk is slow for a moment, and the flood begins after the 68th second.
+    let slow = [39.0, 61.0, 54.0, 30.0, 68.0, 78.0, 81.0, 72.0, 75.0];
+    let latencies = [31.0; 10].into_iter().chain(slow);
+    let points = (0..).step_by(5).zip(latencies).flat_map(|(at, latency)| {
+        let requests = if at < 70 { 5.0 } else { 2_100.0 };
+        [
+            point("shop", "latency", 1 + at, latency),
+            point("shop", "requests_per_second", 1 + at, requests),
+        ]
+    });
+    let incident = explain_recording(&recording(points.collect()).unwrap());
+    assert_cause(&incident, CauseKind::TrafficSurge, "shop");
+    assert_eq!(incident.onset.as_micros() / SECOND, 68);
+}
+
+#[test]
 fn the_search_for_an_onset_does_not_select_a_short_spike_at_the_end() {
     for (seconds, has_cause) in [(4, false), (25, true)] {
         let latency = |at| {
