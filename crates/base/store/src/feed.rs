@@ -54,7 +54,7 @@ impl Kind {
         }
     }
 
-    /// Reads an unknown name as an update. Other applications write to the feed too, and a typo must not stop its consumers.
+    /// Reads an unknown name as an update. A row that was edited by hand must not stop the feed's consumers.
     fn parse(text: &str) -> Self {
         [Self::Created, Self::Deleted]
             .into_iter()

@@ -9,7 +9,6 @@ mod design;
 mod generators;
 mod haproxy;
 mod interface;
-mod locking;
 mod p95_chapter;
 mod previous;
 mod prometheus;

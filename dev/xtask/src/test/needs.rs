@@ -96,8 +96,6 @@ const TOOLS: &[Need] = &[
     PythonModule("starlette", "starlette==1.*"),
     // The examples in Python and Java, and the walk in `docs/brokers.md`.
     PythonModule("psycopg", "psycopg[binary]==3.*"),
-    PythonModule("sqlalchemy", "sqlalchemy==2.*"),
-    PythonModule("django", "django==5.*"),
     PythonModule("pika", "pika==1.*"),
     PythonModule("redis", "redis==6.*"),
     PythonModule("standardwebhooks", "standardwebhooks==1.*"),

@@ -108,19 +108,6 @@ CREATE FUNCTION stanchion_stock.available_at_default(s stanchion_stock.stock) RE
     FROM jsonb_each(s.elsewhere)
 $$;
 
--- The `state` with which other applications announce a row in the change feed. The servers use `StockRow::level`.
-CREATE FUNCTION stanchion_stock.level(s stanchion_stock.stock) RETURNS text LANGUAGE sql IMMUTABLE AS $$
-    SELECT CASE
-        WHEN s.components IS NOT NULL THEN 'bundle'
-        WHEN s.on_hand - s.reserved > s.low_stock THEN 'available'
-        WHEN s.on_hand > s.reserved THEN 'low'
-        WHEN s.reserved - s.on_hand + coalesce(sum((value -> 'on_hand')::bigint - (value -> 'reserved')::bigint), 0) < s.backorder_limit
-            THEN 'backorder'
-        ELSE 'out'
-    END
-    FROM jsonb_each(s.elsewhere)
-$$;
-
 CREATE TABLE stanchion_stock.reservations (
     id uuid PRIMARY KEY,
     state stanchion_stock.state NOT NULL,
