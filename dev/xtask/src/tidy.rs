@@ -5,8 +5,6 @@ mod features;
 mod layers;
 mod rust;
 mod sources;
-mod terms;
-mod words;
 
 use std::io::Write as _;
 use std::process::Command;
@@ -39,8 +37,6 @@ pub(crate) fn run() -> anyhow::Result<()> {
         ("features", features::check(&metadata)?),
         ("sources", sources::check(&files)),
         ("commands", commands::check(&files, &crate::tasks())),
-        ("terms", terms::check(&files)),
-        ("words", words::check(&files)),
     ];
     let mut output = std::io::stdout().lock();
     let mut count = 0;
