@@ -2,13 +2,11 @@
 
 use std::path::Path;
 
-use serde::Serialize;
 use stanchion_store::{Migrations, Store};
 use stanchion_testkit::Postgres;
 
 /// Kind of a database.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Database {
     Postgresql,
     Sqlite,

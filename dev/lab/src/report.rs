@@ -1,26 +1,19 @@
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
 
 use anyhow::Context as _;
-use serde::Serialize;
 use stanchion_kernel::AtomicFile;
 
 /// Results of a benchmark.
-#[derive(Default, Serialize)]
+#[derive(Default)]
 pub(crate) struct Report {
     title: String,
     machine: String,
     rows: Vec<Row>,
-    /// Single measurements by name.
-    #[serde(flatten)]
-    data: BTreeMap<&'static str, serde_json::Value>,
     /// Markdown text after the table.
-    #[serde(skip)]
     sections: String,
 }
 
-#[derive(Serialize)]
 struct Row {
     what: String,
     measured: String,
@@ -76,10 +69,8 @@ impl Report {
         let _ = write!(self.sections, "\n## {title}\n\n{text}\n");
     }
 
-    /// Adds measurements to the JSON.
-    pub(crate) fn data(&mut self, name: &'static str, data: impl Serialize) -> anyhow::Result<()> {
-        self.data.insert(name, serde_json::to_value(data)?);
-        Ok(())
+    pub(crate) fn has_rows(&self) -> bool {
+        !self.rows.is_empty()
     }
 
     fn markdown(&self) -> String {
@@ -100,15 +91,13 @@ impl Report {
         text + &self.sections
     }
 
-    /// Prints the report, and writes `NAME.md` and `NAME.json` to `directory`, with the command line of this run.
+    /// Prints the report, and writes `NAME.md` to `directory`, with the command line of this run.
     pub(crate) fn write(&self, directory: &Path, name: &str) -> anyhow::Result<()> {
         eprintln!("{}", self.markdown());
         std::fs::create_dir_all(directory)?;
         let command = command_line(std::env::args().skip(1));
         let markdown = format!("{}\nCreated by `{command}`.\n", self.markdown());
-        let json = serde_json::to_string_pretty(self)? + "\n";
         AtomicFile::write(&directory.join(name).with_extension("md"), markdown)
-            .and_then(|()| AtomicFile::write(&directory.join(name).with_extension("json"), json))
             .with_context(|| format!("cannot write to {}", directory.display()))
     }
 }

@@ -2,18 +2,11 @@
 
 use std::fmt::{Debug, Display};
 
-use serde::Serialize;
-
 /// Measurements `M` by their cells `C`.
-#[derive(Serialize)]
-#[serde(transparent)]
 pub(crate) struct Table<C, M>(Vec<Entry<C, M>>);
 
-#[derive(Serialize)]
 struct Entry<C, M> {
-    #[serde(flatten)]
     cell: C,
-    #[serde(flatten)]
     measured: M,
 }
 

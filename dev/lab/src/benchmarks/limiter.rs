@@ -64,7 +64,6 @@ fn write(bench: &mut Bench, options: &Options) -> anyhow::Result<()> {
         report,
         ..
     } = bench;
-    report.data("ways", &*cells)?;
     if !cells.is_empty() {
         let image = "![results by number of servers](limiter.svg)\n\n";
         report.section(
@@ -74,7 +73,6 @@ fn write(bench: &mut Bench, options: &Options) -> anyhow::Result<()> {
         std::fs::create_dir_all(&options.out)?;
         figure::draw(cells, &options.out.join("limiter.svg"))?;
     }
-    report.data("faults", &*faults)?;
     if !faults.is_empty() {
         report.section("Faults", &tables::faults(faults));
     }

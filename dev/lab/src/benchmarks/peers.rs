@@ -8,7 +8,6 @@ mod search;
 
 use std::path::PathBuf;
 
-use serde::Serialize;
 use tempfile::TempDir;
 
 use crate::report::Report;
@@ -42,14 +41,12 @@ struct Bench {
     seconds: u32,
     products: usize,
     only: Vec<String>,
-    comparisons: Vec<Comparison>,
     report: Report,
 }
 
 const ROUNDS: usize = 3;
 
 /// Rates of Stanchion and another tool, measured alternately.
-#[derive(Serialize)]
 struct Comparison {
     what: String,
     peer: &'static str,
@@ -82,7 +79,6 @@ impl Bench {
         let ratio = ratio(&comparison.ours, &comparison.theirs);
         let beside = format!("{ratio:.2} × {} of {peer}", theirs.rate());
         self.report.note(what, ours.rate(), beside);
-        self.comparisons.push(comparison);
     }
 }
 
@@ -93,22 +89,16 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         seconds: options.seconds,
         products: options.products,
         only: options.only.clone(),
-        comparisons: Vec::new(),
         report: Report::new("Stanchion beside other tools"),
     };
     limits::measure(&mut bench).await?;
     products::measure(&mut bench).await?;
     jobs::measure(&mut bench).await?;
     search::measure(&bench, options).await?;
-    if bench.comparisons.is_empty() {
+    let mut report = bench.report;
+    if !report.has_rows() {
         return Ok(());
     }
-    let Bench {
-        comparisons,
-        mut report,
-        ..
-    } = bench;
-    report.data("comparisons", &comparisons)?;
     report.section("What is measured", include_str!("peers/measured.md"));
 
     report.write(&options.out, "peers")

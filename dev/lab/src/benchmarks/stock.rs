@@ -98,7 +98,6 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
 
 fn write(bench: &mut Bench, options: &Options) -> anyhow::Result<()> {
     let Bench { cells, report, .. } = bench;
-    report.data("cells", &*cells)?;
     if !cells.is_empty() {
         let figure = "![throughput against clients](stock.svg)\n\n";
         report.section("All cells", &(figure.to_owned() + &tables::text(cells)));

@@ -5,7 +5,7 @@ use anyhow::{Context as _, ensure};
 use crate::tool;
 
 /// Result of wrk.
-#[derive(Clone, Copy, Debug, serde::Serialize)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Load {
     pub requests: f64,
     pub requests_per_second: f64,

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use redis::AsyncCommands as _;
-use serde::Serialize;
 use serde_json::json;
 use stanchion_catalog::{Catalog, ProductInput, View};
 use stanchion_kernel::{Clock, Entropy, Ids};
@@ -42,7 +41,6 @@ const PERSISTENCE: [(&str, &[(&str, &str)]); 4] = [
 ];
 
 /// Increments until the server was killed.
-#[derive(Serialize)]
 struct Counted {
     store: &'static str,
     acknowledged: u64,
@@ -86,7 +84,7 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
         );
     }
     report.section("View counts", &text);
-    report.data("counters", &rows)
+    Ok(())
 }
 
 async fn postgres(time: Duration) -> anyhow::Result<Counted> {

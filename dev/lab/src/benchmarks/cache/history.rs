@@ -1,8 +1,6 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use serde::Serialize;
-
 use super::lock;
 
 /// Acknowledged writes, and reads that are older than them.
@@ -29,7 +27,7 @@ pub(super) struct Began {
 }
 
 /// Reads that returned an older version than one that was acknowledged before them.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct StaleReads {
     /// The server of the read had acknowledged the write.
     pub(super) at_the_writer: u64,

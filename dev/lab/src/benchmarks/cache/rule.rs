@@ -9,7 +9,6 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
-use serde::Serialize;
 
 use self::simulation::{Design, Outcome, Run};
 use super::Options;
@@ -28,13 +27,11 @@ const USUAL: [(&str, Design); 2] = [
 const FOLLOWED: &str = "follows the feed";
 
 /// A row of a table.
-#[derive(Serialize)]
 struct Measured {
     cache: String,
     policy: &'static str,
     ttl: &'static str,
     follows_feed: bool,
-    #[serde(flatten)]
     outcome: Outcome,
 }
 
@@ -68,7 +65,7 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
         "Policies and times to live",
         &policy_table(options.minutes, &policies),
     );
-    report.data("policies", &policies)
+    Ok(())
 }
 
 /// Steady requests with each design, policy and time to live.
@@ -141,7 +138,6 @@ fn policy_table(minutes: u64, rows: &[Measured]) -> String {
             loads,
             stale,
             p99_ms,
-            ..
         } = row.outcome;
         let loads = 1e3 * number(loads) / number(reads);
         let _ = writeln!(

@@ -44,10 +44,8 @@ struct Case {
     service: String,
 }
 
-#[derive(Serialize)]
 struct Ranked {
     set: String,
-    case: String,
     onset: &'static str,
     /// Place of the true service from 0.
     place: Option<usize>,
@@ -118,7 +116,7 @@ pub(super) async fn measure(
         format!("{slowest:.1} s"),
         String::new(),
     );
-    report.data("cases", results)
+    Ok(())
 }
 
 fn add_confidence(report: &mut Report, calibration: &mut Calibration, results: &[Ranked]) {
@@ -304,7 +302,6 @@ impl Run<'_> {
             let [service, _] = truth.score(&finding);
             self.results.push(Ranked {
                 set: case.set.clone(),
-                case: case.file.clone(),
                 onset: name,
                 place: finding.services.iter().position(|it| *it == case.service),
                 baro_place: baro.iter().position(|it| *it == case.service),

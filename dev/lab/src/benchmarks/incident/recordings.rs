@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use futures_util::future::{try_join, try_join_all};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use tempfile::NamedTempFile;
 
 use super::calibration::{Calibration, add_targets};
@@ -37,8 +37,7 @@ pub(super) struct Case {
 }
 
 /// Recordings that are summarized together.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Group {
     Shop,
     Training,
@@ -46,7 +45,6 @@ enum Group {
 }
 
 /// A finding for a recording, compared with its label.
-#[derive(Serialize)]
 pub(super) struct Scored {
     fault: String,
     draw: Option<u32>,
@@ -139,9 +137,7 @@ pub(super) async fn measure(
     calibrate(calibration, "files", &detected);
     calibrate(calibration, "files without traces", &untraced);
     report.section("All draws", &draws(&detected));
-    report.data("files", detected)?;
-    report.data("files_without_traces", untraced)?;
-    report.data("files_with_onset", known)
+    Ok(())
 }
 
 pub(super) async fn measure_healthy(
@@ -180,8 +176,7 @@ pub(super) async fn measure_healthy(
         "healthy telemetry",
         results.iter().flat_map(|result| &result.claims),
     );
-    results.retain(|result| !result.claims[1].is_right);
-    report.data("causes_in_healthy_telemetry", results)
+    Ok(())
 }
 
 /// Returns the telemetry before the fault. The onsets are the detected one, and one every five seconds except near both ends.

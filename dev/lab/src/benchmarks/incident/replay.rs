@@ -62,13 +62,9 @@ pub(super) async fn measure(
     };
     let (punctual, late) = (all(0).await?, all(LATE_SECONDS).await?);
     let (mut scores, mut failures, mut delays) = (Vec::new(), Vec::new(), Vec::new());
-    let (mut details, mut quiet) = (Vec::new(), Vec::new());
+    let mut quiet = Vec::new();
     for ((case, punctual), late) in cases.iter().zip(punctual).zip(late) {
         scores.push(case.score(&punctual.finding));
-        details.push([&punctual, &late].map(|outcome| {
-            let (seconds, false_alarms) = (outcome.seconds, outcome.false_alarms);
-            serde_json::json!({"result": case.score(&outcome.finding), "seconds": seconds, "false_alarms": false_alarms})
-        }));
         if case.label.onset.is_none() {
             quiet.push(punctual.seconds.is_none());
             continue;
@@ -84,7 +80,6 @@ pub(super) async fn measure(
     }
     summarize(report, "live", &scores);
     calibrate(calibration, "live", &scores);
-    report.data("live_punctual_and_late", details)?;
     for (name, results) in [
         ("errors and dead services detected within 30 s", failures),
         ("late spans add only their delay", delays),

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::Context as _;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use stanchion_kernel::Timestamp;
 
 use crate::server::Binary;
@@ -50,15 +50,14 @@ pub(super) struct Cause {
 }
 
 /// The two parts of a finding, which have separate confidences.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum About {
     Service,
     Cause,
 }
 
 /// A statement about the service or the cause.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug)]
 pub(super) struct Claim {
     pub(super) about: About,
     /// `None` for "no cause".
@@ -66,7 +65,7 @@ pub(super) struct Claim {
     pub(super) is_right: bool,
 }
 
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug)]
 pub(super) struct Confidence {
     pub(super) value: f64,
     strength: Option<String>,

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use serde::Serialize;
 use stanchion_kernel::Clock;
 use stanchion_testkit::{
     Direction, Proxy, Redis as Server, RedisOptions, Sentinels, SentinelsOptions,
@@ -29,7 +28,7 @@ const AFTER: Duration = Duration::from_secs(26);
 const PREFIX: &str = "faults";
 
 /// Result for one way and protection.
-#[derive(Clone, Copy, Debug, Serialize)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct FaultResult {
     pub way: Way,
     pub protection: Protection,

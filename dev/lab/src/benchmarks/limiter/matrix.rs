@@ -4,7 +4,6 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use serde::Serialize;
 use stanchion_kernel::Clock;
 use stanchion_limiter::Check;
 
@@ -24,8 +23,7 @@ pub(super) const BURST: u64 = 2_000;
 pub(super) const CLIENTS: usize = 64;
 
 /// Rate of the calls.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Load {
     /// As many calls as possible.
     Flood,
@@ -36,7 +34,7 @@ pub(super) enum Load {
 }
 
 /// A cell of the benchmark.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Cell {
     pub way: Way,
     pub servers: u16,
@@ -44,7 +42,7 @@ pub(super) struct Cell {
 }
 
 /// Results of a cell.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Measured {
     /// Decided checks per second.
     pub per_second: f64,
@@ -259,7 +257,5 @@ mod tests {
         let servers: Vec<u16> = row.iter().map(|(servers, _)| *servers).collect();
         assert_eq!(servers, [1, 4]);
         assert!(cells.row(Way::Central, Load::Below).is_empty());
-        let json = serde_json::to_value(&cells).unwrap();
-        assert_eq!(json[0]["way"], "leases");
     }
 }

@@ -2,15 +2,13 @@
 
 use std::fmt;
 
-use serde::Serialize;
 use stanchion_stock::Strategy;
 
 use crate::database::Database;
 use crate::table::Table;
 
 /// The distribution of calls over SKUs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Spread {
     Hot,
     Zipf,
@@ -18,7 +16,7 @@ pub(super) enum Spread {
 }
 
 /// A cell of the benchmark.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Cell {
     pub database: Database,
     pub spread: Spread,
@@ -27,7 +25,7 @@ pub(super) struct Cell {
 }
 
 /// The measurements of a cell.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Measured {
     pub per_second: f64,
     pub p50_ms: f64,
@@ -77,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cell_has_a_name_and_its_method_in_json() {
+    fn the_name_of_a_cell_contains_all_its_parameters() {
         let place = Cell {
             database: Database::Postgresql,
             spread: Spread::Hot,
@@ -85,9 +83,5 @@ mod tests {
             method: Strategy::Atomic,
         };
         assert_eq!(place.to_string(), "postgresql/hot/8/atomic");
-        let mut cells = Cells::new();
-        cells.add(place, Measured::default());
-        let json = serde_json::to_value(&cells).unwrap();
-        assert_eq!(json[0]["method"], "atomic");
     }
 }

@@ -4,7 +4,6 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use serde::Serialize;
 use stanchion_cache::{Cache, CacheConfig, Need};
 use stanchion_kernel::Entropy;
 use tokio::task::JoinSet;
@@ -51,12 +50,11 @@ pub(super) struct Run {
     pub(super) loses_messages: bool,
 }
 
-#[derive(Clone, Copy, Debug, Serialize)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Outcome {
     pub(super) reads: u64,
     pub(super) loads: u64,
     pub(super) stale: StaleReads,
-    pub(super) p50_ms: f64,
     pub(super) p99_ms: f64,
 }
 
@@ -93,7 +91,6 @@ impl Run {
             reads: latencies.count(),
             loads: fleet.database.loads(),
             stale: fleet.history.stale(),
-            p50_ms: latencies.ms(0.5),
             p99_ms: latencies.ms(0.99),
         }
     }
