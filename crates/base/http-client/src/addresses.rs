@@ -76,7 +76,9 @@ impl Resolve for AddressPolicy {
         let policy = self.clone();
         Box::pin(async move {
             let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
-            let allowed: Vec<_> = found.filter(|it| policy.allows(it.ip())).collect();
+            let allowed: Vec<_> = found
+                .filter(|address| policy.allows(address.ip()))
+                .collect();
             if allowed.is_empty() {
                 return Err(Refused(policy.setting).into());
             }
@@ -93,8 +95,11 @@ mod tests {
         let refused = "0.0.0.0 10.0.0.1 100.64.0.1 169.254.169.254 172.31.0.1 192.168.0.1 224.0.0.1 255.255.255.255 :: ::1 ::10.0.0.1 \
             ::ffff:127.0.0.1 64:ff9b::10.0.0.1 64:ff9b:1::1 2002:7f00:1:: 2001::1 fd00:ec2::254 fe80::1 ff02::1";
         let policy = super::AddressPolicy::new(&["10.1.2.0/24".parse().unwrap()], "allowed");
-        let is_allowed = |it: &&str| policy.allows(it.parse().unwrap());
-        assert_eq!(allowed.split(' ').find(|it| !is_allowed(it)), None);
+        let is_allowed = |address: &&str| policy.allows(address.parse().unwrap());
+        assert_eq!(
+            allowed.split(' ').find(|address| !is_allowed(address)),
+            None
+        );
         assert_eq!(refused.split(' ').find(is_allowed), None);
     }
 }
