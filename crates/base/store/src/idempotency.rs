@@ -221,15 +221,19 @@ pub async fn store_responses(
             let keys = responses.iter().map(|(key, _)| key);
             let values = responses.iter().map(|(_, response)| response);
             let store = sqlx::query(STORE_POSTGRES)
-                .bind(Vec::from_iter(keys.clone().map(|it| it.caller.as_str())))
-                .bind(Vec::from_iter(keys.clone().map(|it| it.route.as_str())))
-                .bind(Vec::from_iter(keys.clone().map(|it| it.key.as_str())))
-                .bind(Vec::from_iter(keys.map(|it| it.fingerprint)))
+                .bind(Vec::from_iter(keys.clone().map(|key| key.caller.as_str())))
+                .bind(Vec::from_iter(keys.clone().map(|key| key.route.as_str())))
+                .bind(Vec::from_iter(keys.clone().map(|key| key.key.as_str())))
+                .bind(Vec::from_iter(keys.map(|key| key.fingerprint)))
                 .bind(Vec::from_iter(
-                    values.clone().map(|it| i32::from(it.status)),
+                    values.clone().map(|response| i32::from(response.status)),
                 ))
-                .bind(Vec::from_iter(values.clone().map(|it| it.headers.as_str())))
-                .bind(Vec::from_iter(values.map(|it| it.body.as_slice())))
+                .bind(Vec::from_iter(
+                    values.clone().map(|response| response.headers.as_str()),
+                ))
+                .bind(Vec::from_iter(
+                    values.map(|response| response.body.as_slice()),
+                ))
                 .bind(keep_us);
             let stored = postgres.timed("idempotency_store", store.execute(&mut **tx));
             let are_new = stored.await?.rows_affected() == responses.len() as u64;

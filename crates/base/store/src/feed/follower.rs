@@ -112,7 +112,9 @@ impl Follower {
                     has_page = !is_complete;
                     if is_complete {
                         read = None;
-                        self.callers.answered.send_modify(|it| it.succeeded = call);
+                        self.callers
+                            .answered
+                            .send_modify(|answers| answers.succeeded = call);
                         self.pause(&mut tail, call).await;
                     }
                 }
@@ -158,7 +160,7 @@ impl Follower {
         let mut answered = self.callers.answered.subscribe();
         let call = self.callers.last.fetch_add(1, Ordering::SeqCst) + 1;
         self.callers.called.notify_one();
-        let answer = answered.wait_for(|it| it.succeeded.max(it.failed) >= call);
+        let answer = answered.wait_for(|answers| answers.succeeded.max(answers.failed) >= call);
         match timeout(at_most, answer).await {
             Ok(Ok(answered)) if answered.succeeded >= call => Ok(()),
             Ok(_) => Err(NotCaughtUp::Failed),
@@ -172,7 +174,9 @@ impl Follower {
     }
 
     fn fail_calls_up_to(&self, call: u64) {
-        self.callers.answered.send_modify(|it| it.failed = call);
+        self.callers
+            .answered
+            .send_modify(|answers| answers.failed = call);
     }
 }
 

@@ -232,7 +232,9 @@ mod tests {
     /// Whether opening `url` fails with an error that names `allow`. Each of the `variables` is `NAME=VALUE`.
     #[cfg(any(feature = "s3", feature = "azure"))]
     fn asks_for(allow: &str, url: &str, variables: &str) -> bool {
-        let pairs = variables.split(' ').map(|it| it.split_once('=').unwrap());
+        let pairs = variables
+            .split(' ')
+            .map(|pair| pair.split_once('=').unwrap());
         let settings = Vec::from_iter(pairs.map(|(name, value)| (name.into(), value.into())));
         let Err(error) = super::open(url, &settings, "media.url") else {
             return false;

@@ -90,7 +90,9 @@ impl Rooted {
         results: BoxStream<'static, Result<T>>,
     ) -> BoxStream<'static, Result<T>> {
         let missing = self.missing.clone();
-        results.map_err(move |it| missing.classify(it)).boxed()
+        results
+            .map_err(move |error| missing.classify(error))
+            .boxed()
     }
 }
 
