@@ -65,7 +65,7 @@ impl Address {
                 "it allows only `queue`, `exchange`, `create` and `ca_file`",
             ));
         }
-        let creates_queue = create.map_or(Ok(false), |it| it.parse());
+        let creates_queue = create.map_or(Ok(false), |flag| flag.parse());
         let creates_queue = creates_queue.map_err(|_| invalid("`create` must be true or false"))?;
         if ca_file.is_some() && uri.scheme == AMQPScheme::AMQP {
             return Err(invalid("`ca_file` needs amqps://"));

@@ -45,7 +45,10 @@ impl Endpoint {
         let webhook = webhook::parse(url).ok();
         let origin = webhook.map(|url| url.origin());
         let origin = origin.filter(url::Origin::is_tuple);
-        let shown = origin.map_or_else(|| redact(url).into_owned(), |it| it.ascii_serialization());
+        let shown = origin.map_or_else(
+            || redact(url).into_owned(),
+            |origin| origin.ascii_serialization(),
+        );
         Ok(Self { address, shown })
     }
 

@@ -124,7 +124,10 @@ impl Webhook {
         }
         let url = &self.url;
         let secrets = [url.query(), Some(url.path()), url.password()];
-        let secrets = secrets.into_iter().flatten().filter(|it| it.len() > 1);
+        let secrets = secrets
+            .into_iter()
+            .flatten()
+            .filter(|secret| secret.len() > 1);
         let text = String::from_utf8_lossy(&bytes).into_owned();
         let text = secrets.fold(text, |text, secret| text.replace(secret, Secret::HIDDEN));
         text.chars().take(KEPT_CHARS).collect()

@@ -127,7 +127,8 @@ impl Consumption {
             // The broker has requeued these messages already.
             return Err(io::Error::from(io::ErrorKind::ConnectionAborted).into());
         }
-        let is_suspect = |it| integer(it, "x-delivery-count") >= Some(SUSPECT_DELIVERIES);
+        let is_suspect =
+            |delivery| integer(delivery, "x-delivery-count") >= Some(SUSPECT_DELIVERIES);
         if self.prefetch == 1 && !batch.iter().any(is_suspect) {
             // A new prefetch needs a new consumer. The old one gets nothing more, because its message is unacknowledged. It leaves
             // last, because an auto-delete queue ends with its last consumer.
@@ -222,10 +223,12 @@ async fn create(
 
 fn message(delivery: Delivery) -> Message {
     let properties = &delivery.properties;
-    let seconds = properties.timestamp().and_then(|it| i64::try_from(it).ok());
+    let seconds = properties
+        .timestamp()
+        .and_then(|seconds| i64::try_from(seconds).ok());
     let millis = integer(&delivery, "timestamp_in_ms").or_else(|| seconds?.checked_mul(1_000));
     let id = properties.message_id().as_ref().filter(|id| !id.is_empty());
-    let micros = millis.and_then(|it| it.checked_mul(1_000));
+    let micros = millis.and_then(|millis| millis.checked_mul(1_000));
     let traceparent = header(&delivery, "traceparent").and_then(AMQPValue::as_long_string);
     Message {
         id: id.map(ToString::to_string),

@@ -105,7 +105,7 @@ impl Sender for Publisher {
         };
         let acks: Vec<_> = confirms.iter().map(Confirmation::is_ack).collect();
         let returned = confirms.into_iter().filter_map(Confirmation::take_message);
-        let ids = returned.filter_map(|it| it.properties.message_id().clone());
+        let ids = returned.filter_map(|message| message.properties.message_id().clone());
         let returned: Vec<_> = ids.collect();
         let result = |(event, is_ack): (&Event, bool)| {
             let is_returned = returned.contains(&ShortString::truncated(&event.id));

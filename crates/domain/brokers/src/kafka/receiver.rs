@@ -106,7 +106,8 @@ pub(super) async fn connect(
         .fetch_max_wait(FETCH_WAIT)
         .metrics_push(false);
     let partitions = topic.partitions.iter();
-    let partitions = partitions.map(|it| TopicPartition::new(&topic.name, it.partition));
+    let partitions =
+        partitions.map(|partition| TopicPartition::new(&topic.name, partition.partition));
     let mut receiver = KafkaReceiver {
         consumer: Arc::new(consumer.build().await?),
         admin: kafka.admin().default_api_timeout(REQUEST_TIMEOUT),
@@ -169,7 +170,10 @@ impl KafkaReceiver {
         } else {
             (self.has_unacknowledged, self.stalled_polls) = (true, 0);
         }
-        Ok(records.into_iter().map(|it| self.message(it)).collect())
+        Ok(records
+            .into_iter()
+            .map(|record| self.message(record))
+            .collect())
     }
 
     fn message(&self, record: ConsumerRecord) -> Message {
@@ -232,7 +236,8 @@ impl KafkaReceiver {
         let ends = self.offsets(OffsetSpec::Latest, readable).await?;
         let assigned = self.consumer.lag().await;
         let mut assigned = assigned.iter();
-        let is_behind = assigned.any(|(it, lag)| lag.position < ends.get(it).copied());
+        let is_behind =
+            assigned.any(|(partition, lag)| lag.position < ends.get(partition).copied());
         self.stalled_polls = if is_behind { self.stalled_polls + 1 } else { 0 };
         if self.stalled_polls > MAX_STALLED_POLLS {
             return Err(KrafkaError::timeout(
@@ -256,7 +261,10 @@ impl KafkaReceiver {
         for (partition, commit) in commits {
             let commit = commit?;
             is_new_group &= commit.offset.is_none();
-            let id = commit.metadata.as_ref().and_then(|it| it.strip_prefix(TAG));
+            let id = commit
+                .metadata
+                .as_ref()
+                .and_then(|metadata| metadata.strip_prefix(TAG));
             let offset = commit
                 .offset
                 .filter(|_| id.is_none_or(|id| id == self.topic_id));
@@ -280,11 +288,11 @@ impl KafkaReceiver {
         let all: Vec<_> = self
             .partitions
             .iter()
-            .map(|it| (it.clone(), which))
+            .map(|partition| (partition.clone(), which))
             .collect();
         let listed = self.admin.list_offsets(all, options).await?.into_iter();
         listed
-            .map(|(it, listed)| Ok((it, listed?.offset)))
+            .map(|(partition, listed)| Ok((partition, listed?.offset)))
             .collect()
     }
 

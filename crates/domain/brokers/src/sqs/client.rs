@@ -54,7 +54,9 @@ impl Client {
         let request = json!({ "AttributeNames": [NAME] });
         let response = self.call("GetQueueAttributes", request).await?;
         let count = response["Attributes"][NAME].as_str();
-        count.and_then(|it| it.parse().ok()).ok_or_else(not_sqs)
+        count
+            .and_then(|count| count.parse().ok())
+            .ok_or_else(not_sqs)
     }
 
     /// Calls an action with up to ten entries, and returns for each `Ok` or the description of its failure. The latter is `null` if the
@@ -73,7 +75,7 @@ impl Client {
                 response[list]
                     .as_array()?
                     .iter()
-                    .find(|it| it["Id"] == entry["Id"])
+                    .find(|result| result["Id"] == entry["Id"])
             };
             match find("Successful") {
                 Some(_) => Ok(()),
@@ -149,7 +151,12 @@ fn region<'a>(queue: &'a Url, variables: &'a [(String, String)]) -> Option<&'a s
     let labels = domains.iter().find_map(|domain| host.strip_suffix(domain));
     let labels = labels.unwrap_or_default().split('.');
     let mut rest = labels.skip_while(|label| !["sqs", "sqs-fips"].contains(label));
-    let variable = |name| variables.iter().find(|it| it.0 == name).map(|it| &*it.1);
+    let variable = |name| {
+        variables
+            .iter()
+            .find(|variable| variable.0 == name)
+            .map(|variable| &*variable.1)
+    };
     rest.nth(1)
         .or(variable("AWS_REGION"))
         .or(variable("AWS_DEFAULT_REGION"))
@@ -161,7 +168,10 @@ fn credentials(
     variables: &[(String, String)],
 ) -> Result<AwsCredentialProvider, BrokerError> {
     let mut builder = AmazonS3Builder::new();
-    for (name, value) in variables.iter().filter(|it| it.0.starts_with("AWS_")) {
+    for (name, value) in variables
+        .iter()
+        .filter(|variable| variable.0.starts_with("AWS_"))
+    {
         if let Ok(key) = name.to_ascii_lowercase().parse() {
             builder = builder.with_config(key, value);
         }
@@ -181,7 +191,9 @@ fn credentials(
 
 /// Describes an error response by its code. The text is left out, because that of a wrong signature repeats the session token.
 fn refusal(action: &str, status: StatusCode, body: &Value) -> BrokerError {
-    let code = body["__type"].as_str().and_then(|it| it.rsplit('#').next());
+    let code = body["__type"]
+        .as_str()
+        .and_then(|error_type| error_type.rsplit('#').next());
     let code = code.unwrap_or(status.as_str());
     let message = format!("SQS refused {action} with {code}");
     let fix = |step: &str| BrokerError::Config(format!("{message}; {step}"));

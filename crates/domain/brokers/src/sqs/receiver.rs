@@ -75,7 +75,7 @@ impl SqsReceiver {
         let response = self.client.call("ReceiveMessage", request).await?;
         let messages = response["Messages"].as_array().into_iter().flatten();
         messages
-            .map(|it| delivery(it).ok_or_else(not_sqs))
+            .map(|message| delivery(message).ok_or_else(not_sqs))
             .collect()
     }
 
@@ -87,9 +87,9 @@ impl SqsReceiver {
             entry
         };
         let receipts = std::mem::take(&mut self.receipts);
-        let request = |it: &[String]| {
+        let request = |receipts: &[String]| {
             self.client
-                .batch(action, it.iter().map(with_receipt).collect())
+                .batch(action, receipts.iter().map(with_receipt).collect())
         };
         let mut failures = Vec::new();
         for results in join_all(receipts.chunks(REQUEST_SIZE).map(request)).await {
@@ -103,7 +103,7 @@ impl SqsReceiver {
 fn delivery(fields: &Value) -> Option<(String, Message)> {
     let string = |value: &Value| value.as_str().map(str::to_owned);
     let sent_ms = fields["Attributes"]["SentTimestamp"].as_str();
-    let sent_us = sent_ms.and_then(|it| it.parse::<i64>().ok()?.checked_mul(1_000));
+    let sent_us = sent_ms.and_then(|millis| millis.parse::<i64>().ok()?.checked_mul(1_000));
     let message = Message {
         id: Some(string(&fields["MessageId"])?),
         body: string(&fields["Body"])?.into(),

@@ -21,7 +21,9 @@ impl Sender for SqsSender {
     }
 
     async fn send(&mut self, events: &[Event]) -> Vec<Result<(), BrokerError>> {
-        let requests = events.chunks(REQUEST_SIZE).map(|it| self.send_ten(it));
+        let requests = events
+            .chunks(REQUEST_SIZE)
+            .map(|chunk| self.send_ten(chunk));
         join_all(requests).await.concat()
     }
 }
@@ -32,8 +34,9 @@ impl SqsSender {
             Ok(results) => results,
             // SQS refuses a whole request that is too large, so each event gets its own.
             Err(BrokerError::Rejected(_)) if events.len() > 1 => {
-                let results = join_all(events.chunks(1).map(|it| self.request(it))).await;
-                let flatten = |it: Result<_, _>| it.unwrap_or_else(|error| vec![Err(error)]);
+                let results = join_all(events.chunks(1).map(|chunk| self.request(chunk))).await;
+                let flatten =
+                    |result: Result<_, _>| result.unwrap_or_else(|error| vec![Err(error)]);
                 results.into_iter().flat_map(flatten).collect()
             }
             Err(error) => vec![Err(error); events.len()],
@@ -45,7 +48,7 @@ impl SqsSender {
         let results = self.client.batch("SendMessageBatch", entries).await?;
         Ok(results
             .into_iter()
-            .map(|it| it.map_err(|failure| refusal(&failure)))
+            .map(|result| result.map_err(|failure| refusal(&failure)))
             .collect())
     }
 

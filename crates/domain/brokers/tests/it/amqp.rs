@@ -153,7 +153,7 @@ async fn unparsable_properties_block_nothing(broker: &Broker) {
         tokio::spawn(async move { tokio::io::copy(&mut from_server, &mut to_client).await });
         let mut bytes = Vec::with_capacity(1 << 16);
         while let Ok(1..) = from_client.read_buf(&mut bytes).await {
-            while let Some(at) = bytes.windows(4).position(|it| it == b"~~~~") {
+            while let Some(at) = bytes.windows(4).position(|window| window == b"~~~~") {
                 bytes[at] = 0xFF;
             }
             to_server.write_all(&bytes).await.unwrap();

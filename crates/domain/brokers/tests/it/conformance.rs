@@ -31,7 +31,10 @@ async fn messages_arrive_with_id_body_and_time(broker: &Broker) {
     let mut receiver = queue.receiver().await;
     let messages = take(&mut *receiver, &sent).await;
     assert_eq!((messages.len(), bodies(&messages)), (30, sent));
-    let ids: BTreeSet<_> = messages.iter().filter_map(|it| it.id.as_ref()).collect();
+    let ids: BTreeSet<_> = messages
+        .iter()
+        .filter_map(|message| message.id.as_ref())
+        .collect();
     assert_eq!(ids.len(), 30, "each message has its own id");
     for message in &messages {
         let at = message.published_at.expect("a message has a time");
@@ -56,7 +59,7 @@ async fn only_unacknowledged_messages_return(
     let returned = take(&mut *queue.receiver().await, &open).await;
     assert_eq!(bodies(&returned), open, "{name}");
     for message in held {
-        let is_same = |it: &Message| it.id == message.id && it.body == message.body;
+        let is_same = |other: &Message| other.id == message.id && other.body == message.body;
         assert!(returned.iter().any(is_same), "{name}: {message:?}");
     }
 }
@@ -97,7 +100,7 @@ async fn silence_ends_every_call(broker: &Broker) {
     assert_eq!(sent.len(), 2);
     // AMQP has no response to an acknowledgement, so only the next call can fail.
     results.extend((!broker.url("").starts_with("amqp")).then_some(acknowledged));
-    let is_unavailable = |it: &Result<_, _>| matches!(it, Err(BrokerError::Unavailable(_)));
+    let is_unavailable = |result: &Result<_, _>| matches!(result, Err(BrokerError::Unavailable(_)));
     assert!(results.iter().all(is_unavailable), "{results:?}");
     broker.proxy().heal();
 }

@@ -52,9 +52,12 @@ async fn the_java_client_and_ours_understand_each_other(broker: &Broker) {
     expected.insert("x".repeat(5_000_000));
     let messages = take(&mut *receiver, &expected).await;
     assert_eq!(messages.len(), 44, "no aborted record arrives");
-    let empty = messages.iter().filter(|it| it.body.is_empty());
-    assert!(empty.eq(messages.iter().filter(|it| it.is_tombstone)));
-    let traced = messages.iter().find(|it| it.body == "headers").unwrap();
+    let empty = messages.iter().filter(|message| message.body.is_empty());
+    assert!(empty.eq(messages.iter().filter(|message| message.is_tombstone)));
+    let traced = messages
+        .iter()
+        .find(|message| message.body == "headers")
+        .unwrap();
     assert_eq!(traced.traceparent.as_deref(), Some("00-trace"));
     // The second group never gets a message to acknowledge.
     for mut receiver in [receiver, open("aborted").await] {
@@ -75,7 +78,7 @@ async fn a_changed_topic_is_read_completely(broker: &Broker, admin: &AdminClient
     deleted.await.unwrap();
     eventually("the topic is missing", DEADLINE, async || {
         let error = queue.source.receiver(&queue.settings).await.err();
-        matches!(error, Some(BrokerError::Config(it)) if it.contains("create the topic"))
+        matches!(error, Some(BrokerError::Config(reason)) if reason.contains("create the topic"))
     })
     .await;
     broker.create("changed").await;
@@ -83,7 +86,7 @@ async fn a_changed_topic_is_read_completely(broker: &Broker, admin: &AdminClient
     fails(&mut *receiver, "recreated").await;
     receiver = queue.receiver().await;
     let new = take(&mut *receiver, &sent).await;
-    let ids: BTreeSet<_> = old.iter().chain(&new).map(|it| &it.id).collect();
+    let ids: BTreeSet<_> = old.iter().chain(&new).map(|message| &message.id).collect();
     assert_eq!(ids.len(), 40);
 
     let added = admin.create_partitions([("changed", 6)], <_>::default());
@@ -236,7 +239,7 @@ async fn slow_kafka_checks_passwords_and_certificates() {
             let queue = Queue::at(broker, sasl, url);
             let error = queue.source.receiver(&queue.settings).await.err();
             let is_config =
-                matches!(&error, Some(BrokerError::Config(it)) if !it.contains("secret"));
+                matches!(&error, Some(BrokerError::Config(reason)) if !reason.contains("secret"));
             assert!(is_config, "{error:?}");
         }
     }

@@ -117,7 +117,8 @@ async fn a_wrong_setting_names_the_next_step(broker: &Broker) {
         let receiver = queue.endpoint.receiver(&queue.settings).await.err();
         let sender = queue.endpoint.sender(&queue.settings).await.err();
         for error in [receiver, sender] {
-            let is_right = matches!(&error, Some(BrokerError::Config(it)) if it.contains(step));
+            let is_right =
+                matches!(&error, Some(BrokerError::Config(reason)) if reason.contains(step));
             assert!(is_right, "{step}: {error:?}");
         }
     };
