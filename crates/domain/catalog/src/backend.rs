@@ -464,7 +464,7 @@ fn moved_image(product: &Product, images: &[InboxImage]) -> Option<Uuid> {
         let mut images = images.iter();
         images.any(|new| new.id == old.id && new.position != old.position)
     };
-    product.images.iter().find(moves).map(|it| it.id)
+    product.images.iter().find(moves).map(|image| image.id)
 }
 
 /// Returns the column `inbox` of an image.
@@ -496,7 +496,10 @@ async fn commit_upsert(
     versions: &[Option<i64>],
     on_create: &dyn OnCreate,
 ) -> Result<(), CatalogError> {
-    let created = batch.iter().zip(versions).filter(|it| *it.1 == Some(1));
+    let created = batch
+        .iter()
+        .zip(versions)
+        .filter(|entry| *entry.1 == Some(1));
     let skus: Vec<&str> = created.map(|(new, _)| new.product.sku.as_str()).collect();
     on_create.created(&mut tx, &skus).await?;
     Ok(tx.commit().await?)

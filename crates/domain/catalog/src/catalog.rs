@@ -116,7 +116,11 @@ impl Catalog {
         let mut size = SizeLimit::new(MAX_PAGE_BYTES);
         let products = ids.iter().map(|id| found.remove(id));
         Ok(products
-            .take_while(|it| it.as_ref().is_none_or(|it| !size.is_reached_before(it)))
+            .take_while(|product| {
+                product
+                    .as_ref()
+                    .is_none_or(|product| !size.is_reached_before(product))
+            })
             .collect())
     }
 
@@ -148,7 +152,7 @@ impl Catalog {
         let last = found.last().filter(|_| more);
         Ok(Page {
             next_cursor: last.map(|last| self.cursors.write(&fingerprint, &last.position)),
-            items: self.all_published(found.into_iter().map(|it| it.product).collect()),
+            items: self.all_published(found.into_iter().map(|listed| listed.product).collect()),
         })
     }
 
@@ -194,7 +198,7 @@ impl Catalog {
             let found = self.products_by_sku(next, MAX_BYTES).await?;
             (rest, step) = (&rest[found.len()..], 2 * found.len());
             let found = found.into_iter().flatten();
-            picked.extend(found.filter_map(|it| Some((it.sku.clone(), pick(it)?))));
+            picked.extend(found.filter_map(|product| Some((product.sku.clone(), pick(product)?))));
         }
         Ok(picked)
     }

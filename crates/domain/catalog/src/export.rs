@@ -76,7 +76,7 @@ impl Catalog {
                 let after = Some(last.sku.clone());
                 products
                     .iter()
-                    .try_for_each(|it| catalog.check_readable(it))?;
+                    .try_for_each(|product| catalog.check_readable(product))?;
                 // If products are large, the database reads only about as many as the next chunk can have.
                 let limit = u32::try_from(2 * products.len()).unwrap_or(PAGE).min(PAGE);
                 Ok(Some((products, (after, limit))))

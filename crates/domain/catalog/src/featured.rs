@@ -78,7 +78,7 @@ impl Catalog {
         categories: &mut [Category],
         any_status: bool,
     ) -> Result<(), CatalogError> {
-        let entries = || categories.iter().flat_map(|it| &it.featured);
+        let entries = || categories.iter().flat_map(|category| &category.featured);
         let ids: HashSet<Uuid> = entries().flat_map(|entry| parse(entry).1).collect();
         let mut slugs = HashMap::new();
         for ids in Vec::from_iter(ids).chunks(IDS) {
@@ -95,7 +95,7 @@ impl Catalog {
         for category in categories {
             let (entries, mut seen) = (category.featured.iter(), HashSet::new());
             let found = entries.filter_map(|entry| present.get(follow(entry, &slugs)));
-            category.featured = found.filter(|it| seen.insert(*it)).cloned().collect();
+            category.featured = found.filter(|slug| seen.insert(*slug)).cloned().collect();
         }
         Ok(())
     }

@@ -45,7 +45,10 @@ pub struct GroupSummary {
 /// because readers do not get them.
 pub fn group_revision(variants: &[Product]) -> String {
     let mut hasher = blake3::Hasher::new();
-    for variant in variants.iter().filter(|it| it.unreadable.is_empty()) {
+    for variant in variants
+        .iter()
+        .filter(|variant| variant.unreadable.is_empty())
+    {
         hasher.update(variant.id.as_bytes());
         hasher.update(&variant.version.to_le_bytes());
         hasher.update(&variant.updated_at.as_micros().to_le_bytes());

@@ -28,7 +28,10 @@ impl Catalog {
     /// Prepares products for readers: with public URLs, and without those that are unreadable.
     pub(crate) fn all_published(&self, mut products: Vec<Product>) -> Vec<Product> {
         products.retain(|product| self.check_readable(product).is_ok());
-        products.into_iter().map(|it| self.published(it)).collect()
+        products
+            .into_iter()
+            .map(|product| self.published(product))
+            .collect()
     }
 
     /// Reads products by id, in any order, without those that are missing, deleted or unreadable.
@@ -44,7 +47,7 @@ impl Catalog {
     /// Reads the product of an image; `None` if the image is missing or the product is deleted.
     pub async fn product_of_image(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
         let product = (**self).product_of_image(id).await?;
-        Ok(product.map(|it| self.published(it)))
+        Ok(product.map(|product| self.published(product)))
     }
 
     /// Changes a product.

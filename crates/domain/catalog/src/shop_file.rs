@@ -224,7 +224,7 @@ impl Warnings {
         for (kind, mut warning) in other.0 {
             if let Some(known) = self.0.remove(kind) {
                 let count = known.count + warning.count;
-                warning = std::cmp::min_by_key(known, warning, |it| it.line);
+                warning = std::cmp::min_by_key(known, warning, |warning| warning.line);
                 warning.count = count;
             }
             self.0.insert(kind, warning);
@@ -329,7 +329,7 @@ impl<R: Read + Seek> Reader<R> {
         let length = mapper
             .index
             .entries
-            .partition_point(|it| it.group == first.group);
+            .partition_point(|entry| entry.group == first.group);
         let mut variants: VecDeque<Entry> = mapper.index.entries.drain(..length).collect();
         let found = variants.iter().find(|entry| entry.is_head).copied();
         let entry = found.unwrap_or(first);
@@ -344,11 +344,16 @@ impl<R: Read + Seek> Reader<R> {
             for entry in &variants {
                 let row = self.table.row_at(entry.place)?;
                 let position = row.text("position").parse().unwrap_or(u32::MAX);
-                images.extend(mapper.images(&row).into_iter().map(|it| (position, it)));
+                images.extend(
+                    mapper
+                        .images(&row)
+                        .into_iter()
+                        .map(|image| (position, image)),
+                );
                 images.truncate(MAX_GALLERY);
             }
-            images.sort_by_key(|it| it.0);
-            gallery.extend(images.into_iter().map(|it| it.1));
+            images.sort_by_key(|entry| entry.0);
+            gallery.extend(images.into_iter().map(|entry| entry.1));
         } else if !is_orphan {
             gallery = mapper.images(&head);
         }
@@ -357,7 +362,7 @@ impl<R: Read + Seek> Reader<R> {
             variants.push_back(entry);
         }
         let slug = mapper.slug(&head);
-        let is_shared = head.is("variable") && variants.iter().any(|it| !it.has_quantity);
+        let is_shared = head.is("variable") && variants.iter().any(|variant| !variant.has_quantity);
         let pool = is_shared.then(|| mapper.pool(&head, &slug.text)).flatten();
         let (mut patch, mut cells) = (json!({}), Cells::default());
         if !is_orphan {
@@ -395,8 +400,9 @@ impl<R: Read + Seek> Reader<R> {
             let row = self.table.row_at(entry.place)?;
             match self.mapper.variant(&mut product, &row) {
                 Ok(variant) => {
-                    let urls = variant.images.iter().map(|it| index::hash(&it.url));
-                    self.report.images += urls.filter(|it| product.seen.insert(*it)).count() as u64;
+                    let urls = variant.images.iter().map(|image| index::hash(&image.url));
+                    self.report.images +=
+                        urls.filter(|hash| product.seen.insert(*hash)).count() as u64;
                     self.report.products += u64::from(product.count == 1);
                     self.report.variants += 1;
                     part.variants.push(variant);
@@ -404,7 +410,7 @@ impl<R: Read + Seek> Reader<R> {
                 Err(bad) => part.bad_rows.push(bad),
             }
         }
-        self.product = Some(product).filter(|it| !it.variants.is_empty());
+        self.product = Some(product).filter(|product| !product.variants.is_empty());
         Ok(Some(part))
     }
 }

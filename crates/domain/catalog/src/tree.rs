@@ -46,10 +46,15 @@ pub(crate) struct Tree {
 
 impl Tree {
     pub(crate) fn new(all: Vec<Category>, now: Timestamp) -> Self {
-        let slugs = all.iter().map(|it| (it.slug.clone(), it.name.clone()));
+        let slugs = all
+            .iter()
+            .map(|category| (category.slug.clone(), category.name.clone()));
         Self {
             slugs: slugs.collect(),
-            categories: all.into_iter().map(|it| (it.name.clone(), it)).collect(),
+            categories: all
+                .into_iter()
+                .map(|category| (category.name.clone(), category))
+                .collect(),
             now,
             changed: Vec::new(),
             changes: Vec::new(),
@@ -119,7 +124,9 @@ impl Tree {
             position: input.position.unwrap_or_default(),
             description: input.description.unwrap_or_default(),
             featured: input.featured.unwrap_or_default(),
-            created_at: current.as_ref().map_or(self.now, |it| it.created_at),
+            created_at: current
+                .as_ref()
+                .map_or(self.now, |category| category.created_at),
         };
         self.check(&mut errors, &category);
         if !errors.is_empty() {
@@ -139,17 +146,27 @@ impl Tree {
             let rule =
                 "must consist of lowercase letters and digits, with single hyphens between them";
             reject(errors, "/slug", rule);
-        } else if let Some(other) = self.slugs.get(&new.slug).filter(|it| **it != new.name) {
+        } else if let Some(other) = self
+            .slugs
+            .get(&new.slug)
+            .filter(|owner| **owner != new.name)
+        {
             reject(errors, "/slug", &format!("belongs to `{other}`"));
         }
         if !(0..=MAX_POSITION).contains(&new.position) {
             reject(errors, "/position", "must be from 0 to 1,000,000");
         }
         check_text(errors, "/description", &new.description, MAX_DESCRIPTION);
-        let others = self.categories.values().filter(|it| it.name != new.name);
+        let others = self
+            .categories
+            .values()
+            .filter(|category| category.name != new.name);
         if new.featured.len() > MAX_FEATURED {
             reject(errors, "/featured", "must have at most 500 slugs");
-        } else if new.featured.len() + others.map(|it| it.featured.len()).sum::<usize>()
+        } else if new.featured.len()
+            + others
+                .map(|category| category.featured.len())
+                .sum::<usize>()
             > MAX_ALL_FEATURED
         {
             reject(
@@ -159,7 +176,10 @@ impl Tree {
             );
         }
         let Some(parent) = &new.parent else { return };
-        let distance = |name: &String| self.lineage(name).position(|it| it.name == new.name);
+        let distance = |name: &String| {
+            self.lineage(name)
+                .position(|ancestor| ancestor.name == new.name)
+        };
         let levels = 1 + self
             .categories
             .keys()
@@ -251,8 +271,8 @@ impl Catalog {
                 Tree::new(all.clone(), self.clock.now()),
             );
             let visible = active.iter().flat_map(|name| tree.lineage(name));
-            let visible: HashSet<&str> = visible.map(|it| it.name.as_str()).collect();
-            all.retain(|it| visible.contains(&*it.name));
+            let visible: HashSet<&str> = visible.map(|category| category.name.as_str()).collect();
+            all.retain(|category| visible.contains(&*category.name));
         }
         self.resolve_featured(&mut all, any_status).await?;
         Ok(all)
@@ -301,7 +321,11 @@ mod tests {
         for name in ["C", "C++", "c 2", "+", "/", "เสื้อ", &long, &deep] {
             tree.add(name).unwrap();
         }
-        let slugs: Vec<&str> = tree.changed.iter().map(|it| it.slug.as_str()).collect();
+        let slugs: Vec<&str> = tree
+            .changed
+            .iter()
+            .map(|category| category.slug.as_str())
+            .collect();
         let expected = ["c", "c-2", "c-2-2", "category", "category-2", "เสื้อ"];
         assert_eq!(slugs[..6], expected);
         let mut errors = Vec::new();

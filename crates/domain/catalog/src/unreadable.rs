@@ -104,7 +104,8 @@ impl Catalog {
         for ids in Vec::from_iter(self.known_unreadable()).chunks(CHUNK) {
             let mut found = self.backend().products(ids).await?;
             found.retain(|product| !product.unreadable.is_empty());
-            let is_repaired = |id: &Uuid| ids.contains(id) && found.iter().all(|it| it.id != *id);
+            let is_repaired =
+                |id: &Uuid| ids.contains(id) && found.iter().all(|product| product.id != *id);
             self.unreadable.ids().retain(|id| !is_repaired(id));
         }
         Ok(())

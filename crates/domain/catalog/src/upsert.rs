@@ -249,10 +249,10 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
         current: Option<&Product>,
     ) -> Result<Option<Prepared>, CatalogError> {
         let new = catalog.prepare_edit(current, (self.edit)(at, current)?)?;
-        let components = current.map_or(&[][..], |it| &it.components);
+        let components = current.map_or(&[][..], |product| &product.components);
         let changes_components = new
             .as_ref()
-            .is_some_and(|it| it.product.components != components);
+            .is_some_and(|new| new.product.components != components);
         match changes_components {
             true => Err(CatalogError::ChangesComponents),
             false => Ok(new),

@@ -10,7 +10,10 @@ use crate::{
 fn product(sku: &str, categories: &[&str]) -> NewProduct {
     product_with(sku, sku, |input| {
         categories[0].clone_into(&mut input.category);
-        input.collections = categories[1..].iter().map(|it| (*it).to_owned()).collect();
+        input.collections = categories[1..]
+            .iter()
+            .map(|name| (*name).to_owned())
+            .collect();
     })
 }
 
@@ -40,7 +43,13 @@ pub(super) async fn concurrent_products_create_the_ancestors_of_their_categories
     let all = subject.catalog.categories().await.expect("a list");
     let found: Vec<_> = all
         .iter()
-        .map(|it| (it.parent.as_deref(), &*it.label, &*it.slug))
+        .map(|category| {
+            (
+                category.parent.as_deref(),
+                &*category.label,
+                &*category.slug,
+            )
+        })
         .collect();
     let expected = [
         (None, "Men", "men"),

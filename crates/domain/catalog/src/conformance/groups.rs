@@ -96,11 +96,11 @@ pub(super) async fn a_scan_returns_whole_groups_in_order(subject: Subject) {
         [600, 1_200, 600]
     );
     let variants = chunks[1..].concat();
-    assert!(variants.is_sorted_by_key(|it| (
-        it.slug.clone(),
-        it.position.is_none(),
-        it.position,
-        it.id
+    assert!(variants.is_sorted_by_key(|variant| (
+        variant.slug.clone(),
+        variant.position.is_none(),
+        variant.position,
+        variant.id
     )));
     assert_eq!(
         subject

@@ -194,7 +194,9 @@ pub(super) async fn a_moved_image_displaces_the_others(subject: Subject) {
         (1, 9, [(3, 1), (2, 2), (1, 9)]),
     ] {
         let images = edit(n, json!({"position": position})).await.images;
-        let order = images.iter().map(|it| (it.id.as_u128(), it.position));
+        let order = images
+            .iter()
+            .map(|image| (image.id.as_u128(), image.position));
         assert_eq!(order.collect::<Vec<_>>(), expected);
     }
     let described = edit(3, json!({"alt": "Front"})).await;

@@ -47,10 +47,16 @@ impl Batch {
     }
 
     pub(super) fn add_variant(&mut self, variant: Variant) {
-        let images = variant.images.iter().map(|it| it.url.len() + it.alt.len());
+        let images = variant
+            .images
+            .iter()
+            .map(|image| image.url.len() + image.alt.len());
         let images: usize = images.sum();
         let slots = &variant.identity.slots;
-        let options: usize = slots.iter().map(|it| it.name.len() + it.value.len()).sum();
+        let options: usize = slots
+            .iter()
+            .map(|slot| slot.name.len() + slot.value.len())
+            .sum();
         let texts = images + options + variant.identity.own_sku.len();
         self.bytes += size(&variant.patch, 0) + texts;
         self.memory += size(&variant.patch, VALUE_BYTES) + slots.len() * VALUE_BYTES + texts;
@@ -100,7 +106,10 @@ fn size(value: &Value, overhead: usize) -> usize {
     let part = |value| overhead + size(value, overhead);
     match value {
         Value::Array(items) => items.iter().map(part).sum(),
-        Value::Object(fields) => fields.iter().map(|it| it.0.len() + part(it.1)).sum(),
+        Value::Object(fields) => fields
+            .iter()
+            .map(|field| field.0.len() + part(field.1))
+            .sum(),
         other => other.as_str().map_or(8, str::len),
     }
 }

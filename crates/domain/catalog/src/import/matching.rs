@@ -59,12 +59,16 @@ pub(super) async fn apply(
         let group = Group::new(rows, &members, &namesakes, &owners, file);
         let skus = Vec::from_iter((0..rows.len()).map(|at| group.sku(at)));
         let (is_whole, sets_options) = (group.is_whole(&skus), group.sets_options);
-        let mut position = members.iter().map(|it| it.position).max().unwrap_or(0);
+        let mut position = members
+            .iter()
+            .map(|member| member.position)
+            .max()
+            .unwrap_or(0);
         for ((row, outcome), sku) in rows.iter_mut().zip(outcomes).zip(skus) {
             match sku {
                 Ok(sku) => {
                     warn_of_shared_sku(row, &sku, &owners, warnings);
-                    let member = || members.iter().find(|it| it.sku == sku);
+                    let member = || members.iter().find(|member| member.sku == sku);
                     let stored = owners.get(&sku).or_else(member);
                     row.sku = sku;
                     row.matched.sets_options = sets_options;
@@ -115,7 +119,7 @@ fn mark_renamed(owners: &mut Owners, rows: &[Variant]) {
 
 /// Checks that no other product has taken the SKU of a new variant since it was matched.
 pub(super) fn check_owner(row: &Variant, current: Option<&Product>) -> Result<(), CatalogError> {
-    let is_other = |it: &Product| it.slug.as_ref() != Some(&row.identity.slug.text);
+    let is_other = |product: &Product| product.slug.as_ref() != Some(&row.identity.slug.text);
     match row.matched.is_new && current.is_some_and(is_other) {
         true => Err(unmatched(TAKEN)),
         false => Ok(()),
@@ -167,19 +171,25 @@ fn choose_slug(rows: &mut [Variant], groups: &Groups) -> Vec<Stored> {
         slug.plain
             .iter()
             .chain(&slug.second)
-            .filter(|it| **it != slug.text),
+            .filter(|candidate| **candidate != slug.text),
     );
-    let products = slugs.into_iter().filter_map(|it| groups.get(it)).flatten();
+    let products = slugs
+        .into_iter()
+        .filter_map(|candidate| groups.get(candidate))
+        .flatten();
     let namesakes = Vec::from_iter(products.map(Stored::new));
-    let is_own = |it: &&Stored| match it.shop_id.as_deref().zip(shop_id(&rows[0])) {
+    let is_own = |namesake: &&Stored| match namesake.shop_id.as_deref().zip(shop_id(&rows[0])) {
         Some((stored, listed)) if stored == listed => true,
         ids => rows.iter().any(|row| {
             let is_shared = matches!(row.identity.claim, Claim::Shared(_));
-            row.sku == it.sku
-                && (!is_shared || (ids.is_none() && it.slug == Some(slug.text.clone())))
+            row.sku == namesake.sku
+                && (!is_shared || (ids.is_none() && namesake.slug == Some(slug.text.clone())))
         }),
     };
-    let own = namesakes.iter().find(is_own).and_then(|it| it.slug.clone());
+    let own = namesakes
+        .iter()
+        .find(is_own)
+        .and_then(|namesake| namesake.slug.clone());
     let second = slug.second.filter(|_| groups.contains_key(&slug.text));
     if let Some(chosen) = own.or(second) {
         for row in rows {
@@ -191,8 +201,8 @@ fn choose_slug(rows: &mut [Variant], groups: &Groups) -> Vec<Stored> {
 
 /// Whether a row without variants may belong to a stored product, which it must not join as a further variant.
 fn is_stray_parent(row: &Variant, owners: &Owners, namesakes: &[Stored]) -> bool {
-    let may_be_own = |it: &Stored| {
-        let ids = it.shop_id.as_deref().zip(shop_id(row));
+    let may_be_own = |namesake: &Stored| {
+        let ids = namesake.shop_id.as_deref().zip(shop_id(row));
         ids.is_none_or(|(stored, listed)| stored == listed)
     };
     let lacks_name = row.patch.get("name").or(row.defaults.get("name")).is_none();
@@ -219,7 +229,8 @@ fn warn_of_shared_sku(row: &Variant, sku: &str, owners: &Owners, warnings: &mut 
 fn accept(row: &mut Variant, stored: Option<&Stored>, is_whole: bool, warnings: &mut Warnings) {
     let identity = &row.identity;
     let mut warn = |kind| warnings.add_line(row.line, kind, &row.sku);
-    let is_variation = stored.is_some_and(|it| !it.names.is_empty() || it.position > 1);
+    let is_variation =
+        stored.is_some_and(|product| !product.names.is_empty() || product.position > 1);
     let is_detached = match identity.role {
         Role::Orphan => true,
         Role::Unknown if identity.is_shopify() => !is_whole,
@@ -229,7 +240,7 @@ fn accept(row: &mut Variant, stored: Option<&Stored>, is_whole: bool, warnings: 
     if is_detached && identity.role == Role::Unknown && identity.columns.product {
         warn("unknown_parent");
     }
-    if row.has_high_sale_price(stored.map(|it| it.regular_price)) {
+    if row.has_high_sale_price(stored.map(|product| product.regular_price)) {
         warn("high_sale_price");
     }
     // Without a quantity, a variation follows the column of its parent, which the file does not describe.
@@ -253,7 +264,11 @@ fn reject_repeated_skus(variants: &[Variant], outcomes: &mut [Option<Outcome>]) 
         }
     }
     let reason = "another row fits the same variant: add SKUs and all option columns";
-    for at in rows.into_values().filter(|it| it.len() > 1).flatten() {
+    for at in rows
+        .into_values()
+        .filter(|indexes| indexes.len() > 1)
+        .flatten()
+    {
         outcomes[at] = Some(Err(unmatched(reason)));
     }
 }

@@ -51,7 +51,9 @@ impl Preview {
     /// Records the difference between a stored product and its replacement.
     pub(crate) fn add(&self, old: Option<&Product>, new: &NewProduct) {
         self.change(&new.sku, |change| {
-            let before = old.map(|it| fields(json!(it.input()))).unwrap_or_default();
+            let before = old
+                .map(|product| fields(json!(product.input())))
+                .unwrap_or_default();
             let mut after = fields(json!(**new));
             if old.is_none() {
                 after.retain(|name, _| MAIN_FIELDS.contains(&name.as_str()));
@@ -77,9 +79,11 @@ impl Preview {
 
     /// Records a change of the units on hand. It does not set the name of the product.
     pub fn add_quantity(&self, sku: &str, location: Option<&str>, old: i64, new: i64) {
-        let field = location.map_or("quantity".to_owned(), |it| format!("quantity/{it}"));
+        let field = location.map_or("quantity".to_owned(), |code| format!("quantity/{code}"));
         let (old, new) = (old.into(), new.into());
-        self.change(sku, |it| it.fields.push(FieldChange { field, old, new }));
+        self.change(sku, |change| {
+            change.fields.push(FieldChange { field, old, new })
+        });
     }
 
     /// Returns the changes by SKU.

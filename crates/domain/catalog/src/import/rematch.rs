@@ -32,9 +32,11 @@ pub(super) async fn apply(
     options: ImportOptions,
     warnings: &mut Warnings,
 ) -> Result<(), CatalogError> {
-    let denied = variants.iter().filter(|it| it.sku != it.identity.own_sku);
-    let denied: HashSet<_> = denied.map(|it| &it.identity.own_sku).collect();
-    let moves_away = |it: &Stored| file.claims(it) && !denied.contains(&it.sku);
+    let denied = variants
+        .iter()
+        .filter(|variant| variant.sku != variant.identity.own_sku);
+    let denied: HashSet<_> = denied.map(|variant| &variant.identity.own_sku).collect();
+    let moves_away = |product: &Stored| file.claims(product) && !denied.contains(&product.sku);
     for (range, products) in groups {
         let is_open = |at: &usize| outcomes[*at].is_none() && variants[*at].matched.sets_options;
         let listed = Vec::from_iter(range.clone().filter(is_open).map(|at| Row {
@@ -45,7 +47,10 @@ pub(super) async fn apply(
         let stored = Vec::from_iter(products.iter().map(Stored::new));
         let renames = renames(&stored, &listed, moves_away);
         for (old, product) in products.iter().enumerate() {
-            let renamed = renames.iter().find(|it| it.0 == old).map(|it| it.1);
+            let renamed = renames
+                .iter()
+                .find(|rename| rename.0 == old)
+                .map(|rename| rename.1);
             let row = renamed.or_else(|| listed.iter().position(|new| new.sku == product.sku));
             let has_values = |row: &Row| row.options == stored[old].options;
             let leaves = row.map_or(moves_away(&stored[old]), |new| !has_values(&listed[new]));
@@ -111,7 +116,11 @@ fn renames(
         for first in (0..stored.len()).filter(is_gone) {
             let (start, mut next) = (found.len(), Some(first));
             while let Some(old) = next {
-                let is_free = |new: usize| !found.iter().any(|it| it.0 == old || it.1 == new);
+                let is_free = |new: usize| {
+                    !found
+                        .iter()
+                        .any(|rename| rename.0 == old || rename.1 == new)
+                };
                 let fits = |new: &usize| {
                     fits(&stored[old].options, &listed[*new].options) && is_free(*new)
                 };
@@ -120,7 +129,9 @@ fn renames(
                     break;
                 };
                 found.insert(start, (old, new));
-                next = stored.iter().position(|it| it.sku == listed[new].sku);
+                next = stored
+                    .iter()
+                    .position(|product| product.sku == listed[new].sku);
             }
         }
     }

@@ -50,10 +50,10 @@ async fn sharing_owners(
 ) -> Result<HashMap<String, Product>, CatalogError> {
     let stated = variants
         .iter()
-        .filter(|it| it.pool.is_some() || it.has_own_stock());
-    let skus = Vec::from_iter(stated.map(|it| it.sku.as_str()));
+        .filter(|variant| variant.pool.is_some() || variant.has_own_stock());
+    let skus = Vec::from_iter(stated.map(|variant| variant.sku.as_str()));
     catalog
-        .pick_by_sku(&skus, |it| Some(it).filter(is_sharing))
+        .pick_by_sku(&skus, |product| Some(product).filter(is_sharing))
         .await
 }
 
@@ -70,8 +70,13 @@ impl Pools {
         let owners = sharing_owners(catalog, variants).await?;
         for (range, stored) in groups {
             let known = range.clone().filter_map(|at| owners.get(&variants[at].sku));
-            let linked = Vec::from_iter(known.chain(stored.iter().filter(|it| is_sharing(it))));
-            let is_linked = |at: &usize| linked.iter().any(|it| it.sku == variants[*at].sku);
+            let linked =
+                Vec::from_iter(known.chain(stored.iter().filter(|product| is_sharing(product))));
+            let is_linked = |at: &usize| {
+                linked
+                    .iter()
+                    .any(|product| product.sku == variants[*at].sku)
+            };
             let open = range.clone().filter(|at| outcomes[*at].is_none());
             let (sharing, others): (Vec<_>, Vec<_>) =
                 open.partition(|at| variants[*at].pool.is_some());
@@ -89,7 +94,7 @@ impl Pools {
             // The merchant may have given the pool another SKU, or the parent has a new one.
             let sku = linked
                 .first()
-                .map_or(&pool.sku, |it| &it.components[0].sku)
+                .map_or(&pool.sku, |product| &product.components[0].sku)
                 .clone();
             let stock = StatedStock {
                 sku,

@@ -88,8 +88,8 @@ async fn find_skus(
     let mut rows = rows.map_err(|error| crate::error::corrupt(&error))?;
     let ids = Vec::from_iter(
         rows.iter()
-            .filter(|it| it.1.sku().is_none())
-            .filter_map(|it| it.1.id().ok()?),
+            .filter(|entry| entry.1.sku().is_none())
+            .filter_map(|entry| entry.1.id().ok()?),
     );
     let mut skus = HashMap::new();
     for ids in ids.chunks(50) {
@@ -99,10 +99,10 @@ async fn find_skus(
                 .products(ids)
                 .await?
                 .into_iter()
-                .map(|it| (it.id.to_string(), it.sku)),
+                .map(|product| (product.id.to_string(), product.sku)),
         );
     }
-    let mut taken: HashSet<String> = rows.iter().filter_map(|it| it.1.sku()).collect();
+    let mut taken: HashSet<String> = rows.iter().filter_map(|entry| entry.1.sku()).collect();
     rows.retain_mut(|(line, row)| {
         let message = match skus.remove(&line.sku) {
             _ if row.sku().is_some() => return true,
@@ -142,7 +142,7 @@ async fn write_rows(
     let by_sku = stocks
         .iter()
         .flatten()
-        .map(|it| (it.sku.as_str(), it))
+        .map(|stock| (stock.sku.as_str(), stock))
         .collect();
     let counts = FirstCounts { target, by_sku };
     let mode = match (options.dry_run, counts.by_sku.is_empty()) {
@@ -171,7 +171,7 @@ async fn write_rows(
             let refused = indexes
                 .into_iter()
                 .zip(results)
-                .filter_map(|(at, it)| Some((at, it.err()?)));
+                .filter_map(|(at, result)| Some((at, result.err()?)));
             refused.for_each(|(at, error)| edited.outcomes[at] = Some(Err(error)));
         });
         (is_set, edited.result) = (refusals.is_ok(), refusals);

@@ -58,14 +58,14 @@ pub(super) async fn owners(catalog: &Catalog, rows: &[Variant]) -> Result<Owners
         .flat_map(|row| row.identity.derived.iter().chain([&row.sku]));
     let skus = Vec::from_iter(BTreeSet::from_iter(skus.map(String::as_str)));
     catalog
-        .pick_by_sku(&skus, |it| Some(Stored::new(&it)))
+        .pick_by_sku(&skus, |product| Some(Stored::new(&product)))
         .await
 }
 
 /// Reads the variants of all slugs that the rows can get.
 pub(super) async fn groups(catalog: &Catalog, rows: &[Variant]) -> Result<Groups, CatalogError> {
     let slugs = rows.iter().map(|row| &row.identity.slug);
-    let slugs = slugs.flat_map(|it| it.plain.iter().chain(&it.second).chain([&it.text]));
+    let slugs = slugs.flat_map(|slug| slug.plain.iter().chain(&slug.second).chain([&slug.text]));
     let slugs = Vec::from_iter(BTreeSet::from_iter(slugs.map(String::as_str)));
     let mut groups = Groups::new();
     // The backend includes unreadable variants, which would otherwise be created a second time.

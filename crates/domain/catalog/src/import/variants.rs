@@ -183,13 +183,19 @@ async fn write_products(
     options: ImportOptions,
     warnings: &mut Warnings,
 ) -> Result<(), CatalogError> {
-    let open = variants.iter().zip(outcomes).filter(|it| it.1.is_none());
+    let open = variants
+        .iter()
+        .zip(outcomes)
+        .filter(|entry| entry.1.is_none());
     let (open, slots): (Vec<&Variant>, Vec<_>) = open.unzip();
     let stocked = open
         .iter()
-        .filter(|it| it.on_hand.is_some() || it.backorders == Some(true));
+        .filter(|variant| variant.on_hand.is_some() || variant.backorders == Some(true));
     let stocks = Vec::from_iter(stocked.copied().map(stated));
-    let by_sku = stocks.iter().map(|it| (it.sku.as_str(), it)).collect();
+    let by_sku = stocks
+        .iter()
+        .map(|stock| (stock.sku.as_str(), stock))
+        .collect();
     let counts = FirstCounts { target, by_sku };
     let mode = match (options.dry_run, counts.by_sku.is_empty()) {
         (true, _) => Mode::DryRun(Some(target.preview())),
@@ -230,17 +236,17 @@ async fn later_stock(
         .iter()
         .filter(|pool| !pool.is_new)
         .map(|pool| (pool.stock.clone(), pool.first));
-    let all = own.chain(shared).map(|(it, at)| {
+    let all = own.chain(shared).map(|(stock, at)| {
         (
             StatedStock {
-                on_hand: it.on_hand.filter(|_| options.set_stock),
-                ..it
+                on_hand: stock.on_hand.filter(|_| options.set_stock),
+                ..stock
             },
             at,
         )
     });
     let (stocks, indexes): (Vec<_>, Vec<_>) = all
-        .filter(|(it, _)| it.on_hand.is_some() || it.backorders.is_some())
+        .filter(|(stock, _)| stock.on_hand.is_some() || stock.backorders.is_some())
         .unzip();
     for (at, result) in indexes.into_iter().zip(target.later_stock(&stocks).await?) {
         match (result, &outcomes[at]) {

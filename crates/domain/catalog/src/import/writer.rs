@@ -159,11 +159,11 @@ impl<'a> Writer<'a> {
         let (lines, replace) = (std::mem::take(&mut self.bundles), self.options.replace);
         let is_bundle = |line: &SkuLine| {
             line.edit(replace)
-                .is_ok_and(|it| !components(&it).is_empty())
+                .is_ok_and(|edit| !components(&edit).is_empty())
         };
         let in_file = lines
             .iter()
-            .map(|it| (it.sku.as_str(), is_bundle(it)))
+            .map(|line| (line.sku.as_str(), is_bundle(line)))
             .collect();
         for line in &lines {
             let outcome = match (&self.content, line.edit(replace)) {
@@ -237,7 +237,7 @@ fn components(edit: &Edit) -> Vec<String> {
     };
     components
         .into_iter()
-        .map(|it| normalize_sku(it.sku))
+        .map(|component| normalize_sku(component.sku))
         .collect()
 }
 
@@ -252,7 +252,7 @@ async fn check_components(
     let (skus, mut errors) = (components(edit), Vec::new());
     let skus = Vec::from_iter(skus.iter().map(String::as_str));
     let stored = catalog
-        .pick_by_sku(&skus, |it| Some(!it.components.is_empty()))
+        .pick_by_sku(&skus, |product| Some(!product.components.is_empty()))
         .await?;
     for (at, sku) in skus.into_iter().enumerate() {
         let message = match in_file.get(sku).or(stored.get(sku)) {

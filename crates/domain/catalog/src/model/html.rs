@@ -78,9 +78,9 @@ pub(crate) fn to_text(html: &str, keeps_lines: bool) -> String {
     let (mut text, mut is_hidden) = (String::new(), false);
     let line_break = if keeps_lines { "\n" } else { " " };
     let mut emitter = CallbackEmitter::new(|event: CallbackEvent<'_>, _: Span<()>| {
-        let is = |names: &str, name: &[u8]| names.split(' ').any(|it| it.as_bytes() == name);
+        let is = |names: &str, name: &[u8]| names.split(' ').any(|known| known.as_bytes() == name);
         match event {
-            OpenStartTag { name } if HIDDEN.iter().any(|it| it.as_bytes() == name) => {
+            OpenStartTag { name } if HIDDEN.iter().any(|tag| tag.as_bytes() == name) => {
                 is_hidden = true;
             }
             EndTag { .. } if is_hidden => is_hidden = false,

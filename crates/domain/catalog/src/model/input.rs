@@ -266,10 +266,10 @@ impl ProductInput {
             let fits = |html: &String| !longer_than(html, MAX_DESCRIPTION_HTML);
             match Some(sent)
                 .filter(fits)
-                .and_then(|it| html::sanitize(&it))
+                .and_then(|text| html::sanitize(&text))
                 .filter(fits)
             {
-                Some(clean) => self.description_html = Some(clean).filter(|it| !it.is_empty()),
+                Some(clean) => self.description_html = Some(clean).filter(|html| !html.is_empty()),
                 None => reject(
                     errors,
                     "/description_html",

@@ -190,7 +190,11 @@ impl Product {
                 .reveal()
                 .map_or(0, AttributesJson::bytes)
             + self.collections.iter().map(String::len).sum::<usize>()
-            + self.components.iter().map(|it| it.sku.len()).sum::<usize>()
+            + self
+                .components
+                .iter()
+                .map(|component| component.sku.len())
+                .sum::<usize>()
             + self.images.len() * IMAGE
             + renditions.sum::<usize>() * RENDITION
     }

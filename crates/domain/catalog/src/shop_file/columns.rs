@@ -69,18 +69,22 @@ impl Columns {
         // `sku` and `name` are also headers of WooCommerce, but it writes them with capital letters.
         let is_foreign = |(at, header): (usize, &String)| {
             !sheet::is_column(header)
-                && (woo.is_used(at) || shopify.fields.values().any(|it| *it == at))
+                && (woo.is_used(at) || shopify.fields.values().any(|column| *column == at))
         };
         let may_be_sheet = sheet::is_header(headers) && !headers.iter().enumerate().any(is_foreign);
         let as_sheet = || Self {
             headers: headers.to_vec(),
             ..Self::named(Format::Stanchion, &[])
         };
-        if may_be_sheet && headers.iter().any(|it| it == "sku" || it == "id") {
+        if may_be_sheet
+            && headers
+                .iter()
+                .any(|header| header == "sku" || header == "id")
+        {
             return Ok(as_sheet());
         }
         let has_handle = shopify.has(&["handle"]);
-        let has_product = has_handle || headers.iter().any(|it| it.starts_with("Variant "));
+        let has_product = has_handle || headers.iter().any(|header| header.starts_with("Variant "));
         let is_list = woo.has(&["id", "sku"])
             && woo.fields.len() + woo.custom.len() > 1
             && shopify.fields.values().all(|at| woo.is_used(*at));
@@ -93,7 +97,7 @@ impl Columns {
                 || headers
                     .iter()
                     .enumerate()
-                    .all(|(at, it)| woo.is_used(at) || !sheet::is_column(it)));
+                    .all(|(at, header)| woo.is_used(at) || !sheet::is_column(header)));
         if is_woo && woo.has(&["id", "sku", "name"]) && !(has_product && shopify.has(&["price"])) {
             return Ok(woo.with_weight_unit().with_sale_dates());
         }
@@ -120,8 +124,10 @@ impl Columns {
     pub(super) fn product_fields(&self) -> impl Iterator<Item = usize> {
         let named = PRODUCT
             .split(' ')
-            .filter_map(|it| self.fields.get(&(it, 0)));
-        named.copied().chain(self.custom.iter().map(|it| it.0))
+            .filter_map(|field| self.fields.get(&(field, 0)));
+        named
+            .copied()
+            .chain(self.custom.iter().map(|custom| custom.0))
     }
 
     pub(super) fn has_product_fields(&self) -> bool {
@@ -139,7 +145,7 @@ impl Columns {
     pub(super) fn is_used(&self, column: usize) -> bool {
         let mut fields = self.fields.iter();
         fields.any(|(key, at)| *at == column && key.0 != "inventory")
-            || self.custom.iter().any(|it| it.0 == column)
+            || self.custom.iter().any(|custom| custom.0 == column)
     }
 
     fn named(format: Format, headers: &[String]) -> Self {
@@ -180,8 +186,9 @@ impl Columns {
     fn fill_by_position(&mut self) {
         let unit = |at: usize| Some(parenthesis(self.headers.get(at)?)?.1);
         let fits = |at: &usize| unit(*at).is_some() && at + 20 < self.headers.len();
-        let is_size =
-            |at: &usize| (1..4).all(|n| unit(at + n).is_some_and(|it| Some(it) == unit(at + 1)));
+        let is_size = |at: &usize| {
+            (1..4).all(|n| unit(at + n).is_some_and(|other| Some(other) == unit(at + 1)))
+        };
         let Some(weight) = (17..20).filter(fits).find(is_size) else {
             return;
         };
@@ -189,7 +196,10 @@ impl Columns {
         let mut found: Vec<_> = FIRST.split(' ').filter(is_new).zip(0..).collect();
         found.extend(LAST.split(' ').zip(weight - 2..));
         // An attribute has four or five adjacent columns with its number, and a download has three.
-        let labels = self.headers.iter().filter_map(|it| it.split(':').next());
+        let labels = self
+            .headers
+            .iter()
+            .filter_map(|header| header.split(':').next());
         let (numbers, mut at) = (Vec::from_iter(labels.map(number)), 0);
         for run in numbers.chunk_by(|a, b| a == b) {
             if run[0].is_some() && matches!(run.len(), 4 | 5) {
@@ -217,7 +227,7 @@ impl Columns {
     /// Ignores a weight whose unit is unknown.
     fn with_weight_unit(mut self) -> Self {
         let header = self.fields.get(&("weight", 0)).map(|at| &self.headers[*at]);
-        match header.and_then(|it| meaning("unit", parenthesis(it)?.1)?.parse().ok()) {
+        match header.and_then(|header| meaning("unit", parenthesis(header)?.1)?.parse().ok()) {
             Some(milligrams) => self.milligrams_per_unit = milligrams,
             None => drop(self.fields.remove(&("weight", 0))),
         }

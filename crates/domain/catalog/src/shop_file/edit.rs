@@ -128,7 +128,7 @@ impl Variant {
         change_currency: bool,
     ) -> Result<Value, CatalogError> {
         let (mut patch, mut cells) = (self.patch.clone(), self.cells.clone());
-        let private = json!(current.and_then(|it| it.private_attributes.reveal()));
+        let private = json!(current.and_then(|product| product.private_attributes.reveal()));
         if let Some(current) = current {
             if self.matched.is_detached {
                 self.detach(&mut patch, &mut cells);
@@ -162,7 +162,7 @@ impl Variant {
         stored: &[Product],
         change_currency: bool,
     ) -> Result<(), CatalogError> {
-        let Some(other) = stored.iter().find(|it| it.unreadable.is_empty()) else {
+        let Some(other) = stored.iter().find(|variant| variant.unreadable.is_empty()) else {
             return Ok(());
         };
         self.cells
@@ -180,7 +180,10 @@ impl Variant {
                 self.defaults["attributes"][name] = value.clone();
             }
         }
-        if stored.iter().all(|it| it.status != Status::Active) {
+        if stored
+            .iter()
+            .all(|variant| variant.status != Status::Active)
+        {
             let private = json!(other.private_attributes.reveal());
             let causes = Vec::from_iter(strings(&private[HIDDEN_BY]));
             let main = self.main_status_column();
@@ -225,7 +228,7 @@ impl Variant {
     /// Whether the sale price is of no effect, because it is above the regular price of the row or of the stored product.
     pub(crate) fn has_high_sale_price(&self, stored: Option<i64>) -> bool {
         let prices = &self.cells.prices;
-        let regular = prices.regular.or(stored.filter(|it| *it > 0));
+        let regular = prices.regular.or(stored.filter(|amount| *amount > 0));
         regular.is_some() && prices.sale.or(None) > regular
     }
 
@@ -261,17 +264,21 @@ impl Variant {
         let prices = &self.cells.prices;
         let has_cost = patch["private_attributes"]["cost"].is_number();
         let stored = prices.base(current, has_cost, change_currency)?;
-        let old = stored.map(|it| it.price.amount).filter(|it| *it > 0);
-        let old_crossed_out = stored.and_then(|it| it.compare_at_amount);
+        let old = stored
+            .map(|product| product.price.amount)
+            .filter(|amount| *amount > 0);
+        let old_crossed_out = stored.and_then(|product| product.compare_at_amount);
         let (amount, crossed_out) = if self.identity.is_shopify() {
             let crossed_out = prices.compare_at.or(old_crossed_out);
             (prices.regular.or(old), crossed_out)
         } else {
-            let was_on_sale = old_crossed_out > stored.map(|it| it.price.amount);
-            let old_sale = stored.filter(|_| was_on_sale).map(|it| it.price.amount);
+            let was_on_sale = old_crossed_out > stored.map(|product| product.price.amount);
+            let old_sale = stored
+                .filter(|_| was_on_sale)
+                .map(|product| product.price.amount);
             let regular = prices.regular.or(old_crossed_out.max(old));
             let sale = prices.sale_today(old_sale, private, patch);
-            let sale = sale.filter(|it| regular.is_none() || Some(*it) < regular);
+            let sale = sale.filter(|amount| regular.is_none() || Some(*amount) < regular);
             (sale.or(regular), regular)
         };
         let is_stated = prices.regular.is_some()
@@ -279,10 +286,11 @@ impl Variant {
             || (current.is_none() && prices.has_column);
         if is_stated {
             if amount.is_some() || prices.has_column || stored.is_some() {
-                let currency = stored.map_or(&prices.currency, |it| &it.price.currency);
+                let currency = stored.map_or(&prices.currency, |product| &product.price.currency);
                 patch["price"] = json!({"amount": amount.unwrap_or(0), "currency": currency});
             }
-            patch["compare_at_amount"] = json!(crossed_out.filter(|it| *it > amount.unwrap_or(0)));
+            patch["compare_at_amount"] =
+                json!(crossed_out.filter(|crossed_out| *crossed_out > amount.unwrap_or(0)));
         }
         Ok(amount.is_some())
     }
@@ -295,7 +303,7 @@ impl Variant {
         cells: &mut Cells,
         patch: &mut Value,
     ) {
-        let old = current.map_or(Status::Active, |it| it.status);
+        let old = current.map_or(Status::Active, |product| product.status);
         let main = self.main_status_column();
         for column in cells.hiding_others.iter().filter(|_| current.is_none()) {
             cells.hidden.entry(*column).or_insert(true);
@@ -328,8 +336,9 @@ impl Variant {
     fn place(&self, current: Option<&Product>, patch: &mut Value) {
         let (identity, is_new) = (&self.identity, current.is_none());
         patch["sku"] = self.sku.clone().into();
-        if current.is_none_or(|it| it.sku != self.sku) {
-            let original = Some(&identity.own_sku).filter(|it| !it.is_empty() && **it != self.sku);
+        if current.is_none_or(|product| product.sku != self.sku) {
+            let original =
+                Some(&identity.own_sku).filter(|sku| !sku.is_empty() && **sku != self.sku);
             patch["attributes"][ORIGINAL_SKU] = json!(original);
         }
         if is_new || (identity.slug.is_stated && !self.matched.is_detached) {
@@ -338,7 +347,7 @@ impl Variant {
         if is_new || self.matched.sets_position {
             patch["position"] = identity.position.into();
         }
-        let old = current.iter().flat_map(|it| &it.options);
+        let old = current.iter().flat_map(|product| &product.options);
         if !is_new && !self.matched.sets_options {
             // The row of a parent lists the values of all its variations.
             if let Some(Value::Object(attributes)) = patch.get_mut("attributes") {
@@ -367,7 +376,8 @@ impl Prices {
     ) -> Result<Option<&'a Product>, CatalogError> {
         let others = self.sale.or(None).or(self.compare_at.or(None));
         let has_amounts = has_cost || self.regular.or(others).is_some();
-        let Some(other) = current.filter(|it| has_amounts && it.price.currency != self.currency)
+        let Some(other) =
+            current.filter(|product| has_amounts && product.price.currency != self.currency)
         else {
             return Ok(current);
         };
@@ -404,7 +414,7 @@ impl Cells {
         let Some(new) = patch["description"].as_str() else {
             return;
         };
-        let old = current.map_or("", |it| &it.description);
+        let old = current.map_or("", |product| &product.description);
         let names = Vec::from_iter(strings(&private[DESCRIPTION_PARTS]));
         let stored_parts = |whole| match names.len() == str::split(whole, "\n\n").count() {
             true => split(whole, PARTS.map(|name| names.contains(&name))),
@@ -413,10 +423,10 @@ impl Cells {
         let mut parts = stored_parts(old);
         let mut formatted = stored_parts(
             current
-                .and_then(|it| it.description_html.as_deref())
+                .and_then(|product| product.description_html.as_deref())
                 .unwrap_or_default(),
         );
-        let new = split(new, self.description.map(|it| it == Some(true)));
+        let new = split(new, self.description.map(|has_part| has_part == Some(true)));
         for at in (0..PARTS.len()).filter(|at| self.description[*at].is_some()) {
             (parts[at], formatted[at]) = (
                 new[at],
@@ -427,7 +437,11 @@ impl Cells {
         let html = join_html(parts, has_parts, formatted);
         let text = clip(&text, MAX_DESCRIPTION).to_owned();
         let names = PARTS.iter().zip(split(&text, has_parts));
-        let names = Vec::from_iter(names.filter(|it| !it.1.is_empty()).map(|it| *it.0));
+        let names = Vec::from_iter(
+            names
+                .filter(|entry| !entry.1.is_empty())
+                .map(|entry| *entry.0),
+        );
         let is_usual = matches!(names[..], [] | ["long"]);
         patch["private_attributes"][DESCRIPTION_PARTS] = json!((!is_usual).then_some(names));
         patch["description"] = text.into();
@@ -442,17 +456,24 @@ impl Cells {
         }
         let is_path = old.replace(" / ", "").contains('/');
         if !is_path || !json!(current.attributes)["product_category"].is_null() {
-            let path = patch.as_object_mut().and_then(|it| it.remove("category"));
-            patch["attributes"]["product_category"] = json!(path.filter(|it| it != UNCATEGORIZED));
+            let path = patch
+                .as_object_mut()
+                .and_then(|fields| fields.remove("category"));
+            patch["attributes"]["product_category"] =
+                json!(path.filter(|path| path != UNCATEGORIZED));
         }
     }
 
     /// Keeps private attributes private, unless the file says that they are visible.
     fn keep_visibility(&self, private: &Value, patch: &mut Value) {
-        for name in self.unplaced.iter().filter(|it| private.get(it).is_some()) {
+        for name in self
+            .unplaced
+            .iter()
+            .filter(|name| private.get(name).is_some())
+        {
             if let Some(value) = patch["attributes"]
                 .as_object_mut()
-                .and_then(|it| it.remove(name))
+                .and_then(|attributes| attributes.remove(name))
             {
                 patch["private_attributes"][name] = value;
             }
@@ -469,7 +490,7 @@ fn is_off(vetoes: &Vetoes, main: &str, recorded: Option<&Value>, record: &mut Va
         causes.insert(main);
     }
     causes.retain(|column| !vetoes.contains_key(*column));
-    causes.extend(vetoes.iter().filter(|it| *it.1).map(|it| *it.0));
+    causes.extend(vetoes.iter().filter(|veto| *veto.1).map(|veto| *veto.0));
     let is_usual = causes.iter().all(|column| *column == main);
     *record = json!((!is_usual).then_some(&causes));
     !causes.is_empty()
@@ -488,8 +509,8 @@ pub(super) fn join_description(mut parts: [&str; 3]) -> (String, [bool; 3]) {
     if parts[0] == parts[1] {
         parts[0] = "";
     }
-    let texts = Vec::from_iter(parts.into_iter().filter(|it| !it.is_empty()));
-    (texts.join("\n\n"), parts.map(|it| !it.is_empty()))
+    let texts = Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty()));
+    (texts.join("\n\n"), parts.map(|part| !part.is_empty()))
 }
 
 /// Joins the formatted [`PARTS`] like [`join_description`], and marks up those that are only text. Returns `None` if no part is
@@ -502,7 +523,7 @@ fn join_html(texts: [&str; 3], has_parts: [bool; 3], formatted: [&str; 3]) -> Op
         "" => paragraphs(&html_escape::encode_text(texts[at])),
         html => html.to_owned(),
     });
-    html::sanitize(&join(parts, "\n\n")).filter(|it| it.chars().count() <= MAX_DESCRIPTION_HTML)
+    html::sanitize(&join(parts, "\n\n")).filter(|html| html.chars().count() <= MAX_DESCRIPTION_HTML)
 }
 
 /// Reverses [`join_description`].

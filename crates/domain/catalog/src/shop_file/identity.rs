@@ -130,7 +130,8 @@ impl Identity {
 
 /// Whether options were added, removed or renamed, and the other values have stayed.
 pub(crate) fn have_same_values(a: &OptionValues, b: &OptionValues) -> bool {
-    let within =
-        |a: &OptionValues, b: &OptionValues| a.values().all(|it| b.values().any(|own| own == it));
+    let within = |a: &OptionValues, b: &OptionValues| {
+        a.values().all(|value| b.values().any(|own| own == value))
+    };
     !a.keys().eq(b.keys()) && (within(a, b) || within(b, a))
 }

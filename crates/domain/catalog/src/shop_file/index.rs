@@ -106,7 +106,12 @@ fn damage(row: &Row, delimiter: u8) -> Option<&'static str> {
     };
     if row.cells.iter().any(has_rows) {
         Some("a quote is not closed, so this row runs into the following rows")
-    } else if row.cells.iter().skip(width).any(|it| !it.trim().is_empty()) {
+    } else if row
+        .cells
+        .iter()
+        .skip(width)
+        .any(|cell| !cell.trim().is_empty())
+    {
         Some(
             "it has more cells than the header; put quotes around values that contain the delimiter",
         )

@@ -60,19 +60,26 @@ impl InventoryRow {
         };
         // An option may have another name or place by now, so names only separate variants such as 1 × 2 m and 2 × 1 m.
         let own = values(&self.options);
-        let mut found = Vec::from_iter(variants.iter().filter(|it| values(&it.options) == own));
-        let has_names = |it: &&Choice| {
+        let mut found = Vec::from_iter(
+            variants
+                .iter()
+                .filter(|variant| values(&variant.options) == own),
+        );
+        let has_names = |variant: &&Choice| {
             self.options
                 .iter()
-                .all(|option| it.options.contains(option))
+                .all(|option| variant.options.contains(option))
         };
         if found.iter().any(has_names) {
             found.retain(has_names);
         }
-        if found.len() != 1 && variants.iter().any(|it| it.sku == self.sku) {
+        if found.len() != 1 && variants.iter().any(|variant| variant.sku == self.sku) {
             return vec![self.sku.clone()];
         }
-        found.into_iter().map(|it| it.sku.clone()).collect()
+        found
+            .into_iter()
+            .map(|variant| variant.sku.clone())
+            .collect()
     }
 }
 
@@ -118,7 +125,7 @@ impl<R: Read + Seek> Inventory<R> {
                 .columns
                 .headers
                 .iter()
-                .map(|it| letters(it).replace("noteditable", "")),
+                .map(|header| letters(header).replace("noteditable", "")),
         );
         let find = |name: &str| headers.iter().position(|header| header == name);
         let fixed = table
@@ -150,7 +157,7 @@ impl<R: Read + Seek> Inventory<R> {
                 layout
                     .read(&row)
                     .into_iter()
-                    .flat_map(|it| it.levels)
+                    .flat_map(|row| row.levels)
                     .map(|(name, _)| name),
             );
             if locations.len() > MAX_LOCATIONS || table.row > MAX_ROWS {
@@ -192,7 +199,7 @@ impl Layout {
             .cells
             .iter()
             .skip(row.columns.headers.len())
-            .any(|it| !it.trim().is_empty())
+            .any(|cell| !cell.trim().is_empty())
         {
             return Err(bad_row(row.place.0, "it has more cells than the header"));
         }
@@ -230,7 +237,8 @@ impl Layout {
             let value = text(&value.replace("\\,", ","), MAX_ATTRIBUTE_TEXT);
             (attribute_name(name), value)
         }));
-        options.retain(|(_, it)| !it.is_empty() && !it.eq_ignore_ascii_case("Default Title"));
+        options
+            .retain(|(_, value)| !value.is_empty() && !value.eq_ignore_ascii_case("Default Title"));
         Ok(InventoryRow {
             line: row.place.0.into(),
             levels,
@@ -238,7 +246,7 @@ impl Layout {
             handle: clip(row.text("handle"), 1_000).to_owned(),
             title: text(row.text("name"), MAX_NAME),
             sku: Some(sku(row))
-                .filter(|it| check_sku(it).is_ok())
+                .filter(|sku| check_sku(sku).is_ok())
                 .unwrap_or_default(),
             options,
         })
@@ -264,7 +272,8 @@ fn quantity(row: &Row, column: usize) -> Result<Option<i64>, BadLine> {
     if cell.is_empty() || is_not_stocked(cell) {
         return Ok(None);
     }
-    let units = number(cell, "").filter(|it| it % ONE == 0 && !cell.contains(char::is_alphabetic));
+    let units =
+        number(cell, "").filter(|units| units % ONE == 0 && !cell.contains(char::is_alphabetic));
     let invalid = || {
         bad_row(
             row.place.0,
@@ -272,7 +281,7 @@ fn quantity(row: &Row, column: usize) -> Result<Option<i64>, BadLine> {
         )
     };
     units
-        .and_then(|it| i64::try_from(it / ONE).ok())
+        .and_then(|units| i64::try_from(units / ONE).ok())
         .map(Some)
         .ok_or_else(invalid)
 }
@@ -303,7 +312,9 @@ impl Catalog {
         };
         let strays = rows.iter().filter(|row| group_of(row).is_none());
         let skus = Vec::from_iter(BTreeSet::from_iter(strays.map(|row| row.sku.as_str())));
-        let names = self.pick_by_sku(&skus, |it| Some(it.name)).await?;
+        let names = self
+            .pick_by_sku(&skus, |product| Some(product.name))
+            .await?;
         let mut matches = Vec::new();
         for row in rows {
             let is_named = |name: &String| {

@@ -92,7 +92,7 @@ pub(super) fn possible_slugs(handle: &str) -> Vec<String> {
 fn stem(handle: &str) -> String {
     let stem = slugify(handle);
     Some(clip(&stem, 180))
-        .filter(|it| is_slug(it))
+        .filter(|slug| is_slug(slug))
         .unwrap_or("product")
         .to_owned()
 }
@@ -148,7 +148,7 @@ impl Mapper {
             let parts = html.split("\\\\n").map(|part| part.replace("\\n", "\n"));
             values::description(&join(parts, "\\n"), true)
         });
-        let (text, has_parts) = join_description(parts.each_ref().map(|it| it.0.as_str()));
+        let (text, has_parts) = join_description(parts.each_ref().map(|part| part.0.as_str()));
         // `Cells::describe` completes these parts. One that is only an image has no text.
         let formatted = parts
             .into_iter()
@@ -248,7 +248,7 @@ impl Mapper {
         ] {
             if let Some(text) = head.get(field) {
                 patch[field] =
-                    json!(Some(self.line(head, text, max_length)).filter(|it| !it.is_empty()));
+                    json!(Some(self.line(head, text, max_length)).filter(|line| !line.is_empty()));
             }
         }
         if !head.text("id").is_empty() {
@@ -292,7 +292,9 @@ impl Mapper {
         };
         for path in &mut paths {
             // A slash between spaces does not separate levels.
-            let levels = path.split('>').map(|it| one_line(&it.replace('/', " / ")));
+            let levels = path
+                .split('>')
+                .map(|level| one_line(&level.replace('/', " / ")));
             let levels = join(levels.filter(|level| !level.is_empty()), "/");
             *path = self.line(head, &levels, MAX_CATEGORY);
         }
@@ -314,7 +316,7 @@ impl Mapper {
             let prefix = format!("{}/", paths[0]);
             let main = paths
                 .iter()
-                .rposition(|it| it.starts_with(&prefix))
+                .rposition(|path| path.starts_with(&prefix))
                 .unwrap_or(0);
             patch["category"] = paths.remove(main).into();
             patch["collections"] = paths.into();
@@ -391,7 +393,8 @@ impl Mapper {
         let values = patch[field].as_object().into_iter().flat_map(Map::values);
         if value.is_null() {
             let _null_if_missing = &mut patch[field][&name];
-        } else if values.filter(|it| !it.is_null()).count() < MAX_ATTRIBUTES - MAX_OPTIONS - 1 {
+        } else if values.filter(|value| !value.is_null()).count() < MAX_ATTRIBUTES - MAX_OPTIONS - 1
+        {
             // The attribute may have had the other visibility in an earlier export.
             let _null_if_missing = &mut patch[other][&name];
             patch[field][&name] = value;

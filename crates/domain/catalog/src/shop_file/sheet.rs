@@ -55,12 +55,12 @@ const MAX_NAMES: usize = 100_000;
 /// Returns the usual spelling of a header; `None` if it is not one of ours. The name of an attribute keeps its case.
 fn column(header: &str) -> Option<String> {
     let Some((prefix, name)) = header.split_once(':') else {
-        return Some(header.to_lowercase()).filter(|it| FIXED.contains(&&**it));
+        return Some(header.to_lowercase()).filter(|name| FIXED.contains(&&**name));
     };
     let prefix = format!("{}:", prefix.to_lowercase());
     ATTRIBUTES
         .iter()
-        .any(|it| it.0 == prefix)
+        .any(|attribute| attribute.0 == prefix)
         .then(|| prefix + name.trim())
 }
 
@@ -70,8 +70,11 @@ pub(super) fn is_column(header: &str) -> bool {
 
 /// Whether the headers identify a product and have a further column of ours.
 pub(super) fn is_header(headers: &[String]) -> bool {
-    let columns = Vec::from_iter(headers.iter().filter_map(|it| column(it)));
-    columns.len() > 1 && columns.iter().any(|it| it == "sku" || it == "id")
+    let columns = Vec::from_iter(headers.iter().filter_map(|header| column(header)));
+    columns.len() > 1
+        && columns
+            .iter()
+            .any(|column| column == "sku" || column == "id")
 }
 
 /// Returns the field and the name of the attribute in a column.
@@ -122,7 +125,7 @@ impl SheetColumns {
             .zip(ATTRIBUTES)
         {
             for (name, _) in attributes
-                .and_then(|it| it.parse().ok())
+                .and_then(|json| json.parse().ok())
                 .unwrap_or_default()
                 .iter()
             {
@@ -145,29 +148,30 @@ impl SheetColumns {
     fn names(&self) -> impl Iterator<Item = &str> {
         let fixed = FIXED
             .into_iter()
-            .filter(|it| self.has_quantity || *it != "quantity");
+            .filter(|name| self.has_quantity || *name != "quantity");
         fixed.chain(self.attributes.keys().map(String::as_str))
     }
 
     /// Returns the line of a product. `quantity` is `None` if one number cannot describe its stock.
     pub fn line(&self, product: &Product, quantity: Option<i64>) -> Vec<u8> {
         let document = json!(product.with_private_fields());
-        line(
-            self.names()
-                .map(|column| match (column, value(&document, column)) {
-                    ("quantity", _) => quantity.map(|it| it.to_string()).unwrap_or_default(),
-                    ("id", _) => product.id.to_string(),
-                    ("price" | "compare_at_price", amount) => {
-                        let decimals = currency::decimals(&product.price.currency);
-                        amount
-                            .as_i64()
-                            .map(|it| cells::write_amount(it, decimals))
-                            .unwrap_or_default()
-                    }
-                    ("track_stock", _) => if product.track_stock { "yes" } else { "no" }.to_owned(),
-                    (_, value) => cells::protect(cells::text(value)),
-                }),
-        )
+        line(self.names().map(|column| {
+            match (column, value(&document, column)) {
+                ("quantity", _) => quantity
+                    .map(|quantity| quantity.to_string())
+                    .unwrap_or_default(),
+                ("id", _) => product.id.to_string(),
+                ("price" | "compare_at_price", amount) => {
+                    let decimals = currency::decimals(&product.price.currency);
+                    amount
+                        .as_i64()
+                        .map(|amount| cells::write_amount(amount, decimals))
+                        .unwrap_or_default()
+                }
+                ("track_stock", _) => if product.track_stock { "yes" } else { "no" }.to_owned(),
+                (_, value) => cells::protect(cells::text(value)),
+            }
+        }))
     }
 }
 
@@ -194,16 +198,20 @@ pub struct Sheet<R> {
 impl<R: Read + Seek> Sheet<R> {
     /// Reads the whole input once from its start, so an unreadable file fails before its first row.
     pub fn open(input: R, currency: Option<String>) -> Result<Self, ShopFileError> {
-        let currency = currency.map(|it| it.to_uppercase());
-        if let Some(unknown) = currency.as_ref().filter(|it| !currency::is_known(it)) {
+        let currency = currency.map(|code| code.to_uppercase());
+        if let Some(unknown) = currency.as_ref().filter(|code| !currency::is_known(code)) {
             return Err(ShopFileError::Currency(unknown.clone()));
         }
         let mut table = Table::open(input)?;
         let (columns, mut seen) = (
-            Vec::from_iter(table.columns.headers.iter().map(|it| column(it))),
+            Vec::from_iter(table.columns.headers.iter().map(|header| column(header))),
             HashSet::new(),
         );
-        if let Some(twice) = columns.iter().flatten().find(|it| !seen.insert(*it)) {
+        if let Some(twice) = columns
+            .iter()
+            .flatten()
+            .find(|column| !seen.insert(*column))
+        {
             return Err(ShopFileError::Invalid(format!(
                 "the file has the column `{twice}` twice: remove one"
             )));
@@ -238,7 +246,7 @@ impl<R: Read + Seek> Sheet<R> {
                 .cells
                 .iter()
                 .skip(self.columns.len())
-                .any(|it| !it.trim().is_empty());
+                .any(|cell| !cell.trim().is_empty());
             if has_more || row.cells.len() < self.columns.len() {
                 return Ok(Some(Err(bad_row(
                     row.place.0,

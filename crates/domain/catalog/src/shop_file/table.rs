@@ -34,7 +34,7 @@ fn decode(cell: &[u8]) -> String {
 }
 
 fn utf16(bytes: &[u8]) -> Option<Vec<u8>> {
-    let (encoding, _) = Encoding::for_bom(bytes).filter(|it| it.0 != UTF_8)?;
+    let (encoding, _) = Encoding::for_bom(bytes).filter(|bom| bom.0 != UTF_8)?;
     Some(encoding.decode(bytes).0.into_owned().into_bytes())
 }
 
@@ -50,15 +50,19 @@ pub(super) fn header(start: &[u8]) -> Result<Option<Header>, ShopFileError> {
     let is_json = |text: &str| text.trim_start().starts_with(['{', '[']);
     let candidates = b"\t;,".iter().filter_map(|delimiter| {
         let records = parser(&start[..], *delimiter).into_byte_records().flatten();
-        let is_header = |it: &ByteRecord| it.iter().filter(|cell| !cell.is_empty()).count() > 1;
-        let (row, record) = (1..4).zip(records).find(|it| is_header(&it.1))?;
+        let is_header =
+            |record: &ByteRecord| record.iter().filter(|cell| !cell.is_empty()).count() > 1;
+        let (row, record) = (1..4).zip(records).find(|entry| is_header(&entry.1))?;
         Some((row, *delimiter, record))
     });
     let best = candidates.min_by_key(|(row, _, record)| (*row, usize::MAX - record.len()));
     let Some((row, delimiter, record)) = best.filter(|_| !is_json(&text)) else {
         return Ok(None);
     };
-    let headers: Vec<_> = record.iter().map(|it| decode(it.trim_ascii())).collect();
+    let headers: Vec<_> = record
+        .iter()
+        .map(|header| decode(header.trim_ascii()))
+        .collect();
     match Columns::new(&headers) {
         // NDJSON whose first line is damaged.
         Err(_) if text.contains('\0') || text.lines().take(3).any(is_json) => Ok(None),
@@ -99,7 +103,7 @@ impl<R: Read> Read for Source<R> {
             None => self.file.read(buffer)?,
         };
         self.row_bytes += read;
-        self.row_delimiters += buffer[..read].split(|it| *it == self.delimiter).count() - 1;
+        self.row_delimiters += buffer[..read].split(|byte| *byte == self.delimiter).count() - 1;
         Ok(read)
     }
 }
@@ -181,7 +185,8 @@ impl<R: Read + Seek> Table<R> {
         Ok(found.map_err(io::Error::from)?.then(|| Row {
             place,
             is_utf8: cells.is_ok(),
-            cells: cells.unwrap_or_else(|it| it.into_byte_record().iter().map(decode).collect()),
+            cells: cells
+                .unwrap_or_else(|error| error.into_byte_record().iter().map(decode).collect()),
             columns: Arc::clone(&self.columns),
         }))
     }
@@ -256,7 +261,12 @@ impl Row {
     pub(super) fn option_numbers(&self) -> impl Iterator<Item = (usize, bool)> {
         let fields = &self.columns.fields;
         let values = fields.range(("option_value", 0)..=("option_value", u32::MAX));
-        values.map(|((_, it), _)| (*it as usize, fields.contains_key(&("option_name", *it))))
+        values.map(|((_, number), _)| {
+            (
+                *number as usize,
+                fields.contains_key(&("option_name", *number)),
+            )
+        })
     }
 
     pub(super) fn is_shopify(&self) -> bool {

@@ -11,7 +11,10 @@ pub(super) const ONE: i128 = 1_000_000;
 pub(super) fn last_mark(text: &str) -> Option<(char, bool)> {
     let text = text.trim_matches(|c: char| !c.is_ascii_digit());
     let (before, after) = text.split_at(text.rfind(['.', ','])?);
-    let mark = after.chars().next().filter(|it| !before.contains(*it))?;
+    let mark = after
+        .chars()
+        .next()
+        .filter(|mark| !before.contains(*mark))?;
     let is_group = after.len() == 4 && before.len() <= 3 && !before.starts_with('0');
     Some((mark, is_group))
 }
@@ -34,7 +37,7 @@ pub(super) fn number(text: &str, marks: &str) -> Option<i128> {
         .is_none_or(|at| at + 4 == whole.len());
     let whole = whole.replace(['.', ','], "");
     let is_valid =
-        is_grouped && whole.len() <= 12 && fraction.bytes().all(|it| it.is_ascii_digit());
+        is_grouped && whole.len() <= 12 && fraction.bytes().all(|byte| byte.is_ascii_digit());
     let number: i128 = format!("{whole}{fraction:0<6.6}").parse().ok()?;
     let is_negative = prefix.contains(['-', '−']);
     is_valid.then_some(if is_negative { -number } else { number })
@@ -50,7 +53,7 @@ pub(super) fn clip(text: &str, max_length: usize) -> &str {
     let end = text
         .char_indices()
         .nth(max_length)
-        .map_or(text.len(), |it| it.0);
+        .map_or(text.len(), |entry| entry.0);
     text[..end].trim_end()
 }
 
@@ -97,7 +100,7 @@ pub(super) fn description(cell: &str, is_wordpress: bool) -> (String, Option<Str
     });
     // Empty lines separate the parts of a description.
     let without_empty_lines =
-        |html: String| join(html.lines().filter(|it| !it.trim().is_empty()), "\n");
+        |html: String| join(html.lines().filter(|line| !line.trim().is_empty()), "\n");
     (text, formatted.map(without_empty_lines))
 }
 
@@ -107,7 +110,7 @@ pub(super) fn paragraphs(text: &str) -> String {
     let blocks = text
         .split("\n\n")
         .map(str::trim)
-        .filter(|it| !it.is_empty());
+        .filter(|block| !block.is_empty());
     let marked = blocks.map(|block| match html::has_block(block) {
         true => block.to_owned(),
         false => format!("<p>{}</p>", block.replace('\n', "<br>")),
@@ -117,10 +120,16 @@ pub(super) fn paragraphs(text: &str) -> String {
 
 /// Removes `[vc_row]`, `[gallery ids="1"]` and `[b]…[/b]`, but keeps text such as `[2 pack]` and `[new]`.
 fn without_shortcodes(text: &str) -> String {
-    let ends = text.split("[/").skip(1).filter_map(|it| it.split_once(']'));
-    let closed: HashSet<_> = ends.map(|it| it.0).take(10_000).collect();
+    let ends = text
+        .split("[/")
+        .skip(1)
+        .filter_map(|rest| rest.split_once(']'));
+    let closed: HashSet<_> = ends.map(|halves| halves.0).take(10_000).collect();
     let parts = text.split_inclusive(']').map(|part| {
-        let Some((before, tag)) = part.strip_suffix(']').and_then(|it| it.rsplit_once('[')) else {
+        let Some((before, tag)) = part
+            .strip_suffix(']')
+            .and_then(|rest| rest.rsplit_once('['))
+        else {
             return part;
         };
         let name = tag.trim_start_matches('/').split(' ').next().unwrap_or(tag);

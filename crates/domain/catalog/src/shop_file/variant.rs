@@ -32,7 +32,7 @@ fn backorders(row: &Row) -> Option<bool> {
 fn has_own_stock(row: &Row, parent: Option<&Row>, on_hand: Option<i64>) -> bool {
     match row.get("quantity") {
         None | Some("parent") => false,
-        Some("") => parent.is_some_and(|it| it.get("quantity") == Some("")),
+        Some("") => parent.is_some_and(|parent| parent.get("quantity") == Some("")),
         Some(_) => on_hand.is_some(),
     }
 }
@@ -71,7 +71,8 @@ impl Mapper {
         let mut defaults = json!({"category": UNCATEGORIZED});
         if is_orphan {
             self.warnings.add(row, "missing_parent", &sku);
-            let name = Some(self.line(row, row.text("name"), MAX_NAME)).filter(|it| !it.is_empty());
+            let name =
+                Some(self.line(row, row.text("name"), MAX_NAME)).filter(|name| !name.is_empty());
             defaults["name"] = name.unwrap_or_else(|| sku.clone()).into();
         } else if row.get("name").is_some() && patch.get("name").is_none() {
             self.warnings.add(row, "no_name", &identity.slug.text);
@@ -195,8 +196,8 @@ impl Mapper {
         if let Some(text) = weighed.get("weight") {
             let unit = row.columns.milligrams_per_unit;
             let number = self.plain_number(row, text, unit > 1_000);
-            let weight = number.filter(|it| *it != 0);
-            let grams = weight.map(|it| round(it * unit, ONE * 1_000).max(1));
+            let weight = number.filter(|number| *number != 0);
+            let grams = weight.map(|weight| round(weight * unit, ONE * 1_000).max(1));
             let grams = grams.filter(|grams| weight > Some(0) && *grams <= MAX_WEIGHT);
             if grams.is_none() && weight.is_some() {
                 self.warnings.add(row, "invalid_value", text);
@@ -207,7 +208,8 @@ impl Mapper {
         if let Some(text) = row.get("barcode") {
             let digits = text.trim_end_matches(".0").replace(['\'', ' ', '-'], "");
             let zero = if digits.len() == 11 { "0" } else { "" };
-            let barcode = Some(format!("{zero}{digits}")).filter(|it| barcode::check(it).is_ok());
+            let barcode =
+                Some(format!("{zero}{digits}")).filter(|code| barcode::check(code).is_ok());
             if barcode.is_none() && !digits.is_empty() {
                 self.warnings.add(row, "invalid_barcode", text);
                 return;
@@ -229,7 +231,7 @@ impl Mapper {
         }
         let units = i64::try_from(units)
             .ok()
-            .filter(|it| (-BACKORDER_LIMIT..=MAX_QUANTITY).contains(it));
+            .filter(|units| (-BACKORDER_LIMIT..=MAX_QUANTITY).contains(units));
         if units.is_none() {
             self.warnings.add(row, "invalid_value", text);
         }
@@ -240,7 +242,7 @@ impl Mapper {
     pub(super) fn pool(&mut self, head: &Row, slug: &str) -> Option<StatedStock> {
         let on_hand = Some(self.quantity(head)?);
         let name = Some(sku(head))
-            .filter(|it| !it.is_empty())
+            .filter(|sku| !sku.is_empty())
             .unwrap_or_else(|| slug.to_owned());
         let [sku, _] = self.derive(&format!("{name}-stock"), head);
         self.index.skus.insert(hash(&sku), (head.place.0, false));
@@ -449,14 +451,14 @@ impl Mapper {
             own = self.images(row);
         }
         if let Some(image) = self.image(row, row.text("variant_image"), "") {
-            let described = product.gallery.iter().find(|it| it.url == image.url);
+            let described = product.gallery.iter().find(|other| other.url == image.url);
             own.push(described.cloned().unwrap_or(image));
         }
         let mut seen = HashSet::new();
         let mut all = own
             .iter()
             .chain(&product.gallery)
-            .filter(|it| seen.insert(&it.url));
+            .filter(|image| seen.insert(&image.url));
         let images = all.by_ref().take(MAX_IMAGES).cloned().collect();
         if let Some(dropped) = all.next() {
             self.warnings.add(row, "too_many", &dropped.url);

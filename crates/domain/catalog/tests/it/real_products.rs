@@ -46,13 +46,16 @@ async fn check_real_products(subject: Subject) {
     let summary = import(&subject, variants).await;
     assert_eq!((summary.created, summary.failed), (expected as u64, 0));
     let chunks: Vec<_> = subject.catalog.scan().try_collect().await.unwrap();
-    let grouped = chunks.iter().flatten().filter(|it| !it.options.is_empty());
+    let grouped = chunks
+        .iter()
+        .flatten()
+        .filter(|product| !product.options.is_empty());
     assert_eq!(grouped.count(), expected);
     let categories = subject.catalog.categories().await.unwrap();
     assert!(
         categories
             .iter()
-            .any(|it| it.name == "Collections/Eco Friendly")
+            .any(|category| category.name == "Collections/Eco Friendly")
     );
     let first = export(&subject).await;
     assert_eq!(

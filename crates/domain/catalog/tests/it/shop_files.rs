@@ -50,10 +50,20 @@ fn each_file_has_the_expected_result() {
         let mut lines = vec![format!("{:?}", detect(&file))];
         if let Ok((products, mut report)) = read(&file, &stem[stem.len() - 3..]) {
             for product in products {
-                lines.extend(product.variants.iter().map(|it| describe(it).to_string()));
-                lines.extend(product.bad_rows.iter().map(|it| json!(it).to_string()));
+                lines.extend(
+                    product
+                        .variants
+                        .iter()
+                        .map(|variant| describe(variant).to_string()),
+                );
+                lines.extend(product.bad_rows.iter().map(|row| json!(row).to_string()));
             }
-            lines.extend(report.warnings.drain(..).map(|it| json!(it).to_string()));
+            lines.extend(
+                report
+                    .warnings
+                    .drain(..)
+                    .map(|warning| json!(warning).to_string()),
+            );
             lines.push(json!(report).to_string());
         }
         let (result, path) = (lines.join("\n") + "\n", path.with_extension("txt"));
@@ -82,9 +92,12 @@ fn slugs_and_derived_skus_do_not_depend_on_the_order_of_rows() {
         rows.reverse();
         let file = format!("Handle,Title,Option1 Value,SKU,Price\n{}", rows.join("\n"));
         let (products, _) = read(file.as_bytes(), "EUR").unwrap();
-        let patches = products.iter().flat_map(|it| &it.variants).map(created);
+        let patches = products
+            .iter()
+            .flat_map(|product| &product.variants)
+            .map(created);
         BTreeSet::from_iter(
-            patches.map(|it| format!("{} {} {}", it["sku"], it["slug"], it["price"])),
+            patches.map(|patch| format!("{} {} {}", patch["sku"], patch["slug"], patch["price"])),
         )
     });
     assert_eq!(results[0], results[1]);
@@ -95,9 +108,11 @@ fn groups_and_rows_are_bounded() {
     let rows: String = (0..2_049).map(|n| format!("tee,Tee,{n},1\n")).collect();
     let file = format!("Handle,Title,Option1 Value,Price\n{rows}");
     let (parts, report) = read(file.as_bytes(), "EUR").unwrap();
-    let variants = parts.iter().flat_map(|it| &it.variants);
+    let variants = parts.iter().flat_map(|part| &part.variants);
     assert_eq!(
-        variants.filter(|it| created(it)["slug"] == "tee").count(),
+        variants
+            .filter(|variant| created(variant)["slug"] == "tee")
+            .count(),
         2_048
     );
     assert_eq!(

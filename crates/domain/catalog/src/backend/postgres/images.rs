@@ -161,7 +161,9 @@ impl ImageRecords for PostgresCatalog {
                 if changed.is_empty() {
                     return Ok(current);
                 }
-                let rows = changed.into_iter().map(|it| (it.id, it.position, it.alt));
+                let rows = changed
+                    .into_iter()
+                    .map(|image| (image.id, image.position, image.alt));
                 let (ids, positions, alts): (Vec<_>, Vec<_>, Vec<_>) = rows.collect();
                 let write = sqlx::query(EDIT)
                     .bind(owner)
@@ -262,8 +264,8 @@ impl ImageRecords for PostgresCatalog {
                 let origins: Result<Vec<_>, _> = images.iter().map(inbox_column).collect();
                 let put = sqlx::query(PUT_INBOX)
                     .bind(owner)
-                    .bind(Vec::from_iter(images.iter().map(|it| it.id)))
-                    .bind(Vec::from_iter(images.iter().map(|it| it.position)))
+                    .bind(Vec::from_iter(images.iter().map(|image| image.id)))
+                    .bind(Vec::from_iter(images.iter().map(|image| image.position)))
                     .bind(origins?);
                 put.execute(&mut *connection).await?;
                 if let Some(image) = moved {

@@ -123,7 +123,10 @@ impl CatalogStore for PostgresCatalog {
             let page = page.await?;
             let Some(last) = page.last() else { break };
             after = last.id;
-            found.extend(page.iter().filter_map(|it| it.check_readable().err()));
+            found.extend(
+                page.iter()
+                    .filter_map(|product| product.check_readable().err()),
+            );
         }
         found.truncate(limit);
         Ok(found)

@@ -187,7 +187,8 @@ impl ImageRecords for SqliteCatalog {
 
     async fn image_of_source(&self, source: &str) -> Result<Option<Original>, CatalogError> {
         let source = [source.to_owned()];
-        let read = move |it: &Connection| one(it, OF_SOURCE, source, |row| row.try_into());
+        let read =
+            move |connection: &Connection| one(connection, OF_SOURCE, source, |row| row.try_into());
         let found = self.sqlite.read("image_of_source", read).await?;
         Ok(found.map(|(id, hash, bytes)| (Uuid::from_bytes(id), hash, bytes)))
     }
@@ -198,10 +199,13 @@ impl ImageRecords for SqliteCatalog {
         skus: &[&str],
     ) -> Result<Vec<ImageList>, CatalogError> {
         let skus = to_json(skus)?;
-        let read = move |it: &Connection| one(it, LISTS, [skus], lossy_text);
+        let read = move |connection: &Connection| one(connection, LISTS, [skus], lossy_text);
         let json = match tx {
             None => self.sqlite.read("image_lists", read).await?,
-            tx => self.write(tx, "image_lists", |it, _| read(it)).await?,
+            tx => {
+                self.write(tx, "image_lists", |connection, _| read(connection))
+                    .await?
+            }
         };
         read_image_lists(&json.unwrap_or_default())
     }
@@ -237,7 +241,10 @@ impl ImageRecords for SqliteCatalog {
         };
         match tx {
             None => self.sqlite.read("image_inbox", read).await,
-            tx => self.write(tx, "image_inbox", move |it, _| read(it)).await,
+            tx => {
+                self.write(tx, "image_inbox", move |connection, _| read(connection))
+                    .await
+            }
         }
     }
 

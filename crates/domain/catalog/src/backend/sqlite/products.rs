@@ -133,8 +133,8 @@ impl CatalogStore for SqliteCatalog {
             let products =
                 statement.query_and_then(parameters.as_slice(), |row| read_product(row))?;
             // A SKU that is not UTF-8 can sort after its own replacement, and would then start every further page.
-            let is_repeated = |it: &Product| Some(&it.sku) == after.as_ref();
-            let products = products.filter(|it| !it.as_ref().is_ok_and(is_repeated));
+            let is_repeated = |product: &Product| Some(&product.sku) == after.as_ref();
+            let products = products.filter(|product| !product.as_ref().is_ok_and(is_repeated));
             let products = products.take(limit as usize);
             SizeLimit::new(MAX_PAGE_BYTES).collect(products, |product| Some(product))
         };
@@ -315,7 +315,8 @@ pub fn unreadable_in_file(
     limit: usize,
 ) -> Result<Vec<Unreadable>, CatalogError> {
     let mut statement = file.prepare(ALL.sqlite(&[]).sql)?;
-    let check = |row: &rusqlite::Row<'_>| read_product(row).map(|it| it.check_readable().err());
+    let check =
+        |row: &rusqlite::Row<'_>| read_product(row).map(|product| product.check_readable().err());
     let found = statement.query_and_then([], check)?;
     found.filter_map(Result::transpose).take(limit).collect()
 }

@@ -50,9 +50,16 @@ impl<'a> Group<'a> {
         };
         let sole = rows.iter().filter(is_unique);
         // A variant that joins from another slug brings its options along.
-        let joining =
-            sole.filter_map(|row| owners.get(&row.sku).filter(|it| is_same_product(row, it)));
-        let names: HashSet<_> = members.iter().chain(joining).map(|it| &it.names).collect();
+        let joining = sole.filter_map(|row| {
+            owners
+                .get(&row.sku)
+                .filter(|owner| is_same_product(row, owner))
+        });
+        let names: HashSet<_> = members
+            .iter()
+            .chain(joining)
+            .map(|member| &member.names)
+            .collect();
         let is_covered = |row: &Variant| names.iter().all(|names| row.identity.covers(names));
         let is_known = match first.role {
             Role::Variant | Role::Parent => true,
@@ -77,12 +84,13 @@ impl<'a> Group<'a> {
     /// Whether each stored variant has a row, with its SKU or with its option values.
     pub(super) fn is_whole(&self, found: &[Found]) -> bool {
         let skus: HashSet<_> = found.iter().flatten().collect();
-        let is_renamed = |it: &Stored| {
-            let fits =
-                |own: &OptionValues| it.options == *own || have_same_values(&it.options, own);
+        let is_renamed = |member: &Stored| {
+            let fits = |own: &OptionValues| {
+                member.options == *own || have_same_values(&member.options, own)
+            };
             self.sets_options && self.options.iter().any(fits)
         };
-        let has_row = |it: &Stored| skus.contains(&it.sku) || is_renamed(it);
+        let has_row = |member: &Stored| skus.contains(&member.sku) || is_renamed(member);
         self.members.iter().all(has_row)
     }
 
@@ -95,7 +103,7 @@ impl<'a> Group<'a> {
             Claim::None => self.without_sku(at),
             Claim::Sole | Claim::Shared(_) => self.with_sku(at),
         }?;
-        let has_options = self.members.iter().any(|it| !it.names.is_empty());
+        let has_options = self.members.iter().any(|member| !member.names.is_empty());
         match self.owners.get(&sku).or_else(|| self.member(&sku)) {
             Some(stored) if self.sets_options || identity.fits(&stored.options) => Ok(sku),
             Some(_) => Err(self.needs_options()),
@@ -106,7 +114,7 @@ impl<'a> Group<'a> {
     }
 
     fn member(&self, sku: &str) -> Option<&Stored> {
-        self.members.iter().find(|it| it.sku == sku)
+        self.members.iter().find(|member| member.sku == sku)
     }
 
     fn needs_options(&self) -> &'static str {
@@ -129,8 +137,11 @@ impl<'a> Group<'a> {
         let is_safe = match self.owners.get(&row.sku) {
             // Products with the same title look like one.
             Some(owner) => {
-                let mut others = self.rows.iter().filter_map(|it| self.owners.get(&it.sku));
-                is_same_product(row, owner) && others.all(|it| it.slug == owner.slug)
+                let mut others = self
+                    .rows
+                    .iter()
+                    .filter_map(|other| self.owners.get(&other.sku));
+                is_same_product(row, owner) && others.all(|other| other.slug == owner.slug)
             }
             None => self.members.is_empty(),
         };
@@ -161,12 +172,13 @@ impl<'a> Group<'a> {
         if !identity.is_shopify() && identity.role != Role::Variant {
             return self.derived(row);
         }
-        let is_free = |it: &&Stored| {
-            let is_listed = |row: &Variant| row.identity.claim != Claim::None && row.sku == it.sku;
-            let has_other_id = identity.has_id && it.sku.starts_with("woo-");
-            !has_other_id && !self.file.claims(it) && !self.rows.iter().any(is_listed)
+        let is_free = |member: &&Stored| {
+            let is_listed =
+                |row: &Variant| row.identity.claim != Claim::None && row.sku == member.sku;
+            let has_other_id = identity.has_id && member.sku.starts_with("woo-");
+            !has_other_id && !self.file.claims(member) && !self.rows.iter().any(is_listed)
         };
-        let fitting = Vec::from_iter(self.members.iter().filter(|it| self.fits(at, it)));
+        let fitting = Vec::from_iter(self.members.iter().filter(|member| self.fits(at, member)));
         match fitting[..] {
             [only] if is_free(&only) => Ok(only.sku.clone()),
             [_, ..] if !self.sets_options => Err(self.needs_options()),
@@ -178,13 +190,14 @@ impl<'a> Group<'a> {
     fn with_sku(&self, at: usize) -> Found {
         let row = &self.rows[at];
         let (identity, sku) = (&row.identity, &row.sku);
-        let has_sku = |it: &&Stored| it.sku == *sku || it.original_sku.as_ref() == Some(sku);
+        let has_sku =
+            |member: &&Stored| member.sku == *sku || member.original_sku.as_ref() == Some(sku);
         let holders = Vec::from_iter(self.members.iter().filter(has_sku));
         let rivals = Vec::from_iter((0..self.rows.len()).filter(|at| self.rows[*at].sku == *sku));
-        let has_twins = holders.iter().any(|it| it.sku != *sku);
+        let has_twins = holders.iter().any(|holder| holder.sku != *sku);
         let is_contested = has_twins || rivals.len() > 1;
         if is_contested && !self.sets_options {
-            let mut fitting = holders.iter().filter(|it| self.fits(at, it));
+            let mut fitting = holders.iter().filter(|holder| self.fits(at, holder));
             return match (fitting.next(), fitting.next()) {
                 (Some(only), None) => Ok(only.sku.clone()),
                 _ => Err(self.needs_options()),
@@ -196,7 +209,8 @@ impl<'a> Group<'a> {
             Some(owner) if owner.slug.as_ref() == Some(&identity.slug.text) => {
                 let is_owner = |at: &usize| self.fits(*at, owner);
                 // If the owner's row has another SKU now, the first row with this one inherits it.
-                let inherits = || at == rivals[0] && (0..self.rows.len()).any(|it| is_owner(&it));
+                let inherits =
+                    || at == rivals[0] && (0..self.rows.len()).any(|index| is_owner(&index));
                 let holder = rivals.iter().copied().find(is_owner);
                 !is_contested || holder.map_or_else(inherits, |holder| holder == at)
             }
@@ -216,9 +230,10 @@ impl<'a> Group<'a> {
     /// Finds the stored variant that got a derived SKU for this row in an earlier import.
     fn twin(&self, at: usize) -> Option<&Stored> {
         let own = &self.rows[at].identity.own_sku;
-        let is_twin = |it: &&Stored| it.original_sku.as_ref() == Some(own) && it.sku != *own;
+        let is_twin =
+            |member: &&Stored| member.original_sku.as_ref() == Some(own) && member.sku != *own;
         let mut twins = self.members.iter().filter(is_twin);
-        twins.find(|it| self.fits(at, it))
+        twins.find(|twin| self.fits(at, twin))
     }
 
     /// Returns the first derived SKU that no other product has.
@@ -235,7 +250,9 @@ impl<'a> Group<'a> {
     }
 
     fn has_namesake_with_id(&self) -> bool {
-        self.namesakes.iter().any(|it| it.shop_id.is_some())
+        self.namesakes
+            .iter()
+            .any(|namesake| namesake.shop_id.is_some())
     }
 
     /// Checks that a row of WooCommerce is a new product, and not a stored one that the file fails to identify.

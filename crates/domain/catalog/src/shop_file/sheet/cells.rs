@@ -33,12 +33,12 @@ fn is_special(cell: &str) -> bool {
         word.is_empty()
             || NUMERIC_WORDS
                 .split(' ')
-                .any(|it| it.eq_ignore_ascii_case(word))
+                .any(|known| known.eq_ignore_ascii_case(word))
     };
     cell.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠'])
         || ["true", "false"]
             .iter()
-            .any(|it| it.eq_ignore_ascii_case(cell.trim_end()))
+            .any(|word| word.eq_ignore_ascii_case(cell.trim_end()))
         || (cell
             .split(|c: char| !c.is_alphabetic())
             .all(is_numeric_word)
@@ -46,8 +46,10 @@ fn is_special(cell: &str) -> bool {
 }
 
 pub(super) fn protect(cell: String) -> String {
-    let is_integer =
-        cell.len() <= MAX_DIGITS && cell.parse::<u64>().is_ok_and(|it| it.to_string() == cell);
+    let is_integer = cell.len() <= MAX_DIGITS
+        && cell
+            .parse::<u64>()
+            .is_ok_and(|number| number.to_string() == cell);
     match !is_integer && is_special(&cell) {
         true => format!("'{cell}"),
         false => cell,
@@ -58,7 +60,7 @@ pub(super) fn protect(cell: String) -> String {
 pub(super) fn read(cell: &str) -> String {
     let cell = cell.trim();
     cell.strip_prefix('\'')
-        .filter(|it| is_special(it))
+        .filter(|rest| is_special(rest))
         .unwrap_or(cell)
         .trim()
         .to_owned()
@@ -118,7 +120,7 @@ pub(super) fn read_amount(cell: &str, decimals: u32) -> Option<i64> {
     let digits = format!("{whole}{fraction:0<width$}");
     let is_valid = fraction.len() <= width
         && !whole.is_empty()
-        && digits.bytes().all(|it| it.is_ascii_digit());
+        && digits.bytes().all(|byte| byte.is_ascii_digit());
     digits.parse().ok().filter(|_| is_valid)
 }
 

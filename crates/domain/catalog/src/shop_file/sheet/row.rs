@@ -33,8 +33,8 @@ fn invalid<T>(column: &str, message: impl Into<String>) -> Result<T, CatalogErro
 
 impl SheetRow {
     pub(super) fn new(cells: BTreeMap<String, String>, default_currency: Option<String>) -> Self {
-        let own = cells.get("currency").filter(|it| !it.is_empty());
-        let currency = own.map(|it| it.to_uppercase()).or(default_currency);
+        let own = cells.get("currency").filter(|code| !code.is_empty());
+        let currency = own.map(|code| code.to_uppercase()).or(default_currency);
         Self { cells, currency }
     }
 
@@ -43,11 +43,11 @@ impl SheetRow {
         self.cells
             .get(column)
             .map(String::as_str)
-            .filter(|it| !it.is_empty())
+            .filter(|cell| !cell.is_empty())
     }
 
     pub(crate) fn sku(&self) -> Option<String> {
-        self.filled("sku").map(|it| normalize_sku(it.to_owned()))
+        self.filled("sku").map(|sku| normalize_sku(sku.to_owned()))
     }
 
     pub(crate) fn id(&self) -> Result<Option<Uuid>, CatalogError> {
@@ -72,7 +72,7 @@ impl SheetRow {
     ) -> Result<Value, CatalogError> {
         if self
             .id()?
-            .is_some_and(|id| Some(id) != current.map(|it| it.id))
+            .is_some_and(|id| Some(id) != current.map(|product| product.id))
         {
             return invalid(
                 "sku",
@@ -132,7 +132,7 @@ impl SheetRow {
             .currency
             .as_ref()
             .filter(|_| has_amount || self.filled("currency").is_some());
-        let old = current.map(|it| &it.price.currency);
+        let old = current.map(|product| &product.price.currency);
         let currency = match (stated, old) {
             (Some(new), Some(old)) if new != old && !change_currency => {
                 let advice =
@@ -168,18 +168,18 @@ impl SheetRow {
                 )
             };
             self.filled(column)
-                .map(|it| cells::read_amount(it, decimals).ok_or_else(invalid))
+                .map(|cell| cells::read_amount(cell, decimals).ok_or_else(invalid))
                 .transpose()
         };
-        if let Some(price) =
-            amount("price")?.filter(|it| Some(*it) != base.map(|it| it.price.amount))
+        if let Some(price) = amount("price")?
+            .filter(|price| Some(*price) != base.map(|product| product.price.amount))
         {
             patch["price"] = json!({"amount": price, "currency": currency});
         }
         // An amount in the old currency would be wrong in the new one.
         let crossed_out = amount("compare_at_price")?;
-        if base.is_none_or(|it| {
-            self.cells.contains_key("compare_at_price") && it.compare_at_amount != crossed_out
+        if base.is_none_or(|product| {
+            self.cells.contains_key("compare_at_price") && product.compare_at_amount != crossed_out
         }) {
             patch["compare_at_amount"] = json!(crossed_out);
         }
@@ -194,7 +194,11 @@ impl SheetRow {
             self.filled("description_html"),
         ) {
             (Some(Value::Null), None, Some(_)) => {
-                drop(patch.as_object_mut().map(|it| it.remove("description")));
+                drop(
+                    patch
+                        .as_object_mut()
+                        .map(|fields| fields.remove("description")),
+                );
             }
             (Some(_), None, Some(_)) => {
                 return Err(error(
@@ -229,7 +233,7 @@ fn set(patch: &mut Value, column: &str, cell: &str, stored: &Value) -> Result<()
     let items = || {
         cell.split(cells::SEPARATOR.trim())
             .map(str::trim)
-            .filter(|it| !it.is_empty())
+            .filter(|item| !item.is_empty())
     };
     let new = match column {
         _ if cell.is_empty() => Value::Null,

@@ -16,7 +16,7 @@ pub(crate) fn read(
 ) -> Result<(Vec<ShopProduct>, Report), ShopFileError> {
     if let Ok(inventory) = Inventory::open(Cursor::new(file)) {
         let names = inventory.locations().clone();
-        for row in inventory.flat_map(|it| it.expect("an open file can be read")) {
+        for row in inventory.flat_map(|rows| rows.expect("an open file can be read")) {
             assert!(
                 row.levels
                     .iter()
@@ -29,10 +29,10 @@ pub(crate) fn read(
     let mut reader = Reader::open(Cursor::new(file), &Options { currency, now })?;
     let products: Vec<_> = reader
         .by_ref()
-        .map(|it| it.expect("an open file can be read"))
+        .map(|product| product.expect("an open file can be read"))
         .collect();
     let mut taken = HashSet::new();
-    for variant in products.iter().flat_map(|it| &it.variants) {
+    for variant in products.iter().flat_map(|product| &product.variants) {
         assert!(
             variant
                 .on_hand
@@ -48,7 +48,7 @@ pub(crate) fn read(
             let options: Vec<_> = new
                 .attributes
                 .iter()
-                .filter(|it| new.options.iter().any(|name| name == it.0))
+                .filter(|attribute| new.options.iter().any(|name| name == attribute.0))
                 .collect();
             assert!(options.is_empty() || taken.insert(format!("\n{:?}{options:?}", new.slug)));
         }
