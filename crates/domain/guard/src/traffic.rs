@@ -108,7 +108,9 @@ impl Traffic {
             Scope::Route(name) => &routes.get(name)?.requests,
             Scope::Client(_) | Scope::Key(_) => self.shared(scope),
             Scope::Keyless(networks) => {
-                let counters = networks.iter().map(|it| self.shared(&Scope::Client(*it)));
+                let counters = networks
+                    .iter()
+                    .map(|network| self.shared(&Scope::Client(*network)));
                 &LastMinute::sum(counters, now_us)
             }
         };

@@ -112,14 +112,14 @@ impl State {
             || entries.any(|held| {
                 let active = held.active(now_us);
                 !held.entry.origin.is_automatic()
-                    && active.is_some_and(|it| it.effect.has_target_of(effect))
+                    && active.is_some_and(|mitigation| mitigation.effect.has_target_of(effect))
             })
     }
 
     /// Whether an operator has ended a mitigation in the last ten minutes, for which the database still returns its entry.
     fn has_recent_end(&self) -> bool {
         let mut entries = self.by_subject.values().map(|held| &held.entry);
-        entries.any(|it| matches!(it.action, Action::End(_)) && !it.origin.is_automatic())
+        entries.any(|entry| matches!(entry.action, Action::End(_)) && !entry.origin.is_automatic())
     }
 
     pub(super) fn check(
@@ -144,9 +144,11 @@ impl State {
             ),
             Action::Start(new) => {
                 let others = || {
-                    let manual =
-                        (self.active(now_us)).filter(|it| !it.1.entry.origin.is_automatic());
-                    manual.map(|it| it.0).filter(|other| other.name != new.name)
+                    let manual = (self.active(now_us))
+                        .filter(|active| !active.1.entry.origin.is_automatic());
+                    manual
+                        .map(|active| active.0)
+                        .filter(|other| other.name != new.name)
                 };
                 match others().find(|other| other.effect.contradicts(&new.effect)) {
                     Some(other) => Err(GuardError::Contradiction(other.name.clone())),
@@ -225,7 +227,7 @@ impl State {
         // The operator can have decided later, or on another server at the same time.
         let mut started = std::mem::take(&mut self.started);
         started.retain(|held| {
-            let is_decided = |it: &Mitigation| self.is_decided(&it.effect, now_us);
+            let is_decided = |mitigation: &Mitigation| self.is_decided(&mitigation.effect, now_us);
             !(held.entry.origin.is_automatic() && held.active(now_us).is_some_and(is_decided))
         });
         self.started = started;

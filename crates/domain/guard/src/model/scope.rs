@@ -59,7 +59,9 @@ impl FromStr for Scope {
             Some(("route", route)) => Some(Self::Route(route.to_owned())),
             Some(("client", address)) => address.parse().ok().map(Self::client),
             Some(("keyless", list)) if list.split(',').count() <= MAX_ADDRESSES => {
-                let networks = list.split(',').map(|it| it.parse().ok().map(Self::network));
+                let networks = list
+                    .split(',')
+                    .map(|address| address.parse().ok().map(Self::network));
                 networks.collect::<Option<_>>().map(Self::Keyless)
             }
             Some(("key", id)) => id.parse().ok().map(Self::Key),

@@ -97,7 +97,11 @@ impl Backlog {
 
     /// Removes the request whose ticket was dropped, unless it has lost its place.
     pub(super) fn cancel(&mut self, now: Duration, waits: Waits) {
-        if let Some(place) = self.waiting.iter().position(|it| it.grant.is_closed()) {
+        if let Some(place) = self
+            .waiting
+            .iter()
+            .position(|waiter| waiter.grant.is_closed())
+        {
             let wait = now.saturating_sub(self.waiting[place].arrived);
             self.count_late(wait, waits, ABANDONED);
             self.remove(place);
@@ -127,7 +131,7 @@ impl Backlog {
         if self.open.values().all(|open| *open <= than) {
             return None;
         }
-        let open = self.waiting.iter().map(|it| self.open(it.client));
+        let open = self.waiting.iter().map(|waiter| self.open(waiter.client));
         let (most, place) = open.zip(0..).max()?;
         (most > than).then_some(place)
     }
