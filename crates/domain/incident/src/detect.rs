@@ -122,7 +122,7 @@ impl Detector {
             |(operation, endpoint)| Some((0.0, absence::of(window, operation, endpoint, period)?));
         let endpoints = window.endpoints_of(service);
         endpoints
-            .filter_map(|it| find(it).or_else(|| absent(it)))
+            .filter_map(|endpoint| find(endpoint).or_else(|| absent(endpoint)))
             .collect()
     }
 
@@ -159,8 +159,11 @@ fn errors_or_flapping(
     let usual = Sketch::sum(oldest.iter().map(|(_, sketch)| *sketch)).p95();
     let slow = MIN_FACTOR * (MIN_FACTOR * usual).max(usual + min_shift);
     let very_slow = |sketch: &Sketch| Share::new(sketch.slower_than(slow), sketch.admitted());
-    let errors =
-        |(_, outcome, min_rise)| rise(&slots, min_rise, FAILURE_COST, |it| it.share(outcome));
+    let errors = |(_, outcome, min_rise)| {
+        rise(&slots, min_rise, FAILURE_COST, |sketch| {
+            sketch.share(outcome)
+        })
+    };
     (Symptom::ERRORS.into_iter().find_map(errors))
         .or_else(|| rise(&slots, MIN_FLAPPING, slow, very_slow))
 }
@@ -261,7 +264,7 @@ fn fastest_period(samples: &[Sample], slow: f64) -> Sketch {
 
 /// Returns the number of levels before the most significant increase. Changes far below `min_shift` have little influence.
 fn best_split(levels: &[f64], min_shift: f64) -> Option<usize> {
-    let logarithms = Vec::from_iter(levels.iter().map(|it| (it + min_shift / 10.0).ln()));
+    let logarithms = Vec::from_iter(levels.iter().map(|level| (level + min_shift / 10.0).ln()));
     let splits = levels.len().saturating_sub(MAX_AFTER + 1)..levels.len();
     let (best, _) = change_point(&logarithms, splits)?;
     (best >= MIN_POINTS && levels.len() - best <= MAX_AFTER).then_some(best)
@@ -275,9 +278,9 @@ pub(crate) fn cost(requests: &Sketch) -> f64 {
 
 /// Returns the time before `latest` at which an endpoint has most likely become slower or begun to fail. It need not be significant.
 pub(crate) fn likely_onset(endpoint: &Endpoint, period: &Period, latest: Micros) -> Option<Micros> {
-    let slots = within(&endpoint.slots, period).filter(|(_, it)| it.admitted() > 0.0);
+    let slots = within(&endpoint.slots, period).filter(|(_, sketch)| sketch.admitted() > 0.0);
     let (starts, levels): (Vec<Micros>, Vec<_>) =
-        slots.map(|(at, it)| (*at, cost(it).ln())).unzip();
+        slots.map(|(at, sketch)| (*at, cost(sketch).ln())).unzip();
     let splits = MIN_POINTS..starts.partition_point(|start| *start <= latest);
     Some(starts[change_point(&levels, splits)?.0])
 }

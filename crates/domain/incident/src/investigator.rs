@@ -149,8 +149,8 @@ impl Investigator {
         let shifts = self.detect(window, now);
         for question in shifts {
             let config = &self.config;
-            let service = question.endpoint.as_ref().map(|it| &it.service);
-            let is_trusted = service.is_some_and(|it| config.trusts(window, it));
+            let service = question.endpoint.as_ref().map(|endpoint| &endpoint.service);
+            let is_trusted = service.is_some_and(|service| config.trusts(window, service));
             // An incident that another sender has opened must not keep this shift from its mitigation.
             let mut open = (self.cases.iter_mut())
                 .filter(|case| case.is_open() && (case.is_trusted || !is_trusted));
@@ -159,7 +159,7 @@ impl Investigator {
             {
                 continue;
             }
-            if service.is_some_and(|it| self.has_room(it)) {
+            if service.is_some_and(|service| self.has_room(service)) {
                 let case = Case::open(
                     self.ids.next(),
                     config,
@@ -200,7 +200,11 @@ impl Investigator {
 
     /// Adds a new case, or merges it into the incident of the same problem. Returns the incident, and whether it was not open before.
     fn admit(&mut self, window: &Window, new: Case, now: Micros) -> (Uuid, bool) {
-        let Some(known) = self.cases.iter_mut().rfind(|it| it.is_continued_by(&new)) else {
+        let Some(known) = self
+            .cases
+            .iter_mut()
+            .rfind(|case| case.is_continued_by(&new))
+        else {
             let id = new.incident.id;
             self.cases.push(new);
             return (id, true);
@@ -219,8 +223,10 @@ impl Investigator {
     fn has_room(&self, service: &Name) -> bool {
         let open = self.cases.iter().filter(|case| case.is_open());
         let services = open.map(|case| &case.endpoint.service);
-        let same = services.clone().filter(|it| *it == service).count();
-        let foreign = services.filter(|it| **it != self.config.service).count();
+        let same = services.clone().filter(|other| *other == service).count();
+        let foreign = services
+            .filter(|other| **other != self.config.service)
+            .count();
         match *service == self.config.service {
             true => same < MAX_OPEN,
             false => same < MAX_OPEN_EACH && foreign < MAX_OPEN,
@@ -261,7 +267,11 @@ impl Investigator {
 
     /// Adds an event to the timeline of an incident, for example the failure of a command.
     pub fn note(&mut self, incident: Uuid, now: Micros, kind: IncidentEventKind, text: String) {
-        if let Some(case) = self.cases.iter_mut().find(|it| it.incident.id == incident) {
+        if let Some(case) = self
+            .cases
+            .iter_mut()
+            .find(|case| case.incident.id == incident)
+        {
             case.note(now, kind, text);
         }
     }

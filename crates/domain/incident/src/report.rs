@@ -53,7 +53,7 @@ fn blocks(incident: &Incident) -> Vec<Block<'_>> {
         let evidence = cause
             .evidence
             .iter()
-            .map(|it| (it.text.clone(), Some(&*it.query)));
+            .map(|evidence| (evidence.text.clone(), Some(&*evidence.query)));
         blocks.extend([
             Block::Heading(2, title),
             Block::List(evidence.collect()),
@@ -117,8 +117,8 @@ fn analysis(incident: &Incident) -> Vec<Block<'_>> {
     for (number, result) in (1..).zip(&incident.steps) {
         let title = format!("{number}. {}", result.step.title());
         let evidence = result.evidence.iter();
-        let has_changed = evidence.clone().any(|it| it.is_change);
-        let evidence = evidence.map(|it| (it.text.clone(), Some(&*it.query)));
+        let has_changed = evidence.clone().any(|evidence| evidence.is_change);
+        let evidence = evidence.map(|evidence| (evidence.text.clone(), Some(&*evidence.query)));
         let step = vec![
             Block::Heading(3, title),
             Block::Paragraph(result.finding.clone()),
@@ -138,7 +138,7 @@ fn new_failure(incident: &Incident) -> Option<&FailureGroup> {
     incident
         .failures
         .first()
-        .filter(|it| it.is_new && !it.message.is_empty())
+        .filter(|group| group.is_new && !group.message.is_empty())
 }
 
 fn failure(group: &FailureGroup) -> String {
@@ -157,7 +157,9 @@ fn failure(group: &FailureGroup) -> String {
 
 fn summary(incident: &Incident) -> Vec<String> {
     let mut lines = vec![format!("Cause: {}", verdict(incident))];
-    lines.extend(new_failure(incident).map(|it| format!("Most common new error: {}", failure(it))));
+    lines.extend(
+        new_failure(incident).map(|group| format!("Most common new error: {}", failure(group))),
+    );
     match &incident.cause {
         Some(cause) if cause.kind == CauseKind::SharedSlowdown => {}
         Some(cause) => lines.push(format!(

@@ -160,9 +160,10 @@ impl<'a> Context<'a> {
             |span: &Span| related.is_empty() || related.contains(&span.operation.service);
         traces.retain(|trace| trace.spans.iter().any(is_related));
         let is_own_queue = |name: &Operation| {
-            (window.endpoints.get(name)).is_some_and(|it| it.is_queue && it.publisher.is_none())
+            (window.endpoints.get(name))
+                .is_some_and(|endpoint| endpoint.is_queue && endpoint.publisher.is_none())
         };
-        let own_queue = endpoint.filter(|it| is_own_queue(it));
+        let own_queue = endpoint.filter(|name| is_own_queue(name));
         let is_request = |span: &Span| match own_queue {
             Some(queue) => span.operation == *queue,
             None if span.kind == SpanKind::JobWait && is_own_queue(&span.operation) => {
@@ -180,7 +181,7 @@ impl<'a> Context<'a> {
         if all.phases[1]
             .requests
             .iter()
-            .any(|it| Some(&it.span.operation) == endpoint)
+            .any(|request| Some(&request.span.operation) == endpoint)
             || endpoint.is_none()
         {
             return all;
@@ -207,7 +208,7 @@ pub(crate) fn rate_onset(window: &Window, question: &Question) -> (f64, f64) {
     let context = Context::new(window, question);
     let budget = context.budget();
     let analysis = analyze(&context, &budget);
-    let symptom = analysis.main.map_or(0.0, |it| it.likelihood);
+    let symptom = analysis.main.map_or(0.0, |change| change.likelihood);
     (symptom, analysis.surprise)
 }
 
@@ -260,36 +261,48 @@ fn analyze<'a>(context: &Context<'_>, budget: &'a Budget<'a>) -> Analysis<'a> {
     observations.sort_by(|one, other| other.surprise.total_cmp(&one.surprise));
     let stalled = observations
         .iter()
-        .filter(|it| it.is_label && it.kind.is_in_process());
-    let places = place::places(context, budget, &stalled.map(|it| &it.service).collect());
+        .filter(|observation| observation.is_label && observation.kind.is_in_process());
+    let places = place::places(
+        context,
+        budget,
+        &stalled.map(|observation| &observation.service).collect(),
+    );
     let patterns = places
         .iter()
         .take(finding::MAX_CAUSES)
-        .flat_map(|it| patterns::observe(context, budget, it));
+        .flat_map(|place| patterns::observe(context, budget, place));
     let symptoms = budget
         .changes
         .iter()
-        .map(|it| wording::observation(budget, it));
+        .map(|change| wording::observation(budget, change));
     observations.splice(..0, Vec::from_iter(symptoms.chain(patterns)));
 
     let mut findings = finding::of_traces(context, budget, &places, &observations);
     let is_traced = findings
         .iter()
-        .any(|it| places.iter().any(|place| *place.service == it.service));
+        .any(|finding| places.iter().any(|place| *place.service == finding.service));
     let suspects = ranking::suspects(&observations);
     if findings.is_empty() {
         findings.extend(ranking::finding(context, &suspects, &observations));
     }
-    let traced = places.iter().map(|it| it.service).filter(|_| is_traced);
-    let ranked = (findings.iter().map(|it| &it.service))
+    let traced = places
+        .iter()
+        .map(|place| place.service)
+        .filter(|_| is_traced);
+    let ranked = (findings.iter().map(|finding| &finding.service))
         .chain(traced)
-        .chain(suspects.iter().map(|it| it.service));
+        .chain(suspects.iter().map(|suspect| suspect.service));
     let mut known = BTreeSet::new();
-    let services = ranked.filter(|it| known.insert(*it)).take(MAX_SERVICES);
+    let services = ranked
+        .filter(|service| known.insert(*service))
+        .take(MAX_SERVICES);
     Analysis {
         services: services.map(Name::to_string).collect(),
-        main: places.first().filter(|_| is_traced).map(|it| it.change),
-        surprise: suspects.first().map_or(0.0, |it| it.surprise),
+        main: places
+            .first()
+            .filter(|_| is_traced)
+            .map(|place| place.change),
+        surprise: suspects.first().map_or(0.0, |suspect| suspect.surprise),
         observations,
         findings,
     }
@@ -300,7 +313,8 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> (Incident, Vec<Measure>) {
     let (window, question, budget) = (context.window, context.question, context.budget());
     let analysis = analyze(context, &budget);
     let causes = Vec::from_iter(analysis.findings.iter().map(Finding::cause));
-    let measures = (analysis.findings.first()).map_or_else(Vec::new, |it| it.measures.clone());
+    let measures =
+        (analysis.findings.first()).map_or_else(Vec::new, |finding| finding.measures.clone());
     let failures = failures::groups(context, &budget);
     let exemplar = |main| failures::exemplar(window, &budget, main, failures.first());
     let incident = Incident {
@@ -336,15 +350,16 @@ fn impact(context: &Context<'_>, slo: Slo) -> Option<IncidentImpact> {
 /// Lists the missing signals and the defects of the telemetry.
 fn limitations(context: &Context<'_>, budget: &Budget<'_>) -> Vec<String> {
     let (window, incident) = (context.window, &context.question.incident);
-    let has_metrics = (window.series.values()).any(|it| !it.within(incident).is_empty());
+    let has_metrics = (window.series.values()).any(|series| !series.within(incident).is_empty());
     let lacks = |has: bool, what| (!has).then(|| format!("There are {what}."));
     let defect =
         |share: f64, text| (share >= 0.01).then(|| format!("{} of the {text}.", percent(share)));
-    let untraced = (budget.changes.iter()).filter(|it| budget.untraced_callee(&it.part).is_some());
-    let untraced = ratio(untraced.map(|it| it.harm).sum(), budget.harm());
+    let untraced =
+        (budget.changes.iter()).filter(|change| budget.untraced_callee(&change.part).is_some());
+    let untraced = ratio(untraced.map(|change| change.harm).sum(), budget.harm());
     #[rustfmt::skip]
     let limitations = [
-        lacks(budget.phases.iter().all(|it| it.requests.len() >= MIN_TRACES), "fewer than ten traces before or after the onset"),
+        lacks(budget.phases.iter().all(|phase| phase.requests.len() >= MIN_TRACES), "fewer than ten traces before or after the onset"),
         lacks(has_metrics, "no metrics"),
         lacks(!window.templates.by_id.is_empty(), "no log lines"),
         defect(budget.phases[1].damaged.value(), "traces have a missing parent, a cycle or clock skew"),
@@ -362,15 +377,29 @@ fn steps(
     use RunbookStep::*;
     let result = |step| {
         // Metrics without a known meaning have no name and no unit for readers, and many of them change in any incident.
-        let is_shown =
-            |it: &&Observation| it.step == step && !(it.is_unknown() && context.has_requests());
+        let is_shown = |observation: &&Observation| {
+            observation.step == step && !(observation.is_unknown() && context.has_requests())
+        };
         let mut all = Vec::from_iter(observations.iter().filter(is_shown));
-        all.sort_by_key(|it| (!it.evidence.is_change, it.is_unknown(), !it.is_label));
+        all.sort_by_key(|observation| {
+            (
+                !observation.evidence.is_change,
+                observation.is_unknown(),
+                !observation.is_label,
+            )
+        });
         let mut texts = BTreeSet::new();
-        all.retain(|it| texts.insert(&it.evidence.text));
-        let (count, changed) = (all.len(), all.partition_point(|it| it.evidence.is_change));
+        all.retain(|observation| texts.insert(&observation.evidence.text));
+        let (count, changed) = (
+            all.len(),
+            all.partition_point(|observation| observation.evidence.is_change),
+        );
         let shown = if changed == 0 { 2 } else { changed.min(5) };
-        let mut evidence = Vec::from_iter(all.iter().take(shown).map(|it| it.evidence.clone()));
+        let mut evidence = Vec::from_iter(
+            all.iter()
+                .take(shown)
+                .map(|observation| observation.evidence.clone()),
+        );
         let mut finding = match (count, changed) {
             (0, _) if step == Traces && context.has_traces() => {
                 "No part of the requests has a lasting change.".to_owned()

@@ -75,7 +75,9 @@ pub(crate) fn without_secrets(text: &str) -> Name {
                 let end = colon
                     .filter(|at| !is_credential && follows_credential(&token[..*at]))
                     .unwrap_or(end);
-                let is_scheme = PHRASES[..2].iter().any(|it| it.eq_ignore_ascii_case(token));
+                let is_scheme = PHRASES[..2]
+                    .iter()
+                    .any(|phrase| phrase.eq_ignore_ascii_case(token));
                 match is_credential && !is_scheme {
                     // The pairs of a cookie can have any names.
                     true if token.ends_with(';') => return format!("{kept}{REMOVED}").into(),
@@ -114,14 +116,19 @@ fn follows_credential(text: &str) -> bool {
     // A phrase in capitals is a command, which also is an ordinary word.
     let ends_with = |phrase: &&str| {
         let before = lower.strip_suffix(phrase).or(trimmed.strip_suffix(phrase));
-        before.is_some_and(|it| !it.ends_with(char::is_alphanumeric))
+        before.is_some_and(|before| !before.ends_with(char::is_alphanumeric))
     };
     match trimmed.ends_with(['=', ':', '>']) {
         // A type such as `KeyError` is followed by its message, and a closing tag by other text.
         true if last.ends_with("error") || last.ends_with("exception") || last.starts_with('/') => {
             false
         }
-        true => has_word(&last, CREDENTIALS) || CREDENTIALS.iter().any(|it| last.ends_with(it)),
+        true => {
+            has_word(&last, CREDENTIALS)
+                || CREDENTIALS
+                    .iter()
+                    .any(|credential| last.ends_with(credential))
+        }
         false => text.ends_with(' ') && PHRASES.iter().any(ends_with),
     }
 }
@@ -132,7 +139,10 @@ fn word(text: &str) -> String {
         // A password can contain any character, so everything before the last `@` is removed.
         let address = rest.rsplit('@').next().unwrap_or(rest);
         // A line can be cut off before the `@`. The password then stands where the port should be.
-        let port = address.split('/').next().and_then(|it| it.split_once(':'));
+        let port = address
+            .split('/')
+            .next()
+            .and_then(|authority| authority.split_once(':'));
         return match port.is_some_and(|(_, port)| port.starts_with(char::is_alphabetic)) {
             true => format!("{}://{REMOVED}", word(scheme)),
             false => format!("{}://{}", word(scheme), word(address)),

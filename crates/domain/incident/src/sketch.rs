@@ -69,7 +69,10 @@ impl Sketch {
 
     /// Returns the share of an outcome among the admitted requests.
     pub(crate) fn share(&self, outcome: Outcome) -> Share {
-        Share::new(self.count(|it| it == outcome, f64::MAX), self.admitted())
+        Share::new(
+            self.count(|other| other == outcome, f64::MAX),
+            self.admitted(),
+        )
     }
 
     /// Returns the failures among the admitted requests. A rejection is deliberate, and therefore not an error.
@@ -78,7 +81,10 @@ impl Sketch {
     }
 
     pub(crate) fn successes_within(&self, duration: f64) -> f64 {
-        self.count(|it| is_admitted(it) && it != Outcome::Failure, duration)
+        self.count(
+            |outcome| is_admitted(outcome) && outcome != Outcome::Failure,
+            duration,
+        )
     }
 
     pub(crate) fn slower_than(&self, duration: f64) -> f64 {

@@ -75,7 +75,10 @@ pub(crate) fn weighted_quantile(mut values: Vec<(f64, f64)>, quantile: f64) -> f
         rank -= weight;
         rank <= 0.0
     };
-    values.iter().find(reaches_rank).map_or(0.0, |it| it.0)
+    values
+        .iter()
+        .find(reaches_rank)
+        .map_or(0.0, |entry| entry.0)
 }
 
 /// Returns the index at which the mean of a series rises most significantly by least squares, and the size of that step.

@@ -71,8 +71,8 @@ pub(crate) fn suggest(
     }
     let spans = context.traces[1].iter().flat_map(|trace| &trace.spans);
     let tags = spans
-        .filter(|it| it.operation.service == *service)
-        .flat_map(|it| &it.tags);
+        .filter(|span| span.operation.service == *service)
+        .flat_map(|span| &span.tags);
     let servers: BTreeSet<_> = tags.filter(|(tag, _)| *tag == Tag::Instance).collect();
     let each = (rate / servers.len().max(1) as f64).ceil() as u32;
     let effect = match kind {
@@ -122,16 +122,20 @@ fn choose(
     use CauseKind::*;
     let is_sale = |route: &str| {
         let mut sales = classes.iter().filter(|class| class.name == SALES);
-        sales.any(|class| class.routes.iter().any(|it| it == route))
+        sales.any(|class| class.routes.iter().any(|other| other == route))
     };
     let slow_route = || {
         let endpoint = context.question.endpoint.as_ref()?;
-        let (route, _) = context.window.routes(service).find(|it| it.0 == endpoint)?;
+        let (route, _) = context
+            .window
+            .routes(service)
+            .find(|route| route.0 == endpoint)?;
         Some(shed("route", &route.name, rates(context, route)[0] / 2.0))
     };
     let no_sale = |(_, target, _): &Choice| !is_sale(target.trim_start_matches("route:"));
-    let has_only_sales = classes.iter().all(|it| {
-        it.name == SALES || it.rate(context.window, service, &context.question.incident) <= 1.0
+    let has_only_sales = classes.iter().all(|class| {
+        class.name == SALES
+            || class.rate(context.window, service, &context.question.incident) <= 1.0
     });
     let disable = |feature: &str| {
         (FEATURES.contains(&feature)).then(|| (SuggestionKind::Disable, feature.to_owned(), 0.0))
@@ -153,7 +157,7 @@ fn choose(
         PoolExhaustion | CpuLoad | MemoryPressure | IoSaturation => feature()
             .or_else(|| shed_streams(context, service))
             .or_else(|| shed_class(context, service, classes, kind))
-            .or_else(|| slow_route().filter(|it| has_only_sales || no_sale(it))),
+            .or_else(|| slow_route().filter(|choice| has_only_sales || no_sale(choice))),
         MetricShift | Errors | SkippedCode | GarbageCollection | LogStorm | Deployment
         | RetryStorm | ServiceDown | SlowInstance | DatabaseDown | GreedyClient | TrafficDrop
         | StalledConsumer | ClientErrors | SharedSlowdown => None,
@@ -165,7 +169,7 @@ fn shed_streams(context: &Context<'_>, service: &Name) -> Option<Choice> {
     let [old, new] = [&context.rate_baseline(), &context.question.incident].map(|period| {
         let servers = context.window.series_of(service, STREAMS);
         servers
-            .map(|(_, it)| median(&it.values(period)))
+            .map(|(_, series)| median(&series.values(period)))
             .sum::<f64>()
     });
     (new > old).then(|| (SuggestionKind::Shed, "class:bulk".to_owned(), 0.0))

@@ -33,7 +33,7 @@ impl Limits {
     pub(crate) fn new(window: &Window, shift: &Question, endpoint: &Operation, p95: f64) -> Self {
         let [old, new] = window.latencies(endpoint, shift);
         let symptom = Symptom::of(window, shift);
-        let [usual, during] = [&old, &new].map(|it| error_ratio(symptom, it));
+        let [usual, during] = [&old, &new].map(|requests| error_ratio(symptom, requests));
         let (mut p95, mut errors) = (p95, (1.5 * usual).max(usual + MIN_ERRORS / 2.0));
         if symptom.outcome().is_some() {
             errors = errors.min(usual.midpoint(during));
@@ -72,7 +72,7 @@ impl Limits {
 /// Returns the share of failures, together with the other errors if those are the symptom.
 fn error_ratio(symptom: Symptom, requests: &Sketch) -> f64 {
     let others = symptom.outcome().filter(|_| symptom != Symptom::Errors);
-    requests.errors().value() + others.map_or(0.0, |it| requests.share(it).value())
+    requests.errors().value() + others.map_or(0.0, |outcome| requests.share(outcome).value())
 }
 
 /// Normal values of an incident. They are stored, because an incident can outlast the window.
@@ -108,7 +108,8 @@ impl Baseline {
         levels.retain(|level| *level > 0.0);
         let p95 = median(&levels);
         let values = |measure: &Measure| {
-            let [before, during] = [&usual, &question.incident].map(|it| measure.value(window, it));
+            let [before, during] =
+                [&usual, &question.incident].map(|period| measure.value(window, period));
             Some((measure.clone(), before?, during?))
         };
         Self {
@@ -125,7 +126,7 @@ impl Baseline {
     fn check_cause(&self, window: &Window, period: &Period) -> Option<RecoveryCheck> {
         let (measure, before, during) = self.cause.as_ref()?;
         let value = measure.value(window, period)?;
-        let [shown, limit] = [value, before.midpoint(*during)].map(|it| measure.format(it));
+        let [shown, limit] = [value, before.midpoint(*during)].map(|number| measure.format(number));
         let text = format!("{measure}: {shown} (limit {limit})");
         let passed = (value - before).abs() <= (value - during).abs();
         Some(RecoveryCheck { text, passed })
@@ -165,8 +166,8 @@ impl Baseline {
             check(errors <= self.limits.errors, text);
         }
         checks.extend(self.check_cause(window, &period));
-        let symptoms =
-            intervals(&period).map(|it| self.limits.symptom(window, &self.endpoint, &it));
+        let symptoms = intervals(&period)
+            .map(|interval| self.limits.symptom(window, &self.endpoint, &interval));
         Health {
             checks,
             symptom: symptoms.reduce(Option::and).flatten(),

@@ -239,7 +239,12 @@ impl Window {
             return Err(Defect::Invalid);
         }
         self.check(span.end(), span.weight)?;
-        if self.traces.spans(key).iter().any(|it| it.id == span.id) {
+        if self
+            .traces
+            .spans(key)
+            .iter()
+            .any(|known| known.id == span.id)
+        {
             return Err(Defect::Duplicate);
         }
         if matches!(span.kind, SpanKind::Request | SpanKind::Internal) && !is_own {
@@ -380,7 +385,11 @@ impl Window {
 
     /// Returns the estimated memory of the traces.
     pub fn trace_bytes(&self) -> usize {
-        self.traces.bytes + self.trusted.as_ref().map_or(0, |it| it.traces.bytes)
+        self.traces.bytes
+            + self
+                .trusted
+                .as_ref()
+                .map_or(0, |trusted| trusted.traces.bytes)
     }
 
     /// Lists all series with their values in a period.
@@ -406,12 +415,14 @@ impl Window {
 
     /// Returns the requests to an endpoint in the baseline and in the incident.
     pub(crate) fn latencies(&self, endpoint: &Operation, question: &Question) -> [Sketch; 2] {
-        question.periods().map(|it| self.latency(endpoint, it))
+        question
+            .periods()
+            .map(|period| self.latency(endpoint, period))
     }
 
     /// Sums the requests to all endpoints of a service.
     pub(crate) fn requests(&self, service: &Name, period: &Period) -> Sketch {
-        sum(self.routes(service).map(|(_, it)| it), period)
+        sum(self.routes(service).map(|(_, endpoint)| endpoint), period)
     }
 
     /// Returns the successful requests per second of a service.
@@ -436,12 +447,17 @@ impl Window {
     }
 
     pub(crate) fn is_queue(&self, endpoint: &Operation) -> bool {
-        self.endpoints.get(endpoint).is_some_and(|it| it.is_queue)
+        self.endpoints
+            .get(endpoint)
+            .is_some_and(|endpoint| endpoint.is_queue)
     }
 
     /// Lists the services with endpoints.
     pub(crate) fn services(&self) -> BTreeSet<&Name> {
-        self.endpoints.keys().map(|it| &it.service).collect()
+        self.endpoints
+            .keys()
+            .map(|operation| &operation.service)
+            .collect()
     }
 
     /// Returns the end of the last slot in a period in which a service had a request or a job.
@@ -460,7 +476,9 @@ impl Window {
 }
 
 fn sum<'a>(endpoints: impl IntoIterator<Item = &'a Endpoint>, period: &Period) -> Sketch {
-    let slots = endpoints.into_iter().map(|it| within(&it.slots, period));
+    let slots = endpoints
+        .into_iter()
+        .map(|endpoint| within(&endpoint.slots, period));
     Sketch::sum(slots.flatten().map(|(_, sketch)| sketch))
 }
 

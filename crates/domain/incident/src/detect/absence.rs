@@ -52,8 +52,10 @@ fn stall(
     let traces = window.traces.within(&(onset..period.end));
     let is_published =
         |span: &Span| span.operation == *publisher && span.start >= onset && !span.has_failed();
-    let published = traces.iter().filter(|it| it.spans.iter().any(is_published));
-    (published.map(|it| it.weight).sum::<f64>() >= MIN_REQUESTS).then_some(onset)
+    let published = traces
+        .iter()
+        .filter(|trace| trace.spans.iter().any(is_published));
+    (published.map(|trace| trace.weight).sum::<f64>() >= MIN_REQUESTS).then_some(onset)
 }
 
 /// Returns the time at which a route has lost most of its requests, if it had them since the start of its service's telemetry.
@@ -68,8 +70,8 @@ fn drop(window: &Window, route: &Operation, period: &Period) -> Option<Micros> {
     }
     let routes = window.routes(&route.service);
     let first = *routes
-        .filter_map(|(_, it)| within(&it.slots, period).next())
-        .min_by_key(|it| it.0)?
+        .filter_map(|(_, endpoint)| within(&endpoint.slots, period).next())
+        .min_by_key(|slot| slot.0)?
         .0;
     let mut earlier = (first + STEP..onset - 2 * STEP).step_by(STEP as usize);
     let is_steady =
@@ -80,7 +82,7 @@ fn drop(window: &Window, route: &Operation, period: &Period) -> Option<Micros> {
         .iter()
         .filter(|(key, _)| key.service == route.service);
     let is_reporting = window.requests(&route.service, &last).total() > 0.0
-        || series.any(|(_, it)| !it.within(&last).is_empty());
+        || series.any(|(_, series)| !series.within(&last).is_empty());
     (is_steady && is_reporting).then_some(onset)
 }
 

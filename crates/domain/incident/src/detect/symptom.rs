@@ -31,14 +31,14 @@ impl Symptom {
     ];
 
     pub(crate) fn of(window: &Window, question: &Question) -> Self {
-        let known = |it| window.endpoints.get_key_value(it);
+        let known = |endpoint| window.endpoints.get_key_value(endpoint);
         let Some((operation, endpoint)) = question.endpoint.as_ref().and_then(known) else {
             return Self::Latency;
         };
         let [old, new] = window.latencies(operation, question);
         let slow = new.slower_than(MIN_FACTOR * old.p95());
         for (symptom, outcome, _) in Self::ERRORS {
-            let [before, after] = [&old, &new].map(|it| it.share(outcome));
+            let [before, after] = [&old, &new].map(|sketch| sketch.share(outcome));
             if after.exceeds(before) >= MIN_LIKELIHOOD && 2.0 * after.events >= slow {
                 return symptom;
             }
@@ -77,9 +77,9 @@ impl Symptom {
             window.latencies(endpoint, question),
         );
         let [old, new] = match symptom.outcome() {
-            Some(outcome) => requests.map(|it| percent(it.share(outcome).value())),
+            Some(outcome) => requests.map(|sketch| percent(sketch.share(outcome).value())),
             None if symptom.is_absence() => rates(window, endpoint, question).map(number),
-            None => requests.map(|it| millis(it.p95())),
+            None => requests.map(|sketch| millis(sketch.p95())),
         };
         let quantity = match symptom {
             Self::Silence => {
@@ -131,7 +131,7 @@ fn rates(window: &Window, endpoint: &Operation, question: &Question) -> [f64; 2]
     let first = window
         .endpoints
         .get(endpoint)
-        .and_then(|it| it.slots.keys().next());
+        .and_then(|endpoint| endpoint.slots.keys().next());
     question.periods().map(|period| {
         let period = period.start.max(first.copied().unwrap_or_default())..period.end;
         per_second(window.latency(endpoint, &period).total(), &period)
@@ -146,10 +146,14 @@ pub(crate) fn spike(
 ) -> Option<(Micros, String)> {
     let spikes = window.endpoints.iter().filter_map(|(operation, endpoint)| {
         let slots = Vec::from_iter(within(&endpoint.slots, period));
-        let usual = |level: fn(&Sketch) -> f64| median(&Vec::from_iter(slots.iter().map(|it| level(it.1))));
-        let (p95, errors) = (usual(Sketch::p95), usual(|it| it.errors().value()));
+        let usual = |level: fn(&Sketch) -> f64| {
+            median(&Vec::from_iter(slots.iter().map(|slot| level(slot.1))))
+        };
+        let (p95, errors) = (usual(Sketch::p95), usual(|sketch| sketch.errors().value()));
         let limit = MIN_FACTOR * (MIN_FACTOR * p95).max(p95 + detector.min_shift_of(endpoint));
-        let is_bad = |it: &Sketch| it.p95() > limit || it.errors().value() > errors + MIN_CLIENT_ERRORS;
+        let is_bad = |sketch: &Sketch| {
+            sketch.p95() > limit || sketch.errors().value() > errors + MIN_CLIENT_ERRORS
+        };
         let runs = slots.chunk_by(|one, other| is_bad(one.1) == is_bad(other.1));
         let runs = runs.filter(|run| run.len() > 1 && is_bad(run[0].1));
         let longest = runs.clone().max_by_key(|run| run.len())?;

@@ -195,18 +195,25 @@ impl Recording {
     /// Says in the title what a reader should know although nothing has a lasting symptom.
     fn describe_calm(&self, detector: Detector, incident: &mut Incident) {
         let services = self.window.services().into_iter();
-        let errors =
-            services.map(|it| (self.window.requests(it, &self.period).errors().value(), it));
+        let errors = services.map(|service| {
+            (
+                self.window.requests(service, &self.period).errors().value(),
+                service,
+            )
+        });
         let failing = errors.max_by(|one, other| one.0.total_cmp(&other.0));
         let logs = incident
             .steps
             .iter()
-            .filter(|it| it.step == RunbookStep::Logs);
-        let line = logs.flat_map(|it| &it.evidence).find(|it| it.is_change);
+            .filter(|step| step.step == RunbookStep::Logs);
+        let line = logs
+            .flat_map(|step| &step.evidence)
+            .find(|evidence| evidence.is_change);
         incident.title = if let Some((start, title)) = spike(&self.window, detector, &self.period) {
             incident.onset = Timestamp::from_micros(start);
             title
-        } else if let Some((share, service)) = failing.filter(|it| it.0 >= MIN_ERRORS) {
+        } else if let Some((share, service)) = failing.filter(|candidate| candidate.0 >= MIN_ERRORS)
+        {
             let share = percent(share);
             format!(
                 "{share} of the requests to {service} fail throughout. Choose a period that begins before the fault"
@@ -225,8 +232,9 @@ impl Recording {
     fn can_compare(&self, question: &Question) -> bool {
         let ([baseline, incident], window) = (question.periods(), &self.window);
         let [old, new] = [baseline, incident].map(|period| window.traces.within(period).len());
-        let covers =
-            |it: &Series| it.within(baseline).len() >= 2 && !it.within(incident).is_empty();
+        let covers = |series: &Series| {
+            series.within(baseline).len() >= 2 && !series.within(incident).is_empty()
+        };
         (old.min(new) > 0 && old + new >= 2 * MIN_TRACES) || window.series.values().any(covers)
     }
 
@@ -259,14 +267,15 @@ impl Recording {
         let is_scan = has_traces || onsets.is_empty();
         if is_scan {
             let step = (end - start) / ONSET_STEPS;
-            onsets = Vec::from_iter((1..ONSET_STEPS).map(|it| latest.min(start + step * it)));
+            onsets = Vec::from_iter((1..ONSET_STEPS).map(|index| latest.min(start + step * index)));
         }
         let onsets = onsets.into_iter().take(ONSET_STEPS as usize);
         let searched = |onset| Question {
             is_searched: true,
             ..self.split(onset)
         };
-        let rated = Vec::from_iter(onsets.map(|it| (rate_onset(&self.window, &searched(it)), it)));
+        let rated =
+            Vec::from_iter(onsets.map(|onset| (rate_onset(&self.window, &searched(onset)), onset)));
         let best = (rated.iter())
             .max_by(|one, other| one.0.partial_cmp(&other.0).unwrap_or(Ordering::Equal));
         // The rating ignores a few healthy points after the onset, so a small step just before the fault rates about as well as the
@@ -293,7 +302,7 @@ impl Recording {
             .window
             .endpoints
             .values()
-            .flat_map(|it| it.slots.keys());
+            .flat_map(|endpoint| endpoint.slots.keys());
         let mut ends = BTreeSet::from_iter(slots.map(|slot| floor(*slot, 2 * SLOT) + 2 * SLOT));
         // The traffic can stop before the metrics do.
         let last = ends.last().copied().unwrap_or(self.period.end);

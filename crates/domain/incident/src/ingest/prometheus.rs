@@ -319,7 +319,8 @@ impl Metrics {
             };
             let points = Vec::from_iter(series.values.iter().filter_map(point).take(max_points));
             // Most routes of a server have no requests.
-            let is_used = |it: &Point| query.split != Split::Route || it.value != Value::Gauge(0.0);
+            let is_used =
+                |point: &Point| query.split != Split::Route || point.value != Value::Gauge(0.0);
             if points.iter().any(is_used) {
                 self.points.extend(points);
                 self.queries.insert(key, query.promql_of(series));

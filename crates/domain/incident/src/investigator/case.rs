@@ -71,7 +71,7 @@ fn examine(
     let own_cause = incident
         .cause
         .iter()
-        .find(|it| it.service == *config.service);
+        .find(|cause| cause.service == *config.service);
     incident.suggestion = own_cause.and_then(|cause| {
         suggest(
             &context,
@@ -141,7 +141,10 @@ impl Case {
 
     /// Returns the time up to which the requests of all related services have arrived. It never moves backwards.
     pub(super) fn watermark(&self, window: &Window, now: Micros) -> Micros {
-        let watermarks = self.services.iter().map(|it| window.watermark(it, now));
+        let watermarks = self
+            .services
+            .iter()
+            .map(|service| window.watermark(service, now));
         watermarks
             .fold(now, Micros::min)
             .max(self.question.incident.end.max(self.counted))
@@ -154,7 +157,8 @@ impl Case {
     fn check_others(&self, window: &Window, end: Micros) -> Option<RecoveryCheck> {
         let period = end - VERIFICATION..end;
         let others = self.others.iter();
-        let symptoms = others.filter_map(|(it, limits)| limits.symptom(window, it, &period));
+        let symptoms =
+            others.filter_map(|(endpoint, limits)| limits.symptom(window, endpoint, &period));
         let (bad, all) = (symptoms.count(), self.others.len());
         (all > 0).then(|| RecoveryCheck {
             text: format!("Other affected endpoints: {bad} of {all} are slow, failing or silent"),
@@ -208,7 +212,12 @@ impl Case {
         let Some((incident, baseline, measures)) = examine(config, window, &self.question) else {
             return;
         };
-        let cause = |it: &Incident| it.cause.clone().map(|cause| (cause.kind, cause.service));
+        let cause = |incident: &Incident| {
+            incident
+                .cause
+                .clone()
+                .map(|cause| (cause.kind, cause.service))
+        };
         let has_changed = cause(&self.incident) != cause(&incident);
         let timeline = std::mem::take(&mut self.incident.timeline);
         self.incident = Incident {
@@ -254,7 +263,9 @@ impl Case {
             self.last_request = now;
         }
         let is_expired = now - self.unaided_since > MAX_AGE || now - self.last_request > MAX_IDLE;
-        let relapse = health.symptom.map(|it| format!("{} again.", it.event()));
+        let relapse = health
+            .symptom
+            .map(|symptom| format!("{} again.", symptom.event()));
         let (status, kind, text) = match self.incident.status {
             _ if is_healthy && is_unaided => {
                 self.recovered = Some(delay.start - VERIFICATION);

@@ -69,9 +69,9 @@ impl Batch {
 
     /// Removes the telemetry of a service, and returns it.
     pub fn take_service(&mut self, service: &Name) -> Self {
-        let spans = (self.spans).extract_if(.., |it| it.operation.service == *service);
-        let points = (self.points).extract_if(.., |it| it.key.service == *service);
-        let logs = self.logs.extract_if(.., |it| it.service == *service);
+        let spans = (self.spans).extract_if(.., |span| span.operation.service == *service);
+        let points = (self.points).extract_if(.., |point| point.key.service == *service);
+        let logs = self.logs.extract_if(.., |line| line.service == *service);
         Self {
             spans: spans.collect(),
             points: points.collect(),

@@ -103,7 +103,9 @@ impl Incident {
     /// Adds an entry to the timeline, unless it repeats the last one, as a failure that is retried does.
     pub(crate) fn record(&mut self, event: IncidentEvent) {
         let timeline = &mut self.timeline;
-        if event.announcement.is_none() && timeline.last().is_some_and(|it| it.text == event.text) {
+        if event.announcement.is_none()
+            && timeline.last().is_some_and(|last| last.text == event.text)
+        {
             return;
         }
         if timeline.len() >= MAX_EVENTS {
@@ -117,17 +119,24 @@ impl Incident {
 
     /// Adds an entry that [`save`](crate::backend::save) also sends to subscriptions.
     pub fn announce(&mut self, mut event: IncidentEvent) {
-        let last = self.timeline.iter().filter_map(|it| it.announcement).max();
+        let last = self
+            .timeline
+            .iter()
+            .filter_map(|event| event.announcement)
+            .max();
         event.announcement = Some(last.unwrap_or(0) + 1);
         self.record(event);
     }
 
     /// Ends an incident whose server has stopped. Call it when no automatic mitigation is in effect.
     pub fn abandon(&mut self, now: Micros) {
-        let mut announced = self.timeline.iter().filter(|it| it.announcement.is_some());
+        let mut announced = self
+            .timeline
+            .iter()
+            .filter(|event| event.announcement.is_some());
         let last = announced.next_back();
-        let started = last.filter(|it| it.kind == IncidentEventKind::MitigationStarted);
-        if let Some(name) = started.and_then(|it| it.mitigation.clone()) {
+        let started = last.filter(|event| event.kind == IncidentEventKind::MitigationStarted);
+        if let Some(name) = started.and_then(|event| event.mitigation.clone()) {
             let reason = Some(MitigationEnd::Expired);
             self.announce(IncidentEvent::mitigation_ended(now, &name, reason));
         }

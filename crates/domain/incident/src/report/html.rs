@@ -97,8 +97,8 @@ fn charts(charts: &[IncidentChart], incident: &Incident) -> String {
     }
     let figures: String = charts
         .iter()
-        .filter(|it| !it.values.is_empty())
-        .map(|it| chart(it, x, &axis))
+        .filter(|chart| !chart.values.is_empty())
+        .map(|series| chart(series, x, &axis))
         .collect();
     format!(
         "<div class=\"charts\">{figures}<figure><figcaption>Dashed lines, with their time after the onset</figcaption>\

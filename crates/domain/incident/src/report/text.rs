@@ -51,7 +51,7 @@ fn render(
                 let spans = exemplar.spans.iter();
                 spans
                     .map(|span| {
-                        let error = span.error.iter().map(|it| format!("  [{it}]"));
+                        let error = span.error.iter().map(|error| format!("  [{error}]"));
                         format!(
                             "    {:>10}  {}{}{}",
                             quantity(span.duration_ms, "ms"),

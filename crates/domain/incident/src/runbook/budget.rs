@@ -115,12 +115,12 @@ impl<'a> Phase<'a> {
             |span: &Span, is_root| period.contains(&span.end()) && matches(span, is_root);
         for trace in traces
             .iter()
-            .filter(|it| it.spans.iter().any(|it| is_request(it, true)))
+            .filter(|trace| trace.spans.iter().any(|span| is_request(span, true)))
         {
             let tree = Tree::new(trace);
             let spans = trace.spans.iter().enumerate();
-            for (root, span) in
-                spans.filter(|(index, it)| is_request(it, tree.roots.binary_search(index).is_ok()))
+            for (root, span) in spans
+                .filter(|(index, span)| is_request(span, tree.roots.binary_search(index).is_ok()))
             {
                 let weight = trace.weight * f64::from(span.weight);
                 phase.damaged.count(tree.is_damaged, 1.0);
@@ -131,7 +131,9 @@ impl<'a> Phase<'a> {
                     weight,
                     failures: Vec::new(),
                 });
-                tree.segments(root).iter().for_each(|it| phase.add(it));
+                tree.segments(root)
+                    .iter()
+                    .for_each(|segment| phase.add(segment));
             }
         }
         phase
@@ -147,7 +149,7 @@ impl<'a> Phase<'a> {
                 callee: segment.callee.map(|callee| &callee.operation.service),
             };
             let usages = self.parts.entry(part).or_default();
-            let earlier = usages.pop_if(|it| it.request == request);
+            let earlier = usages.pop_if(|usage| usage.request == request);
             let mut usage = earlier.unwrap_or_default();
             usage.request = request;
             usage.time += time;
@@ -187,7 +189,7 @@ impl<'a> Phase<'a> {
 
     /// Returns the sum of a quantity in a part, divided by the number of all requests.
     pub(super) fn mean(&self, part: &Part<'a>, quantity: impl Fn(&Usage) -> f64) -> f64 {
-        let weighted = |it: &Usage| self.requests[it.request].weight * quantity(it);
+        let weighted = |usage: &Usage| self.requests[usage.request].weight * quantity(usage);
         ratio(self.usages(part).iter().map(weighted).sum(), self.weight)
     }
 
@@ -201,7 +203,7 @@ impl<'a> Phase<'a> {
     fn of_users(&self, part: &Part<'a>, quantity: impl Fn(&Usage) -> f64) -> Vec<Sample> {
         let usages = self.usages(part).iter();
         usages
-            .map(|it| self.sample(it.request, quantity(it)))
+            .map(|usage| self.sample(usage.request, quantity(usage)))
             .collect()
     }
 
@@ -214,15 +216,16 @@ impl<'a> Phase<'a> {
     ) -> Vec<Sample> {
         let mut usages = self.usages(part).iter().peekable();
         let sample = |request: &usize| {
-            while usages.next_if(|it| it.request < *request).is_some() {}
-            let usage = usages.next_if(|it| it.request == *request);
+            while usages.next_if(|usage| usage.request < *request).is_some() {}
+            let usage = usages.next_if(|usage| usage.request == *request);
             self.sample(*request, usage.map_or(0.0, quantity))
         };
         peers.iter().map(sample).collect()
     }
 
     fn durations(&self, requests: &[usize]) -> Vec<Sample> {
-        let sample = |it: &usize| self.sample(*it, self.requests[*it].span.duration as f64);
+        let sample =
+            |request: &usize| self.sample(*request, self.requests[*request].span.duration as f64);
         requests.iter().map(sample).collect()
     }
 }
@@ -230,13 +233,16 @@ impl<'a> Phase<'a> {
 /// Returns the mean time of an operation on the critical path of a request, in milliseconds.
 pub(super) fn time_per_request(window: &Window, operation: &Operation, period: &Period) -> f64 {
     let mut traces = window.traces.within(period);
-    traces.retain(|trace| trace.spans.iter().any(|it| it.operation == *operation));
-    let phase = Phase::new(&traces, period, &|it, is_root| {
-        is_root && it.outcome != Outcome::Rejection
+    traces.retain(|trace| trace.spans.iter().any(|span| span.operation == *operation));
+    let phase = Phase::new(&traces, period, &|span, is_root| {
+        is_root && span.outcome != Outcome::Rejection
     });
-    let parts = phase.parts.keys().filter(|it| it.operation == operation);
+    let parts = phase
+        .parts
+        .keys()
+        .filter(|part| part.operation == operation);
     parts
-        .map(|part| phase.mean(part, |it| it.time))
+        .map(|part| phase.mean(part, |usage| usage.time))
         .sum::<f64>()
         / 1e3
 }
@@ -307,7 +313,8 @@ impl<'a> Budget<'a> {
         }
         let mut parts = Vec::from_iter(phases[1].parts.keys().copied());
         parts.sort_by_cached_key(|part| {
-            let cost = |it: &Usage| it.time + FAILURE_COST * f64::from(part.role.is_failure());
+            let cost =
+                |usage: &Usage| usage.time + FAILURE_COST * f64::from(part.role.is_failure());
             (-phases[1].mean(part, cost) as i64, *part)
         });
         let mut budget = Self {
@@ -317,15 +324,18 @@ impl<'a> Budget<'a> {
         };
         let parts = parts.into_iter().take(MAX_PARTS);
         let mut changes = Vec::from_iter(parts.flat_map(|part| budget.changes_of(part)).flatten());
-        changes.retain(|it| !question.is_searched || it.likelihood >= MIN_SEARCHED_LIKELIHOOD);
+        changes
+            .retain(|change| !question.is_searched || change.likelihood >= MIN_SEARCHED_LIKELIHOOD);
         changes.sort_by(|one, other| other.harm.total_cmp(&one.harm));
         // Everything below an additional call also runs more often. The time of the call includes it.
         let more = changes
             .iter()
-            .filter(|it| it.way == Way::More && it.part.role == Role::Gap);
-        let more = more.filter(|it| it.part.callee != Some(&it.part.operation.service));
-        let callees: HashSet<_> = more.filter_map(|it| it.part.callee).collect();
-        changes.retain(|it| it.way != Way::More || !callees.contains(&it.part.operation.service));
+            .filter(|change| change.way == Way::More && change.part.role == Role::Gap);
+        let more = more.filter(|change| change.part.callee != Some(&change.part.operation.service));
+        let callees: HashSet<_> = more.filter_map(|change| change.part.callee).collect();
+        changes.retain(|change| {
+            change.way != Way::More || !callees.contains(&change.part.operation.service)
+        });
         budget.changes = changes;
         budget
     }
@@ -336,11 +346,15 @@ impl<'a> Budget<'a> {
         let endpoint = |usage: &Usage| &new.requests[usage.request].span.operation;
         let mut endpoints: HashSet<_> = new.usages(&part).iter().map(endpoint).collect();
         let peers = |phase: &Phase<'_>, endpoints: &HashSet<&Operation>| {
-            let is_peer = |it: &usize| endpoints.contains(&phase.requests[*it].span.operation);
+            let is_peer =
+                |request: &usize| endpoints.contains(&phase.requests[*request].span.operation);
             Vec::from_iter((0..phase.requests.len()).filter(is_peer))
         };
         let before = peers(old, &endpoints);
-        endpoints = (before.iter().map(|it| &old.requests[*it].span.operation)).collect();
+        endpoints = (before
+            .iter()
+            .map(|request| &old.requests[*request].span.operation))
+        .collect();
         let peers = [before, peers(new, &endpoints)];
         match part.role.is_failure() {
             true => [self.failing(part, &peers), None],
@@ -358,7 +372,7 @@ impl<'a> Budget<'a> {
                     callee,
                     ..part
                 };
-                old.of_users(&traced, |it| it.duration / it.calls)
+                old.of_users(&traced, |usage| usage.duration / usage.calls)
             }
             None => old.of_users(&part, Usage::per_call),
         };
@@ -366,10 +380,17 @@ impl<'a> Budget<'a> {
             &[before, new.of_users(&part, Usage::per_call)],
             MIN_SLOWDOWN,
         )?;
-        let calls = ratio(new.mean(&part, |it| it.calls), new.mean(&part, |_| 1.0));
-        let is_slow = |it: &Usage| it.per_call() > rise.usual + rise.excess / 2.0;
+        let calls = ratio(
+            new.mean(&part, |usage| usage.calls),
+            new.mean(&part, |_| 1.0),
+        );
+        let is_slow = |usage: &Usage| usage.per_call() > rise.usual + rise.excess / 2.0;
         let mut change = self.change(part, Way::Slower, &rise, calls, peers, is_slow);
-        change.peers = new.usages(&part).iter().map(|it| it.request).collect();
+        change.peers = new
+            .usages(&part)
+            .iter()
+            .map(|usage| usage.request)
+            .collect();
         Some(change)
     }
 
@@ -379,16 +400,20 @@ impl<'a> Budget<'a> {
         {
             return None;
         }
-        let calls = [0, 1].map(|it| self.phases[it].of_peers(&peers[it], &part, |it| it.successes));
+        let calls = [0, 1].map(|phase| {
+            self.phases[phase].of_peers(&peers[phase], &part, |usage| usage.successes)
+        });
         let more = rise(&calls, MIN_CALLS)?;
         // A call that only replaces another one, as after a deployment, costs nothing.
         rise(
-            &[0, 1].map(|it| self.phases[it].durations(&peers[it])),
+            &[0, 1].map(|phase| self.phases[phase].durations(&peers[phase])),
             MIN_SLOWDOWN,
         )?;
         let usages = self.phases[1].usages(&part).iter();
-        let cost = median(&Vec::from_iter(usages.map(|it| it.duration / it.calls)));
-        let is_more = |it: &Usage| it.successes > MIN_RISE * more.usual;
+        let cost = median(&Vec::from_iter(
+            usages.map(|usage| usage.duration / usage.calls),
+        ));
+        let is_more = |usage: &Usage| usage.successes > MIN_RISE * more.usual;
         Some(self.change(part, Way::More, &more, cost, peers, is_more))
     }
 
@@ -397,10 +422,11 @@ impl<'a> Budget<'a> {
             Role::Refused => MIN_CLIENT_ERRORS,
             _ => MIN_ERRORS / 2.0,
         };
-        let failures = [0, 1].map(|it| self.phases[it].of_peers(&peers[it], &part, |_| 1.0));
+        let failures =
+            [0, 1].map(|phase| self.phases[phase].of_peers(&peers[phase], &part, |_| 1.0));
         let rise = rise(&failures, margin).filter(|rise| rise.excess >= margin)?;
         let usages = self.phases[1].usages(&part).iter();
-        let cost = FAILURE_COST + median(&Vec::from_iter(usages.map(|it| it.time)));
+        let cost = FAILURE_COST + median(&Vec::from_iter(usages.map(|usage| usage.time)));
         Some(self.change(part, Way::Failing, &rise, cost, peers, |_| true))
     }
 
@@ -416,8 +442,13 @@ impl<'a> Budget<'a> {
     ) -> Change<'a> {
         let ([old, new], delay) = (&self.phases, rise.excess * cost);
         let durations = old.durations(&peers[0]).into_iter();
-        let usual = weighted_quantile(durations.map(|it| (it.value, it.weight)).collect(), 0.5);
-        let affected = new.usages(&part).iter().filter(|it| is_affected(it));
+        let usual = weighted_quantile(
+            durations
+                .map(|sample| (sample.value, sample.weight))
+                .collect(),
+            0.5,
+        );
+        let affected = new.usages(&part).iter().filter(|usage| is_affected(usage));
         Change {
             part,
             way,
@@ -427,7 +458,7 @@ impl<'a> Budget<'a> {
             likelihood: rise.likelihood,
             is_noticeable: delay >= (usual / 2.0).clamp(NOTICEABLE[0], NOTICEABLE[1]),
             peers: peers[1].clone(),
-            affected: affected.map(|it| it.request).collect(),
+            affected: affected.map(|usage| usage.request).collect(),
         }
     }
 

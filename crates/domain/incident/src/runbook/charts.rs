@@ -60,7 +60,7 @@ pub(crate) fn charts(
             charts.reverse();
         } else if symptom.outcome().is_some() {
             charts.insert(0, errors);
-        } else if errors.values.iter().any(|it| *it > 0.0) {
+        } else if errors.values.iter().any(|value| *value > 0.0) {
             charts.push(errors);
         }
     }
@@ -97,7 +97,7 @@ fn chart(
 /// Appends the newer points, so that a chart can be longer than the window.
 pub(crate) fn extend_charts(charts: &mut [IncidentChart], mut newer: Vec<IncidentChart>) {
     for chart in charts {
-        let Some(place) = newer.iter().position(|it| it.title == chart.title) else {
+        let Some(place) = newer.iter().position(|other| other.title == chart.title) else {
             continue;
         };
         let newer = newer.remove(place);

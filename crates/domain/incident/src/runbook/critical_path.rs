@@ -138,7 +138,9 @@ impl<'a> Tree<'a> {
             segments[top].is_first_failure &=
                 !has_failed_call || spans[child].kind != SpanKind::Internal;
         }
-        let has_failed_part = segments[first + 1..].iter().any(|it| it.span.has_error());
+        let has_failed_part = segments[first + 1..]
+            .iter()
+            .any(|segment| segment.span.has_error());
         segments[first].is_first_failure = span.has_error() && !has_failed_part;
     }
 }

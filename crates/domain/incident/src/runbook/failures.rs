@@ -22,10 +22,11 @@ fn message(window: &Window, request: &Request<'_>, origin: &Span) -> Name {
     let service = &origin.operation.service;
     let is_error = |line: &&TraceLine| {
         let template = window.templates.by_id.get(&line.template);
-        template.is_some_and(|it| it.is_error && it.service == *service)
+        template.is_some_and(|template| template.is_error && template.service == *service)
     };
     let spans = request.trace.spans.iter();
-    let enclosing = spans.filter(|it| it.operation.service == *service && it.start <= origin.start);
+    let enclosing =
+        spans.filter(|span| span.operation.service == *service && span.start <= origin.start);
     let mut lines = request.trace.logs.iter().filter(is_error);
     ([origin].into_iter().chain(enclosing))
         .find_map(|span| span.tag(Tag::Message).cloned())
@@ -61,7 +62,8 @@ pub(super) fn groups(context: &Context<'_>, budget: &Budget<'_>) -> Vec<FailureG
             }
         }
     }
-    let all = (budget.phases.each_ref()).map(|it| it.requests.iter().map(|it| it.weight).sum());
+    let all = (budget.phases.each_ref())
+        .map(|phase| phase.requests.iter().map(|request| request.weight).sum());
     let group = |([before, after], origin, message): ([f64; 2], &Span, Name)| FailureGroup {
         service: origin.operation.service.to_string(),
         operation: origin.operation.name.to_string(),
@@ -70,8 +72,13 @@ pub(super) fn groups(context: &Context<'_>, budget: &Budget<'_>) -> Vec<FailureG
         after: after.round() as u64,
         is_new: ratio(after, all[1]) > MIN_FACTOR * ratio(before, all[0]),
     };
-    let mut groups = Vec::from_iter(groups.into_values().map(group).filter(|it| it.after > 0));
-    groups.sort_by_key(|it| std::cmp::Reverse((it.is_new, it.after)));
+    let mut groups = Vec::from_iter(
+        groups
+            .into_values()
+            .map(group)
+            .filter(|group| group.after > 0),
+    );
+    groups.sort_by_key(|group| std::cmp::Reverse((group.is_new, group.after)));
     groups.truncate(MAX_GROUPS);
     groups
 }
@@ -86,17 +93,17 @@ pub(super) fn exemplar(
     let requests = change
         .affected
         .iter()
-        .map(|it| &budget.phases[1].requests[*it]);
+        .map(|index| &budget.phases[1].requests[*index]);
     let mut requests = Vec::from_iter(requests);
     let is_failure =
-        change.way == Way::Failing || requests.iter().all(|it| !it.failures.is_empty());
+        change.way == Way::Failing || requests.iter().all(|request| !request.failures.is_empty());
     let quality = |request: &Request<'_>| {
         let has_message = |group: &FailureGroup| {
             let mut messages = request
                 .failures
                 .iter()
-                .map(|it| message(window, request, it));
-            messages.any(|it| pattern(&it) == pattern(&group.message))
+                .map(|failure| message(window, request, failure));
+            messages.any(|text| pattern(&text) == pattern(&group.message))
         };
         let has_failed = is_failure && request.span.has_error();
         (
@@ -105,9 +112,9 @@ pub(super) fn exemplar(
             !request.trace.logs.is_empty(),
         )
     };
-    let best = requests.iter().map(|it| quality(it)).max()?;
-    requests.retain(|it| quality(it) == best);
-    requests.sort_by_key(|it| it.span.duration);
+    let best = requests.iter().map(|request| quality(request)).max()?;
+    requests.retain(|request| quality(request) == best);
+    requests.sort_by_key(|request| request.span.duration);
     let Request { span, trace, .. } = requests[requests.len() / 2];
     let mut lines = Vec::from_iter(&trace.logs);
     lines.sort_by_key(|line| line.at);
@@ -142,18 +149,20 @@ fn bars(tree: &Tree<'_>, request: &Span) -> Vec<ExemplarSpan> {
     for root in tree
         .roots
         .iter()
-        .filter(|it| is_shown(&tree.trace.spans[**it]))
+        .filter(|root| is_shown(&tree.trace.spans[**root]))
     {
         let start = tree.trace.spans[*root].start - request.start;
         let first = segments.len();
         segments.extend(tree.segments(*root));
         segments[first..]
             .iter_mut()
-            .for_each(|it| it.offset += start);
+            .for_each(|segment| segment.offset += start);
     }
     if segments.len() > MAX_SPANS {
         let is_long = |span: &Span| span.duration * MAX_SPANS as i64 >= request.duration;
-        segments.retain(|it| it.depth == 0 || it.span.has_error() || is_long(it.span));
+        segments.retain(|segment| {
+            segment.depth == 0 || segment.span.has_error() || is_long(segment.span)
+        });
     }
     let bar = |Segment {
                    span,
@@ -162,7 +171,9 @@ fn bars(tree: &Tree<'_>, request: &Span) -> Vec<ExemplarSpan> {
                    ..
                }: &Segment<'_>| {
         let (service, name) = (&span.operation.service, &span.operation.name);
-        let status = span.tag(Tag::Status).map(|it| format!("HTTP status {it}"));
+        let status = span
+            .tag(Tag::Status)
+            .map(|status| format!("HTTP status {status}"));
         let message = span.tag(Tag::Message).map(Name::to_string).or(status);
         ExemplarSpan {
             name: match span.kind {

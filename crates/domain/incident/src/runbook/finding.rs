@@ -100,7 +100,11 @@ pub(super) fn of_traces(
         _ => place.change.is_noticeable && place.harm >= COMPARABLE * places[0].harm,
     };
     let causes = Vec::from_iter(places.iter().enumerate().take_while(is_cause));
-    let explained: f64 = causes.iter().take(MAX_CAUSES).map(|(_, it)| it.harm).sum();
+    let explained: f64 = causes
+        .iter()
+        .take(MAX_CAUSES)
+        .map(|(_, place)| place.harm)
+        .sum();
     let is_clear =
         2.0 * explained >= budget.harm() && budget.phases[1].damaged.value() < MAX_DAMAGED;
     let explain =
@@ -142,28 +146,31 @@ fn explain(
     }));
     let own = observations
         .iter()
-        .filter(|it| it.service == *place.service);
-    let is_idle = own.clone().any(|it| it.kind == CpuLoad)
+        .filter(|observation| observation.service == *place.service);
+    let is_idle = own.clone().any(|observation| observation.kind == CpuLoad)
         && !own
             .clone()
-            .any(|it| it.kind.is_in_process() && it.evidence.is_change);
+            .any(|observation| observation.kind.is_in_process() && observation.evidence.is_change);
     let part = &place.change.part;
     finding.texts = texts(budget, place, is_idle);
     // A process that stands still also ends its calls late, but it cannot delay only them. The queue behind a slow call is no
     // evidence: a table scan can use up the CPU of a shared host, and still be the cause.
-    let is_inside = budget.split(place.service).is_some_and(|it| {
-        let inside = it.inside - place.wait.map_or(0.0, |_| it.queued);
-        ratio(inside, inside + it.outside) >= MIN_SHARE
+    let is_inside = budget.split(place.service).is_some_and(|split| {
+        let inside = split.inside - place.wait.map_or(0.0, |_| split.queued);
+        ratio(inside, inside + split.outside) >= MIN_SHARE
     });
-    let fits = |it: &&Observation| {
-        it.is_label
-            && (it.kind.explains(place.kind) || (it.kind == place.kind && it.measure.is_none()))
-            && (is_inside || !it.kind.is_in_process())
+    let fits = |observation: &&Observation| {
+        observation.is_label
+            && (observation.kind.explains(place.kind)
+                || (observation.kind == place.kind && observation.measure.is_none()))
+            && (is_inside || !observation.kind.is_in_process())
             // A statement already has its connection.
-            && (it.kind != PoolExhaustion || part.kind != SpanKind::Statement)
+            && (observation.kind != PoolExhaustion || part.kind != SpanKind::Statement)
     };
     // Of several labels, the one that can explain the others is the deepest cause.
-    let label = own.filter(fits).min_by_key(|it| std::cmp::Reverse(it.kind));
+    let label = own
+        .filter(fits)
+        .min_by_key(|observation| std::cmp::Reverse(observation.kind));
     if let Some(label) = label {
         finding.label(label);
     }
@@ -177,7 +184,7 @@ fn explain(
         finding.strengths = [Strength::Unclear; 2];
     } else if is_late(context, budget, place) {
         (finding.kind, finding.strengths[1]) = (Errors, Strength::Unclear);
-    } else if !is_located_only && label.is_none_or(|it| !it.is_doubtful) {
+    } else if !is_located_only && label.is_none_or(|label| !label.is_doubtful) {
         finding.strengths[1] = Strength::Confirmed;
     } else if is_idle {
         finding.strengths[1] = Strength::Excluded;
@@ -216,7 +223,9 @@ fn is_late(context: &Context<'_>, budget: &Budget<'_>, place: &Place<'_>) -> boo
         context.window.watermark(place.service, end),
         &place.change.affected,
     );
-    let due = failed.iter().filter(|it| budget.end_of(**it) < watermark);
+    let due = failed
+        .iter()
+        .filter(|request| budget.end_of(**request) < watermark);
     place.kind == ServiceDown
         && place.change.part.role == Role::Unreached
         && (due.count() as f64) < MIN_SHARE * failed.len() as f64

@@ -49,9 +49,9 @@ struct Slot {
 
 fn slots(samples: &[Sample]) -> Vec<Slot> {
     let mut groups: BTreeMap<Micros, Vec<(f64, f64)>> = BTreeMap::new();
-    for it in samples {
-        let group = groups.entry(floor(it.at, SLOT)).or_default();
-        group.push((it.value, it.weight));
+    for sample in samples {
+        let group = groups.entry(floor(sample.at, SLOT)).or_default();
+        group.push((sample.value, sample.weight));
     }
     let slot = |(start, values): (Micros, Vec<(f64, f64)>)| {
         let weight = values.iter().map(|(_, weight)| weight).sum();
@@ -68,7 +68,7 @@ fn slots(samples: &[Sample]) -> Vec<Slot> {
 
 /// Compares the incident with the baseline. A slot is bad if its mean or its p95 is above the usual one by half, and by `margin`.
 pub(super) fn rise(samples: &[Vec<Sample>; 2], margin: f64) -> Option<Rise> {
-    let [old, new] = samples.each_ref().map(|it| slots(it));
+    let [old, new] = samples.each_ref().map(|samples| slots(samples));
     let usual = median(&Vec::from_iter(old.iter().map(|slot| slot.mean)));
     let test = |level: fn(&Slot) -> f64| {
         let high = quantile(&Vec::from_iter(old.iter().map(level)), USUAL);
@@ -84,11 +84,13 @@ pub(super) fn rise(samples: &[Vec<Sample>; 2], margin: f64) -> Option<Rise> {
         };
         let length = bad.last()?.start + SLOT - bad[0].start;
         let episodes = new.chunk_by(|one, other| is_bad(&one) == is_bad(&other));
-        let episodes = episodes.filter(|it| is_bad(&&it[0]));
+        let episodes = episodes.filter(|episode| is_bad(&&episode[0]));
         // A few short spikes are a few events, however many slots they touch.
         let is_more_than_spikes = 2.0 * after.events >= after.trials
             || episodes.clone().count() >= MIN_EPISODES
-            || episodes.clone().any(|it| it.len() >= MIN_BAD_SLOTS);
+            || episodes
+                .clone()
+                .any(|episode| episode.len() >= MIN_BAD_SLOTS);
         let lasts = (after.value() >= MOST || (bad.len() >= MIN_BAD_SLOTS && is_more_than_spikes))
             && length as f64 >= MOST * MIN_DURATION as f64;
         (lasts && rise.likelihood >= MIN_LIKELIHOOD && rise.excess > 0.0).then_some(rise)

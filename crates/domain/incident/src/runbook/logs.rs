@@ -116,10 +116,14 @@ fn count_successions<'a>(context: &Context<'a>) -> HashMap<Succession<'a>, [f64;
         let has_failed = |trace: &Trace| trace.spans.iter().any(Span::has_failed);
         for trace in traces
             .iter()
-            .filter(|it| !it.logs.is_empty() && !has_failed(it))
+            .filter(|trace| !trace.logs.is_empty() && !has_failed(trace))
         {
-            let mut logs =
-                Vec::from_iter(trace.logs.iter().map(|it| (it.span, it.at, it.template)));
+            let mut logs = Vec::from_iter(
+                trace
+                    .logs
+                    .iter()
+                    .map(|line| (line.span, line.at, line.template)),
+            );
             logs.sort_unstable();
             logs.dedup();
             let mut seen = HashSet::default();

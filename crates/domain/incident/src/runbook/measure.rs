@@ -77,10 +77,10 @@ impl fmt::Display for Measure {
                 write!(f, "{} in {}", title(&key.metric).0, key.service)?;
                 // Of the many attributes of an HTTP metric, only the route helps a reader.
                 let mut values = key.labels.split(',');
-                let route = values.clone().find(|it| it.starts_with('/'));
+                let route = values.clone().find(|label| label.starts_with('/'));
                 match route.or(values
                     .next()
-                    .filter(|it| !it.is_empty() && values.count() == 0))
+                    .filter(|label| !label.is_empty() && values.count() == 0))
                 {
                     Some(label) => write!(f, " ({label})"),
                     None => Ok(()),

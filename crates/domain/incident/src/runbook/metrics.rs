@@ -154,7 +154,11 @@ fn step(
     let values = Vec::from_iter(values.iter().map(badness));
     // The logarithm makes series of any unit comparable. The offset keeps it from magnifying the values near zero.
     let offset = values.iter().sum::<f64>() / values.len() as f64;
-    let levels = Vec::from_iter(values.iter().map(|it| ratio(it.max(0.0), offset).ln_1p()));
+    let levels = Vec::from_iter(
+        values
+            .iter()
+            .map(|value| ratio(value.max(0.0), offset).ln_1p()),
+    );
     let splits = MIN_POINTS..points.partition_point(|(at, _)| *at <= latest);
     let (mut split, _) = change_point(&levels, splits)?;
     // The best step of a gradual rise is in its middle.
@@ -189,7 +193,7 @@ pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observa
     // The duration of a statement includes its wait for a connection.
     let waits = shifts.iter().filter(|(key, _)| *key.metric == *POOL_WAIT);
     let wait = waits
-        .map(|(_, it)| it.after - it.before)
+        .map(|(_, shift)| shift.after - shift.before)
         .fold(0.0, f64::max);
     for ((_, shift), seen) in shifts.iter().zip(&mut found) {
         seen.is_label &= seen.kind != SlowStatement || shift.after - shift.before > MIN_RISE * wait;
@@ -210,7 +214,7 @@ pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observa
     // Traces measure the same more exactly.
     for seen in found
         .iter_mut()
-        .filter(|it| it.is_symptom && context.has_traces())
+        .filter(|observation| observation.is_symptom && context.has_traces())
     {
         seen.surprise *= UNKNOWN;
     }
@@ -231,7 +235,7 @@ fn silent_services(context: &Context<'_>) -> Vec<Observation> {
         .window
         .series
         .keys()
-        .any(|it| is_symptom(&it.metric));
+        .any(|key| is_symptom(&key.metric));
     points.retain(|_, [before, after]| *before >= crate::detect::MIN_POINTS && *after == 0);
     let observation = |service: &Name| {
         let text = format!("{service} has sent no metrics since the onset.");
@@ -335,7 +339,7 @@ fn subtract_callees(
         if seen.kind == kind && seen.surprise > 0.0 {
             let mut counts = counts.get(&key.service).into_iter().flatten();
             let count = counts
-                .find(|it| **it > 0.0)
+                .find(|count| **count > 0.0)
                 .filter(|_| !key.metric.ends_with("per_second"));
             let largest = excess.entry(&key.service).or_default();
             *largest = largest.max((shift.after - shift.before).abs() * count.unwrap_or(&1.0));

@@ -70,7 +70,7 @@ fn separate<'a>(budget: &Budget<'a>, place: &Place<'_>) -> Option<Group<'a>> {
         let request = &new.requests[*index];
         let is_affected = change.affected.binary_search(index).is_ok();
         if (request.trace.spans.iter())
-            .any(|it| it.is_endpoint() && it.operation.service == *service)
+            .any(|span| span.is_endpoint() && span.operation.service == *service)
         {
             all.count(is_affected, 1.0);
             for tag in tags(request, service) {
@@ -78,7 +78,10 @@ fn separate<'a>(budget: &Budget<'a>, place: &Place<'_>) -> Option<Group<'a>> {
             }
         }
     }
-    let earlier = old.requests.iter().flat_map(|it| tags(it, service));
+    let earlier = old
+        .requests
+        .iter()
+        .flat_map(|request| tags(request, service));
     let versions: Vec<_> = earlier.filter(|(tag, _)| *tag == Tag::Version).collect();
     groups.retain(|_, with| with.events >= (MIN_COVERAGE * all.events).max(1.0));
     let separating = groups.into_iter().filter_map(|(tag, with)| {
@@ -131,9 +134,10 @@ fn retries(budget: &Budget<'_>, place: &Place<'_>) -> Option<Observation> {
     let mut pauses = budget
         .changes
         .iter()
-        .filter(|it| it.part.role == Role::Pause);
-    let pause =
-        pauses.find(|it| it.is_noticeable && budget.callee(&it.part) == Some(place.service))?;
+        .filter(|change| change.part.role == Role::Pause);
+    let pause = pauses.find(|change| {
+        change.is_noticeable && budget.callee(&change.part) == Some(place.service)
+    })?;
     let text = observation(budget, pause).evidence.text;
     (place.kind == Errors).then(|| label(budget, place, RetryStorm, text))
 }
@@ -145,7 +149,9 @@ fn pool(budget: &Budget<'_>, place: &Place<'_>) -> Option<Observation> {
     for (index, request) in budget.phases[1].requests.iter().enumerate() {
         let spans = request.trace.spans.iter();
         let spans = spans.filter(|span| span.operation.service == *place.service);
-        let statements = spans.clone().filter(|it| it.kind == SpanKind::Statement);
+        let statements = spans
+            .clone()
+            .filter(|span| span.kind == SpanKind::Statement);
         let first = statements.clone().map(|span| span.start).min();
         let Some((server, first)) = spans.max_by_key(|span| span.duration).zip(first) else {
             continue;
@@ -187,7 +193,7 @@ fn round_trips(budget: &Budget<'_>, place: &Place<'_>) -> Option<Observation> {
     });
     let added = |change: &Change<'_>| {
         let times = |usages: &[Usage]| Vec::from_iter(usages.iter().map(Usage::per_call));
-        let [old, new] = [0, 1].map(|it| times(budget.phases[it].usages(&change.part)));
+        let [old, new] = [0, 1].map(|phase| times(budget.phases[phase].usages(&change.part)));
         [0.25, 0.75].map(|share| quantile(&new, share) - quantile(&old, share))
     };
     let delays: Vec<f64> = statements.flat_map(added).collect();

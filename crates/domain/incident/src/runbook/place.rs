@@ -51,15 +51,18 @@ pub(super) fn places<'a>(
         let min_delay = NOTICEABLE[1].min(COMPARABLE * wait.change.delay);
         // The delay must also matter if it is spread over all requests that wait. A few slow calls cannot explain 150 timeouts.
         let min_harm = COMPARABLE * min_delay * ratio(wait.harm, wait.change.delay);
-        let explains = |it: &&mut Place<'_>| {
-            it.change.is_noticeable
-                && it.change.delay >= min_delay
-                && it.change.harm >= min_harm
-                && reached.contains(it.service)
+        let explains = |place: &&mut Place<'_>| {
+            place.change.is_noticeable
+                && place.change.delay >= min_delay
+                && place.change.harm >= min_harm
+                && reached.contains(place.service)
                 // If only the consumer's own code is slower, the lag says more.
-                && !(wait.kind == QueueBacklog && it.kind == SlowCode && it.service == wait.service)
-                && (wait.kind != ServiceDown || it.service != wait.service)
-                && (wait.kind != RetryStorm || (it.service != wait.service && it.change.way == Way::Failing))
+                && !(wait.kind == QueueBacklog
+                    && place.kind == SlowCode
+                    && place.service == wait.service)
+                && (wait.kind != ServiceDown || place.service != wait.service)
+                && (wait.kind != RetryStorm
+                    || (place.service != wait.service && place.change.way == Way::Failing))
         };
         match all[..work].iter_mut().find(explains) {
             Some(cause) => {
@@ -72,7 +75,10 @@ pub(super) fn places<'a>(
     all.sort_by(|one, other| other.harm.total_cmp(&one.harm));
     let mut services: Vec<Place<'a>> = Vec::new();
     for place in all {
-        match services.iter_mut().find(|it| it.service == place.service) {
+        match services
+            .iter_mut()
+            .find(|known| known.service == place.service)
+        {
             Some(main) => main.harm += place.harm,
             None => services.push(place),
         }
@@ -136,9 +142,10 @@ fn owner<'a>(
         let mut waits = budget
             .changes
             .iter()
-            .filter(|it| it.part.kind == SpanKind::PoolWait);
-        let is_similar =
-            |it: &Change<'_>| it.delay.max(change.delay) <= MIN_RISE * it.delay.min(change.delay);
+            .filter(|change| change.part.kind == SpanKind::PoolWait);
+        let is_similar = |other: &Change<'_>| {
+            other.delay.max(change.delay) <= MIN_RISE * other.delay.min(change.delay)
+        };
         context.is_stanchion(caller) && waits.any(is_similar)
     };
     let kind = match (part.role, part.kind) {
@@ -177,10 +184,13 @@ fn gap_owner<'a>(
     };
     let is_occupied = || {
         let periods = context.question.periods();
-        let [old, new] = periods.map(|it| load::concurrency(context.window, callee, it));
+        let [old, new] = periods.map(|period| load::concurrency(context.window, callee, period));
         new >= (MIN_FACTOR * old).max(OCCUPIED)
     };
-    match [callee, caller].into_iter().find(|it| stalled.contains(it)) {
+    match [callee, caller]
+        .into_iter()
+        .find(|service| stalled.contains(service))
+    {
         Some(service) => (service, Queueing),
         None if budget.changes.iter().any(leads_to_caller) => (caller, NetworkDelay),
         None if is_occupied() => (callee, Queueing),
@@ -190,14 +200,17 @@ fn gap_owner<'a>(
 
 /// Recognizes a fault that several services share: their code, their calls and their statements are all slower by a similar factor.
 pub(super) fn shared_slowdown(budget: &Budget<'_>) -> Option<Evidence> {
-    let main = budget.changes.first().filter(|it| it.way == Way::Slower)?;
+    let main = budget
+        .changes
+        .first()
+        .filter(|change| change.way == Way::Slower)?;
     let mut groups: BTreeMap<_, [[f64; 2]; 2]> = BTreeMap::new();
     for (index, phase) in budget.phases.iter().enumerate() {
-        for (part, _) in phase.parts().filter(|(it, _)| it.role <= Role::Gap) {
+        for (part, _) in phase.parts().filter(|(part, _)| part.role <= Role::Gap) {
             let group = (&part.operation.service, class(part));
             let [time, calls] = &mut groups.entry(group).or_default()[index];
-            *time += phase.mean(part, |it| it.time);
-            *calls += phase.mean(part, |it| it.calls);
+            *time += phase.mean(part, |usage| usage.time);
+            *calls += phase.mean(part, |usage| usage.calls);
         }
     }
     groups.retain(|(_, class), [old, new]| *class != "waiting" && old[0] > 0.0 && new[0] > 0.0);

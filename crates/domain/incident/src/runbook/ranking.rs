@@ -24,7 +24,10 @@ pub(super) struct Suspect<'a> {
 /// Lists the services with a surprising change, the most surprising first.
 pub(super) fn suspects(observations: &[Observation]) -> Vec<Suspect<'_>> {
     let mut strongest: BTreeMap<&Name, [Option<&Observation>; 3]> = BTreeMap::new();
-    for seen in observations.iter().filter(|it| it.surprise > 0.0) {
+    for seen in observations
+        .iter()
+        .filter(|observation| observation.surprise > 0.0)
+    {
         let group = match seen.step {
             RunbookStep::Logs => 2,
             _ => usize::from(!seen.is_symptom),
@@ -39,7 +42,10 @@ pub(super) fn suspects(observations: &[Observation]) -> Vec<Suspect<'_>> {
         evidence.sort_by(|one, other| other.surprise.total_cmp(&one.surprise));
         Suspect {
             service,
-            surprise: evidence.iter().map(|it| it.surprise).sum(),
+            surprise: evidence
+                .iter()
+                .map(|observation| observation.surprise)
+                .sum(),
             evidence,
         }
     };
@@ -56,14 +62,19 @@ pub(super) fn finding(
 ) -> Option<Finding> {
     let min_surprise = MIN_SURPRISE[usize::from(context.question.is_searched)];
     // Errors are usually so rare that their surprise is limited.
-    let has_errors = |it: &&Observation| it.is_symptom && it.kind == Errors;
-    let is_enough =
-        |it: &&Suspect<'_>| it.surprise >= min_surprise || it.evidence.iter().any(has_errors);
+    let has_errors =
+        |observation: &&Observation| observation.is_symptom && observation.kind == Errors;
+    let is_enough = |suspect: &&Suspect<'_>| {
+        suspect.surprise >= min_surprise || suspect.evidence.iter().any(has_errors)
+    };
     let first = suspects.first().filter(is_enough)?;
     let strongest = *first.evidence.first()?;
-    let mut symptoms = observations.iter().filter(|it| it.is_symptom).peekable();
+    let mut symptoms = observations
+        .iter()
+        .filter(|observation| observation.is_symptom)
+        .peekable();
     let is_known = symptoms.peek().is_some();
-    let has_symptom = symptoms.any(|it| it.evidence.is_change);
+    let has_symptom = symptoms.any(|observation| observation.evidence.is_change);
     // Requests that are as fast and as successful as before can still skip their work, but no metric can have harmed them.
     let is_skipped = strongest.kind == SkippedCode && strongest.surprise >= min_surprise;
     if !is_skipped && (context.has_requests() || (is_known && !has_symptom)) {
@@ -75,16 +86,22 @@ pub(super) fn finding(
         false => Strength::Weak,
     };
     let mut finding = Finding::new(strongest, [service, Strength::Weak]);
-    let others = first.evidence[1..].iter().map(|it| it.evidence.clone());
-    finding.evidence.extend(others.filter(|it| it.is_change));
+    let others = first.evidence[1..]
+        .iter()
+        .map(|observation| observation.evidence.clone());
+    finding
+        .evidence
+        .extend(others.filter(|evidence| evidence.is_change));
     let labels = observations
         .iter()
-        .filter(|it| it.is_label && it.service == *first.service);
+        .filter(|observation| observation.is_label && observation.service == *first.service);
     if let Some(label) = labels
-        .min_by_key(|it| std::cmp::Reverse(it.kind))
+        .min_by_key(|observation| std::cmp::Reverse(observation.kind))
         .filter(|_| !is_skipped)
     {
-        finding.evidence.retain(|it| *it != label.evidence);
+        finding
+            .evidence
+            .retain(|evidence| *evidence != label.evidence);
         finding.label(label);
         finding.strengths[1] = service;
     }

@@ -31,8 +31,8 @@ type Parts<'a> = Vec<(&'a SeriesKey, &'a Series)>;
 pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observation> {
     let mut metrics: BTreeMap<_, (Quantity, Parts<'_>)> = BTreeMap::new();
     for (key, series) in &context.window.series {
-        let quantity =
-            Quantity::of(&key.metric).filter(|it| *it != HostCpu || key.labels.contains("idle"));
+        let quantity = Quantity::of(&key.metric)
+            .filter(|quantity| *quantity != HostCpu || key.labels.contains("idle"));
         if let Some(quantity) = quantity {
             let id = (&key.service, &key.instance, &key.metric);
             let (_, parts) = metrics.entry(id).or_insert((quantity, Vec::new()));
@@ -57,13 +57,13 @@ pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observa
     let labels = Vec::from_iter(
         found
             .iter()
-            .filter(|(it, _)| it.is_label)
-            .map(|(it, metric)| (it.service.clone(), *metric)),
+            .filter(|(observation, _)| observation.is_label)
+            .map(|(observation, metric)| (observation.service.clone(), *metric)),
     );
     let name = |(mut seen, metric): (Observation, &Name)| {
         if labels
             .iter()
-            .filter(|it| it.0 == seen.service && it.1 == metric)
+            .filter(|label| label.0 == seen.service && label.1 == metric)
             .count()
             > 1
         {
@@ -83,7 +83,7 @@ fn total(quantity: Quantity, parts: &Parts<'_>) -> Series {
         let recent = at - 60 * SECOND..at + SECOND / 2;
         let values = all
             .clone()
-            .filter_map(|it| Some(it.within(&recent).last()?.1));
+            .filter_map(|series| Some(series.within(&recent).last()?.1));
         let value = match quantity {
             HostCpu => 1.0 - values.sum::<f64>() / parts.len() as f64,
             LoopDelay | PoolWait => values.fold(0.0, f64::max),
@@ -188,10 +188,12 @@ impl<'a> Resource<'a> {
         let applies = |key: &SeriesKey| {
             key.labels.is_empty() || self.parts.iter().any(|(part, _)| part.labels == key.labels)
         };
-        let limit = self.limits.iter().find(|(it, _)| *it == wanted);
+        let limit = self.limits.iter().find(|(key, _)| *key == wanted);
         let parts = limit.into_iter().flat_map(|(_, parts)| parts);
         let parts = parts.filter(|(key, _)| applies(key));
-        parts.filter_map(|(_, it)| Some(it.points.last()?.1)).sum()
+        parts
+            .filter_map(|(_, series)| Some(series.points.last()?.1))
+            .sum()
     }
 
     /// Returns the growth of the memory as a multiple of [`LEAK`]. Its lowest and highest levels must keep rising, unlike those of garbage.

@@ -103,7 +103,7 @@ pub(crate) fn slow_group(context: &Context<'_>, tag: Tag) -> Option<Name> {
     let [old, new] = context
         .window
         .latencies(endpoint, question)
-        .map(|it| it.p95());
+        .map(|sketch| sketch.p95());
     let is_slow = |span: &Span| span.duration as f64 > (old * new).sqrt();
     let [slow, fast] = [true, false].map(|wanted| {
         Loads::new(traces, |span| {
@@ -154,7 +154,7 @@ pub(super) fn describe(context: &Context<'_>) -> Option<(String, Evidence)> {
     };
     let [median, p95, p99] = [0.5, 0.95, 0.99].map(|quantile| {
         [&old, &new]
-            .map(|it| millis(it.quantile(quantile)))
+            .map(|sketch| millis(sketch.quantile(quantile)))
             .join(" to ")
     });
     let (text, is_change) = (format!("Median {median}, p95 {p95}, p99 {p99}."), false);

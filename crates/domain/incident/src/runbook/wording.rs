@@ -83,7 +83,7 @@ pub(super) fn observation(budget: &Budget<'_>, change: &Change<'_>) -> Observati
 
 fn name_of(budget: &Budget<'_>, change: &Change<'_>) -> String {
     let (part, Operation { service, name }) = (&change.part, change.part.operation);
-    let callee = budget.callee(part).map_or("its callee", |it| it);
+    let callee = budget.callee(part).map_or("its callee", |callee| callee);
     match (part.role, part.kind) {
         (Role::Gap, _) if change.way == Way::Slower => {
             format!("Gap between {service} and {callee} in {name}")

@@ -26,7 +26,7 @@ struct Load {
 
 fn loads<'a>(samples: &'a [Sample<'_>], choice: &Choice) -> BTreeMap<&'a str, Load> {
     let mut loads = BTreeMap::<_, Load>::new();
-    for sample in samples.iter().filter(|it| it.is_in(choice)) {
+    for sample in samples.iter().filter(|sample| sample.is_in(choice)) {
         let load = loads.entry(sample.caller().unwrap_or_default());
         let load = load.or_default();
         load.samples += 1;
@@ -52,25 +52,28 @@ pub(super) fn limit_callers(reach: &Reach<'_>, broad: &Choice) -> Option<Choice>
     });
     heavy.sort_by(|one, other| other.1.time.total_cmp(&one.1.time));
     let (mut addresses, mut keys): (Vec<_>, Vec<_>) =
-        heavy.into_iter().partition(|it| is_address(it.0));
+        heavy.into_iter().partition(|entry| is_address(entry.0));
     addresses.truncate(MAX_ADDRESSES);
     keys.truncate(1);
-    let time = |group: &[(&str, Load)]| group.iter().map(|it| it.1.time).sum::<f64>();
+    let time = |group: &[(&str, Load)]| group.iter().map(|entry| entry.1.time).sum::<f64>();
     let group = std::cmp::max_by(addresses, keys, |a, b| time(a).total_cmp(&time(b)));
-    let added: f64 = group.iter().map(|(it, load)| load.rate - usual(it)).sum();
+    let added: f64 = group
+        .iter()
+        .map(|(caller, load)| load.rate - usual(caller))
+        .sum();
     // Shoppers come and go, so new addresses alone are no new load.
     let [old, new] = reach.rates(broad);
     let is_cause = !group.is_empty()
         && new - old >= added / 4.0
         && time(&group) >= MIN_SHARE * after.values().map(|load| load.time).sum::<f64>();
-    is_cause.then(|| limit(reach, &Vec::from_iter(group.iter().map(|it| it.0))))
+    is_cause.then(|| limit(reach, &Vec::from_iter(group.iter().map(|entry| entry.0))))
 }
 
 /// Limits an API key, or addresses together, to 1.5 times the usual rate.
 ///
 /// The limit of an address spares API keys, because the shop's backend can share its address with an attacker, as behind a proxy.
 pub(super) fn limit(reach: &Reach<'_>, callers: &[&str]) -> Choice {
-    let scope = match callers.iter().all(|it| is_address(it)) {
+    let scope = match callers.iter().all(|caller| is_address(caller)) {
         true => "keyless",
         false => "key",
     };

@@ -36,8 +36,8 @@ impl Sample<'_> {
         let (scope, name) = target.split_once(':').unwrap_or(("", target));
         let (route, mut tags) = (&*self.span.operation.name, self.span.tags.iter());
         match kind {
-            SuggestionKind::Limit => name.split(',').any(|it| Some(it) == self.caller()),
-            SuggestionKind::Disable => tags.any(|it| it.0 == Tag::Feature && *it.1 == *name),
+            SuggestionKind::Limit => name.split(',').any(|caller| Some(caller) == self.caller()),
+            SuggestionKind::Disable => tags.any(|tag| tag.0 == Tag::Feature && *tag.1 == *name),
             SuggestionKind::Shed if scope == "class" => self.class == name,
             SuggestionKind::Shed => route == name,
             SuggestionKind::Degrade => CACHED_LISTS.contains(&route),
@@ -81,8 +81,8 @@ impl<'a> Reach<'a> {
     /// Returns the requests per second that a mitigation applies to, before and after the onset.
     pub(super) fn rates(&self, choice: &Choice) -> [f64; 2] {
         [&self.before, &self.after].map(|samples| {
-            let included = samples.iter().filter(|it| it.is_in(choice));
-            included.map(|it| it.rate).sum()
+            let included = samples.iter().filter(|sample| sample.is_in(choice));
+            included.map(|sample| sample.rate).sum()
         })
     }
 
@@ -99,7 +99,7 @@ impl<'a> Reach<'a> {
             _ => 1.0,
         };
         let is_aimed = *kind == SuggestionKind::Limit || target.starts_with("route:");
-        let after = (self.after.iter()).filter(|it| !is_aimed || it.class == SALES);
+        let after = (self.after.iter()).filter(|sample| !is_aimed || sample.class == SALES);
         let usual = largest_share(self.before.iter(), choice);
         rejected * usual.max(largest_share(after, choice))
     }
@@ -108,7 +108,7 @@ impl<'a> Reach<'a> {
 fn class_of<'a>(classes: &'a [TrafficClass], route: &str) -> &'a str {
     let class = classes
         .iter()
-        .find(|class| class.routes.iter().any(|it| it == route));
+        .find(|class| class.routes.iter().any(|other| other == route));
     class.map_or("", |class| &class.name)
 }
 

@@ -29,6 +29,6 @@ pub(super) fn matches(pattern: &str, operation: &Operation) -> bool {
     let rest = pattern.strip_prefix(&*operation.service);
     is_name(pattern)
         || rest
-            .and_then(|it| it.strip_prefix(':'))
+            .and_then(|rest| rest.strip_prefix(':'))
             .is_some_and(is_name)
 }

@@ -12,10 +12,14 @@ const MAX_PUBLISHER_DELAY: Micros = 60 * SECOND;
 impl Window {
     /// Adds the wait before a consumer's span. Its id is the complement of the consumer's.
     pub(super) fn add_wait(&mut self, consumer: &Span) {
-        let Some(origin) = consumer.publisher.as_ref().filter(|it| it.span != 0) else {
+        let Some(origin) = consumer
+            .publisher
+            .as_ref()
+            .filter(|publisher| publisher.span != 0)
+        else {
             return;
         };
-        let find = |trace, id| self.traces.spans(trace).iter().find(|it| it.id == id);
+        let find = |trace, id| self.traces.spans(trace).iter().find(|span| span.id == id);
         // Some clients put a span for the receipt between the two.
         let publisher =
             find(origin.trace, origin.span).and_then(|span| match (span.kind, &span.publisher) {

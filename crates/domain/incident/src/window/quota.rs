@@ -34,14 +34,14 @@ impl Quota {
         (first.metric, first.labels, first.instance) = Default::default();
         let pick = |keys: &BTreeSet<SeriesKey>| {
             let sibling = keys.range(&first..).next();
-            let sibling = sibling.filter(|it| it.service == key.service);
+            let sibling = sibling.filter(|sibling| sibling.service == key.service);
             sibling.or(keys.first().filter(|_| !has_half)).cloned()
         };
         let evicted = pick(&self.stale).or_else(|| pick(&self.unknown).filter(|_| is_known));
         first.metric = key.metric.clone();
-        let labels = (all.range(first..).map(|(it, _)| it))
-            .take_while(|it| it.service == key.service && it.metric == key.metric)
-            .filter(|it| it.instance == key.instance);
+        let labels = (all.range(first..).map(|(other, _)| other))
+            .take_while(|other| other.service == key.service && other.metric == key.metric)
+            .filter(|other| other.instance == key.instance);
         if (is_full && evicted.is_none()) || labels.count() >= MAX_LABEL_VALUES {
             return false;
         }
@@ -49,7 +49,9 @@ impl Quota {
             all.remove(&old);
             self.stale.remove(&old);
             self.unknown.remove(&old);
-            self.by_service.entry(old.service).and_modify(|it| *it -= 1);
+            self.by_service
+                .entry(old.service)
+                .and_modify(|count| *count -= 1);
         }
         *self.by_service.entry(key.service.clone()).or_default() += 1;
         self.unknown.extend((!is_known).then(|| key.clone()));

@@ -64,10 +64,15 @@ impl Senders {
         let mut senders: Vec<_> = (self.by_name)
             .range((service.clone(), None)..)
             .take_while(|((other, _), _)| other == service)
-            .map(|(_, it)| (it.newest.max(now - it.delay - SLOT), it.requests))
+            .map(|(_, sender)| {
+                (
+                    sender.newest.max(now - sender.delay - SLOT),
+                    sender.requests,
+                )
+            })
             .collect();
         senders.sort_by_key(|(watermark, _)| *watermark);
-        let mut spare = MAX_MISSING * senders.iter().map(|it| it.1).sum::<f64>();
+        let mut spare = MAX_MISSING * senders.iter().map(|sender| sender.1).sum::<f64>();
         senders.into_iter().find_map(|(watermark, requests)| {
             spare -= requests;
             (spare < 0.0).then_some(watermark)

@@ -117,7 +117,11 @@ impl Traces {
     pub(super) fn add_span(&mut self, key: u128, span: Span) -> Result<(), Defect> {
         let tags: usize = span.tags.iter().map(|(_, value)| 48 + value.len()).sum();
         let names = 16 + span.operation.name.len() + span.operation.service.len();
-        let names = names + span.publisher.as_ref().map_or(0, |it| 64 + it.queue.len());
+        let names = names
+            + span
+                .publisher
+                .as_ref()
+                .map_or(0, |publisher| 64 + publisher.queue.len());
         self.update(
             key,
             span.end(),
@@ -128,10 +132,11 @@ impl Traces {
 
     pub(super) fn add_log(&mut self, line: &LogLine, template: u32) -> Result<(), Defect> {
         let earlier = self.by_id.get(&line.trace).into_iter();
-        let texts = (earlier.flat_map(|it| &it.logs)).filter(|it| it.text.is_some());
+        let texts = (earlier.flat_map(|trace| &trace.logs)).filter(|line| line.text.is_some());
         let has_room = texts.count() < MAX_TEXTS << u8::from(line.is_error);
         let text = has_room.then(|| line.text.clone());
-        let bytes = size_of::<TraceLine>() * 5 / 4 + text.as_ref().map_or(0, |it| 16 + it.len());
+        let bytes =
+            size_of::<TraceLine>() * 5 / 4 + text.as_ref().map_or(0, |text| 16 + text.len());
         let event = TraceLine {
             span: line.span,
             at: line.at,

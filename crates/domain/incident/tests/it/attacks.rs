@@ -60,7 +60,7 @@ impl Traffic<'_> {
 /// Adds ten reservations of one SKU, which make all sales slow.
 fn hot_sku(traffic: &mut Traffic<'_>) {
     if traffic.second >= ONSET {
-        let sales = (traffic.spans.iter_mut()).filter(|it| &*it.operation.name == SALE);
+        let sales = (traffic.spans.iter_mut()).filter(|span| &*span.operation.name == SALE);
         sales.for_each(|sale| sale.duration *= 60);
         for _ in 0..10 {
             let sale = traffic.send(SALE, 300, BACKEND);
@@ -154,7 +154,10 @@ impl Shop {
     }
 
     fn targets(&self) -> Vec<&str> {
-        self.started.iter().map(|it| &*it.target).collect()
+        self.started
+            .iter()
+            .map(|suggestion| &*suggestion.target)
+            .collect()
     }
 
     fn report(&self) -> String {

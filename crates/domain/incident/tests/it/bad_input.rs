@@ -10,7 +10,7 @@ type Edit<'a> = &'a dyn Fn(i64, &mut Batch);
 /// Returns a different word without digits for each number.
 fn word(number: u128) -> String {
     let digits = number.to_string();
-    digits.bytes().map(|it| char::from(it + 49)).collect()
+    digits.bytes().map(|digit| char::from(digit + 49)).collect()
 }
 
 fn small_window() -> Window {
@@ -28,7 +28,11 @@ fn defects_are_reported_and_keep_the_cause() {
             Strength::Unclear,
         ),
         (
-            &|_, batch| batch.spans.retain(|it| it.id != 3 || it.trace % 5 != 0),
+            &|_, batch| {
+                batch
+                    .spans
+                    .retain(|span| span.id != 3 || span.trace % 5 != 0)
+            },
             Strength::Unclear,
         ),
         (
@@ -93,7 +97,9 @@ fn wrong_times_and_endless_names_are_counted_and_do_not_displace_the_own_process
 fn services_with_endless_names_displace_neither_other_services_nor_their_own_routes() {
     let mut window = Window::new(WindowConfig::default());
     for at in 0..END {
-        let mut batch = second(at, |it| it.statement = if at < ONSET { 3 } else { 80 });
+        let mut batch = second(at, |request| {
+            request.statement = if at < ONSET { 3 } else { 80 }
+        });
         // The real routes appear when the window is already full.
         batch.spans.retain(|_| at >= 5);
         batch.spans.extend((0..120).map(|n| {
@@ -150,7 +156,9 @@ fn reports_escape_the_strings_of_telemetry() {
 #[test]
 fn the_html_report_has_units_a_legend_real_log_lines_and_collapsed_steps() {
     let line = |line: &mut LogLine| line.text = "order 4711 took 12 ms".into();
-    let html = report::html(&incident(slow, |_, it| it.logs.iter_mut().for_each(line)));
+    let html = report::html(&incident(slow, |_, batch| {
+        batch.logs.iter_mut().for_each(line)
+    }));
     for part in [
         " ms</text>",
         " req/s</text>",
@@ -218,14 +226,14 @@ fn a_caller_is_not_blamed_with_confidence_if_its_callee_is_cut_off() {
     #[rustfmt::skip]
 let defects: [(Edit<'_>, _); 3] = [
         (&spans(|_| true, |span| span.parent = 0), parent),
-        (&|_, batch| batch.spans.retain(|it| it.id < 3 || it.trace % 5 == 0), callee),
-        (&|at, batch| batch.spans.retain(|it| it.id < 3 || at < ONSET), callee),
+        (&|_, batch| batch.spans.retain(|span| span.id < 3 || span.trace % 5 == 0), callee),
+        (&|at, batch| batch.spans.retain(|span| span.id < 3 || at < ONSET), callee),
     ];
     for (defect, limitation) in defects {
         let incident = incident(slow, defect);
         let text = report::plain(&incident);
         assert!(
-            incident.cause.is_none_or(|it| it.confidence < 0.7),
+            incident.cause.is_none_or(|cause| cause.confidence < 0.7),
             "{text}"
         );
         assert!(incident.limitations.concat().contains(limitation), "{text}");

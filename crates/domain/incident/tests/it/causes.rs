@@ -42,7 +42,8 @@ fn healthy_telemetry_has_no_shift_and_no_cause() {
 
 #[test]
 fn a_shift_of_few_requests_is_detected_with_its_onset() {
-    let fault = |it: &mut Request| it.statement = if it.number % 10 == 0 { 80 } else { 3 };
+    let fault =
+        |request: &mut Request| request.statement = if request.number % 10 == 0 { 80 } else { 3 };
     let window = window(fault, |_, _| {});
     let shifts = Detector::default().shifts(&window, &(0..END * SECOND));
     assert_eq!(shifts[0].incident.start, ONSET * SECOND);
@@ -109,7 +110,9 @@ fn memory_must_keep_growing() {
 #[test]
 fn the_queue_behind_a_slow_statement_is_no_sign_of_a_busy_process() {
     for (code, statement, kind) in [(1, 150, SlowStatement), (80, 150, CpuLoad), (1, 3, CpuLoad)] {
-        let fault = |it: &mut Request| (it.queue, it.code, it.statement) = (900, code, statement);
+        let fault = |request: &mut Request| {
+            (request.queue, request.code, request.statement) = (900, code, statement)
+        };
         let cpu = levels(&[("process.cpu.utilization", 0.1, 0.95)]);
         assert_cause(&incident(fault, cpu), kind, "shop");
     }
@@ -171,7 +174,10 @@ fn an_attribute_of_only_the_slow_requests_is_named() {
                 span.tags = vec![(tag, value.into()), (Tag::Other, "region=eu".into())];
             },
         );
-        let incident = incident(|it| it.code = if it.number < 6 { 200 } else { 1 }, label);
+        let incident = incident(
+            |request| request.code = if request.number < 6 { 200 } else { 1 },
+            label,
+        );
         assert_cause(&incident, kind, "shop");
         assert_contains(&incident.cause.unwrap().subject, slow);
     }
@@ -181,9 +187,19 @@ fn an_attribute_of_only_the_slow_requests_is_named() {
 fn faults_in_two_services_are_two_causes() {
     let late = |span: &Span| span.id == 1 && span.start >= ONSET * SECOND;
     let incident = incident(slow, spans(late, |span| span.duration += 60_000));
-    let causes = Vec::from_iter(incident.causes.iter().map(|it| (it.kind, &*it.service)));
+    let causes = Vec::from_iter(
+        incident
+            .causes
+            .iter()
+            .map(|cause| (cause.kind, &*cause.service)),
+    );
     assert_eq!(causes, [(SlowStatement, "shop"), (SlowCode, "web")]);
-    assert!(incident.causes.iter().all(|it| it.service_confidence > 0.9));
+    assert!(
+        incident
+            .causes
+            .iter()
+            .all(|cause| cause.service_confidence > 0.9)
+    );
 }
 
 #[test]
@@ -329,7 +345,10 @@ fn without_traces_a_resource_needs_a_symptom() {
             levels(&[("process.cpu.utilization", 0.1, 0.7), other])(at, batch);
         };
         let incident = incident(healthy, edit);
-        assert_eq!(incident.cause.map(|it| (it.kind, it.strength)), expected);
+        assert_eq!(
+            incident.cause.map(|cause| (cause.kind, cause.strength)),
+            expected
+        );
         assert_eq!(incident.services[0], "shop");
     }
 }
@@ -404,8 +423,9 @@ fn a_call_to_another_service_is_no_retry() {
 #[test]
 fn a_new_process_during_a_surge_is_no_greedy_client() {
     for (tag, kind) in [(Tag::Other, GreedyClient), (Tag::Resource, TrafficSurge)] {
-        let surge = |it: &mut Request| {
-            (it.statement, it.weight, it.tags) = (80, 5.0, vec![(tag, "name=new".into())]);
+        let surge = |request: &mut Request| {
+            (request.statement, request.weight, request.tags) =
+                (80, 5.0, vec![(tag, "name=new".into())]);
         };
         assert_cause(&incident(surge, |_, _| {}), kind, "shop");
     }

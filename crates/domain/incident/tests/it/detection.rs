@@ -165,11 +165,17 @@ fn rejections_a_restart_and_lost_telemetry_open_no_incident() {
     };
     let is_down = |at, span: &Span| is_shop(span) && is_faulty(at);
     for arrivals in [
-        Arrivals::of_shop(|_, it| it.outcome = Outcome::Rejection, |at, _| Some(at)),
-        Arrivals::of_shop(restart, |at, it| {
-            (at > ONSET + 12 || !is_down(at, it)).then_some(at)
+        Arrivals::of_shop(
+            |_, request| request.outcome = Outcome::Rejection,
+            |at, _| Some(at),
+        ),
+        Arrivals::of_shop(restart, |at, request| {
+            (at > ONSET + 12 || !is_down(at, request)).then_some(at)
         }),
-        Arrivals::of_shop(|_, _| {}, |at, it| (!is_down(at, it)).then_some(at)),
+        Arrivals::of_shop(
+            |_, _| {},
+            |at, request| (!is_down(at, request)).then_some(at),
+        ),
     ] {
         assert_eq!(arrivals.replay(&[]).1, [0; 0]);
     }

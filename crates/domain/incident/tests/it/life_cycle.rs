@@ -105,13 +105,16 @@ impl Server {
     }
 
     fn statuses(&self) -> Vec<IncidentStatus> {
-        self.investigator.incidents().map(|it| it.status).collect()
+        self.investigator
+            .incidents()
+            .map(|incident| incident.status)
+            .collect()
     }
 
     fn tick(&mut self) {
         let now = self.second * SECOND;
         let until = now + 300 * SECOND;
-        self.mitigations.retain(|it| it.until > now);
+        self.mitigations.retain(|mitigation| mitigation.until > now);
         for command in self.investigator.tick(&self.window, now, &self.mitigations) {
             match command {
                 Command::Start(id, _) => self.mitigations.push(ActiveMitigation {
@@ -138,10 +141,13 @@ impl Server {
 
     /// Lists the announcements of all incidents, and the reasons for which their mitigations ended.
     fn announced(&self) -> (Vec<Kind>, Vec<MitigationEnd>) {
-        let events = self.investigator.incidents().flat_map(|it| &it.timeline);
-        let events = Vec::from_iter(events.filter(|it| it.announcement.is_some()));
-        let reasons = events.iter().filter_map(|it| it.end_reason).collect();
-        (events.iter().map(|it| it.kind).collect(), reasons)
+        let events = self
+            .investigator
+            .incidents()
+            .flat_map(|incident| &incident.timeline);
+        let events = Vec::from_iter(events.filter(|event| event.announcement.is_some()));
+        let reasons = events.iter().filter_map(|event| event.end_reason).collect();
+        (events.iter().map(|event| event.kind).collect(), reasons)
     }
 
     fn report(&self) -> String {
@@ -230,7 +236,7 @@ fn a_fault_that_keeps_returning_is_one_incident() {
 fn another_cause_after_a_recovery_is_another_incident() {
     let mut server = Server::with_incident(&[], 0.2, "search");
     assert_eq!(server.run(50, healthy), Some(Recovered));
-    server.run(30, |it| it.code = 200);
+    server.run(30, |request| request.code = 200);
     assert_eq!(server.statuses(), [Recovered, Open]);
 }
 
@@ -240,7 +246,9 @@ fn an_endpoint_that_the_same_cause_reaches_later_joins_the_incident() {
     let mut window = Window::new(WindowConfig::default());
     for at in 0..130 {
         let onset = |request: &Request| if request.number < 20 { 40 } else { 100 };
-        let mut batch = second(at, |it| it.statement += 80 * i64::from(at >= onset(it)));
+        let mut batch = second(at, |request| {
+            request.statement += 80 * i64::from(at >= onset(request))
+        });
         batch.spans.retain(|span| span.id >= 3);
         let late = batch.spans.iter_mut().filter(|span| span.id == 3).skip(20);
         late.for_each(|span| span.operation.name = "GET /cart".into());
@@ -251,7 +259,7 @@ fn an_endpoint_that_the_same_cause_reaches_later_joins_the_incident() {
     }
     assert_eq!(investigator.incidents().count(), 1);
     let timeline = &investigator.incidents().next().unwrap().timeline;
-    let spread = timeline.iter().find(|it| it.kind == Kind::Spread);
+    let spread = timeline.iter().find(|event| event.kind == Kind::Spread);
     assert_contains(&spread.unwrap().text, "GET /cart");
 }
 
@@ -384,7 +392,7 @@ fn an_alert_opens_one_incident_and_only_for_a_change() {
     let mut investigator = investigator(InvestigatorConfig::new("shop"));
     let calm = window(healthy, |_, _| {});
     let slow = window(|request| request.statement = 15, |_, _| {});
-    let quiet = window(healthy, |at, it| it.spans.retain(|_| at < ONSET - 1));
+    let quiet = window(healthy, |at, batch| batch.spans.retain(|_| at < ONSET - 1));
     for (window, service, start, expected) in [
         (&calm, "web", ONSET, NoFinding),
         (&quiet, "web", ONSET, NoFinding),
@@ -408,7 +416,9 @@ fn a_late_alert_finds_the_onset_of_each_kind_of_error() {
         let mut investigator = investigator(InvestigatorConfig::new("shop"));
         let window = window(|request| request.outcome = outcome, |_, _| {});
         investigator.alert(&window, END * SECOND, &alert("web", END));
-        let onsets = investigator.incidents().map(|it| it.onset.as_micros());
+        let onsets = investigator
+            .incidents()
+            .map(|incident| incident.onset.as_micros());
         assert_eq!(Vec::from_iter(onsets), [ONSET * SECOND], "{outcome:?}");
     }
 }
@@ -416,8 +426,9 @@ fn a_late_alert_finds_the_onset_of_each_kind_of_error() {
 #[test]
 fn a_small_fault_from_an_alert_must_end_before_the_recovery() {
     const OUTCOMES: [Outcome; 2] = [Outcome::Success, Outcome::Failure];
-    let slower: fn(&mut Request) = |it| (it.code, it.statement) = (2, 6);
-    let failing = |it: &mut Request| it.outcome = OUTCOMES[usize::from(it.number == 9)];
+    let slower: fn(&mut Request) = |request| (request.code, request.statement) = (2, 6);
+    let failing =
+        |request: &mut Request| request.outcome = OUTCOMES[usize::from(request.number == 9)];
     for fault in [slower, failing] {
         let mut server = Server::new(&[], 0.2, "search");
         assert_eq!(server.run(30, fault), None);
@@ -433,7 +444,7 @@ fn a_stale_sender_neither_undoes_a_mitigation_nor_delays_if_it_is_small() {
         let mut server = Server::with_incident(&[SuggestionKind::Disable], 0.2, "search");
         assert_eq!(server.run(40, reject(4)), Some(Mitigated));
         server.window.advance(server.second * SECOND);
-        let mut stale = second(65, |it| it.weight = weight);
+        let mut stale = second(65, |request| request.weight = weight);
         stale.spans.truncate(3);
         stale.spans[2].id = 9;
         stale.spans[2].tags = vec![(Tag::Instance, "old".into())];
@@ -458,7 +469,7 @@ fn the_recovery_does_not_wait_for_the_series_of_a_replaced_instance() {
         )
     };
     server.window.add((0..66).map(load).collect());
-    assert_eq!(server.run(26, |it| it.code = 200), Some(Open));
+    assert_eq!(server.run(26, |request| request.code = 200), Some(Open));
     assert_contains(&server.report(), "Not passed. CPU utilization in shop");
     assert_eq!(server.run(100, healthy), Some(Recovered));
 }

@@ -74,11 +74,15 @@ fn each_recorded_fault_opens_one_incident() {
             let (investigator, opened) = arrivals.replay(&[]);
             let onset = label["onset"].as_i64();
             let times: Vec<_> = opened.iter().map(|at| at - onset.unwrap_or(0)).collect();
-            let titles: Vec<_> = investigator.incidents().map(|it| &it.title).collect();
+            let titles: Vec<_> = investigator
+                .incidents()
+                .map(|incident| &incident.title)
+                .collect();
             // While the table is locked, a third of the slots has no finished request.
             let in_time = 0..=if name == "table-lock" { 35 } else { 30 } + gateway.max(others);
             assert!(
-                times.len() == onset.iter().len() && times.iter().all(|it| in_time.contains(it)),
+                times.len() == onset.iter().len()
+                    && times.iter().all(|time| in_time.contains(time)),
                 "{name}, {gateway} and {others} s late: {titles:?} after {times:?} s"
             );
         }

@@ -164,7 +164,7 @@ fn assert_found(build: impl Fn(&mut Trace), kind: CauseKind, service: &str) -> I
         live.len(),
         1,
         "{:?}",
-        Vec::from_iter(live.iter().map(|it| &it.title))
+        Vec::from_iter(live.iter().map(|incident| &incident.title))
     );
     assert_cause(&live[0], kind, service);
     file
@@ -289,7 +289,7 @@ fn the_wait_of_a_message_is_a_symptom_through_parents_and_links() {
             "The wait in the queue orders in worker rose",
         );
         let exemplar = incident.exemplar.unwrap();
-        let names = Vec::from_iter(exemplar.spans.iter().map(|it| &it.name));
+        let names = Vec::from_iter(exemplar.spans.iter().map(|span| &span.name));
         assert_eq!(
             names,
             ["worker: wait in the queue orders", "worker: orders process"]

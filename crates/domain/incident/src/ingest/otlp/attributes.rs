@@ -48,7 +48,11 @@ pub(super) fn comparable(attributes: &[KeyValue], tag: Tag) -> impl Iterator<Ite
 }
 
 pub(super) fn value<'a>(attributes: &'a [KeyValue], key: &str) -> Option<&'a AnyValue> {
-    attributes.iter().find(|it| it.key == key)?.value.as_ref()
+    attributes
+        .iter()
+        .find(|attribute| attribute.key == key)?
+        .value
+        .as_ref()
 }
 
 pub(super) fn text<'a>(attributes: &'a [KeyValue], key: &str) -> Option<&'a str> {

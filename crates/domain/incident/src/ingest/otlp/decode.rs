@@ -188,11 +188,16 @@ impl Process {
         // The two kinds of histograms have different types with the same fields.
         macro_rules! add_means {
             ($histogram:expr) => {
-                if let Some(it) = &$histogram {
-                    for point in &it.data_points {
+                if let Some(histogram) = &$histogram {
+                    for point in &histogram.data_points {
                         let times = (point.start_time_unix_nano, point.time_unix_nano);
                         let value = Value::Mean(point.sum, point.count as f64);
-                        add(&point.attributes, times, it.aggregation_temporality, value);
+                        add(
+                            &point.attributes,
+                            times,
+                            histogram.aggregation_temporality,
+                            value,
+                        );
                     }
                 }
             };
@@ -250,11 +255,11 @@ fn is_blocking_read(span: &messages::Span) -> bool {
         "db.statement",
         "db.query.text",
     ]);
-    let verb = command.and_then(|it| it.split(' ').next());
+    let verb = command.and_then(|command| command.split(' ').next());
     let is_read = |word: &str| match span.kind {
         KIND_SERVER => false,
         KIND_CONSUMER if word == "receive" => true,
-        _ => (BLOCKING_READS.iter()).any(|it| it.eq_ignore_ascii_case(word)),
+        _ => (BLOCKING_READS.iter()).any(|command| command.eq_ignore_ascii_case(word)),
     };
     span.name.split([' ', '.', '-']).chain(verb).any(is_read)
 }
@@ -285,8 +290,8 @@ fn error_status(attributes: &[KeyValue]) -> Option<String> {
 }
 
 fn outcome(span: &messages::Span, kind: SpanKind, status: Option<&str>) -> Outcome {
-    let is_error = (span.status.as_ref()).is_some_and(|it| it.code == STATUS_ERROR);
-    let has_exception = (span.events.iter()).any(|it| exception(&it.attributes).is_some());
+    let is_error = (span.status.as_ref()).is_some_and(|status| status.code == STATUS_ERROR);
+    let has_exception = (span.events.iter()).any(|event| exception(&event.attributes).is_some());
     let grpc_status = value(&span.attributes, "rpc.grpc.status_code").and_then(scalar);
     match status {
         _ if text(&span.attributes, REJECTED).is_some() => Outcome::Rejection,
@@ -304,8 +309,8 @@ fn outcome(span: &messages::Span, kind: SpanKind, status: Option<&str>) -> Outco
 
 /// Returns the type and the message of an exception. Its stack trace is not kept.
 fn exception(attributes: &[KeyValue]) -> Option<String> {
-    let get = |key| text(attributes, key).filter(|it| !it.is_empty());
-    let kind = get("exception.type").filter(|it| it.parse::<i64>().is_err());
+    let get = |key| text(attributes, key).filter(|value| !value.is_empty());
+    let kind = get("exception.type").filter(|kind| kind.parse::<i64>().is_err());
     match (kind, get(Tag::Message.attribute())) {
         (Some(kind), Some(message)) if !message.starts_with(kind) => {
             Some(format!("{kind}: {message}"))
@@ -315,12 +320,12 @@ fn exception(attributes: &[KeyValue]) -> Option<String> {
 }
 
 fn error_message(span: &messages::Span) -> Option<Name> {
-    let status = span.status.as_ref().map_or("", |it| &it.message);
-    let events = span.events.iter().rev().map(|it| &it.attributes);
+    let status = span.status.as_ref().map_or("", |status| &status.message);
+    let events = span.events.iter().rev().map(|event| &event.attributes);
     let exception = events
         .chain([&span.attributes])
-        .find_map(|it| exception(it));
-    let kind = text(&span.attributes, "error.type").filter(|it| it.parse::<u16>().is_err());
+        .find_map(|attributes| exception(attributes));
+    let kind = text(&span.attributes, "error.type").filter(|kind| kind.parse::<u16>().is_err());
     let message = with_exception(status, exception).or(kind.map(str::to_owned));
     Some(without_secrets(&message?))
 }
@@ -329,7 +334,7 @@ fn log_text(record: &LogRecord) -> Name {
     let body = record
         .body
         .as_ref()
-        .and_then(|it| it.string_value.as_deref());
+        .and_then(|body| body.string_value.as_deref());
     let text = with_exception(body.unwrap_or_default(), exception(&record.attributes));
     text.unwrap_or_default().into()
 }
@@ -377,7 +382,7 @@ fn labels(attributes: &[KeyValue]) -> Name {
     attributes.sort_by_key(|attribute| &attribute.key);
     let values = attributes
         .iter()
-        .filter_map(|it| scalar(it.value.as_ref()?));
+        .filter_map(|attribute| scalar(attribute.value.as_ref()?));
     Vec::from_iter(values).join(",").into()
 }
 

@@ -103,12 +103,15 @@ impl Span {
         };
         let has_failed = tag("error").is_some_and(|error| error == true || error == "true")
             || tag("otel.status_code").is_some_and(|code| code == "ERROR");
-        let references = self.references.iter().filter(|it| it.trace == self.trace);
-        let parent = references.min_by_key(|it| it.kind != "CHILD_OF");
-        let links = (self.references.iter()).filter(|it| it.kind != "CHILD_OF");
-        let links = links.map(|it| Link {
-            trace_id: id(&it.trace, 16),
-            span_id: id(&it.span, 8),
+        let references = self
+            .references
+            .iter()
+            .filter(|reference| reference.trace == self.trace);
+        let parent = references.min_by_key(|reference| reference.kind != "CHILD_OF");
+        let links = (self.references.iter()).filter(|reference| reference.kind != "CHILD_OF");
+        let links = links.map(|reference| Link {
+            trace_id: id(&reference.trace, 16),
+            span_id: id(&reference.span, 8),
         });
         let message = tag("otel.status_description").and_then(Value::as_str);
         let events = self.logs.into_iter().map(|log| Event {
@@ -118,7 +121,9 @@ impl Span {
         messages::Span {
             trace_id: id(&self.trace, 16),
             span_id: id(&self.id, 8),
-            parent_span_id: parent.map(|it| id(&it.span, 8)).unwrap_or_default(),
+            parent_span_id: parent
+                .map(|reference| id(&reference.span, 8))
+                .unwrap_or_default(),
             name: self.operation_name,
             kind,
             start_time_unix_nano: self.start_time.saturating_mul(1_000),

@@ -73,7 +73,7 @@ impl Scope<'_> {
             Expression::Rate(counter) => rate(counter, ""),
             Expression::Mean(histogram) => {
                 let [sum, count] =
-                    ["sum", "count"].map(|it| rate(&format!("{histogram}_{it}"), ""));
+                    ["sum", "count"].map(|suffix| rate(&format!("{histogram}_{suffix}"), ""));
                 format!("{sum} / {count}")
             }
             Expression::Share(counter, part) => share(rate(counter, part), rate(counter, "")),

@@ -63,7 +63,7 @@ impl Case {
         }
         let usual = window.latency(operation, &shift.baseline).p95();
         let endpoint = window.endpoints.get(operation);
-        let min_shift = endpoint.map_or(0.0, |it| detector.min_shift_of(it));
+        let min_shift = endpoint.map_or(0.0, |endpoint| detector.min_shift_of(endpoint));
         let limits = Limits::new(
             window,
             shift,
@@ -78,7 +78,7 @@ impl Case {
     pub(in crate::investigator) fn is_continued_by(&self, new: &Self) -> bool {
         let [cause, new_cause] = [self, new].map(|case| {
             let cause = case.incident.cause.as_ref();
-            cause.map(|it| (it.kind, &it.service, &it.subject))
+            cause.map(|cause| (cause.kind, &cause.service, &cause.subject))
         });
         if self.is_open() {
             return self.covers(&new.endpoint)

@@ -51,18 +51,22 @@ fn effect(suggestion: &Suggestion) -> String {
 impl Case {
     fn own_mitigation(&self) -> Option<&ActiveMitigation> {
         let id = Some(self.incident.id);
-        self.mitigations.iter().find(|it| it.incident == id)
+        self.mitigations
+            .iter()
+            .find(|mitigation| mitigation.incident == id)
     }
 
     /// Records the starts and ends of mitigations since the onset, and announces those of its own.
     pub(super) fn follow(&mut self, all: &[ActiveMitigation], now: Micros) {
         let (id, mut active) = (Some(self.incident.id), all.to_vec());
-        active.retain(|it| it.incident == id || it.since >= self.question.incident.start);
+        active.retain(|mitigation| {
+            mitigation.incident == id || mitigation.since >= self.question.incident.start
+        });
         let known = std::mem::replace(&mut self.mitigations, active.clone());
-        let has_failed = (self.trial.as_ref()).is_some_and(|it| it.has_passed == Some(false));
+        let has_failed = (self.trial.as_ref()).is_some_and(|trial| trial.has_passed == Some(false));
         for ended in known
             .iter()
-            .filter(|old| !active.iter().any(|it| it.is(old)))
+            .filter(|old| !active.iter().any(|mitigation| mitigation.is(old)))
         {
             // Mitigations expire by another clock, which is coarse.
             let reason = (ended.incident == id).then_some(match ended.until <= now + SECOND {
@@ -79,14 +83,16 @@ impl Case {
         }
         for started in active
             .iter()
-            .filter(|new| !known.iter().any(|it| it.is(new)))
+            .filter(|new| !known.iter().any(|mitigation| mitigation.is(new)))
         {
             let text = format!("The mitigation {} started.", started.name);
             let mut event = IncidentEvent::new(started.since, Kind::MitigationStarted, text);
             event.mitigation = Some(started.name.clone());
             if started.incident == id {
                 let effect = self.incident.suggestion.as_ref().map(effect);
-                event.text.extend(effect.map(|it| format!(" It {it}.")));
+                event
+                    .text
+                    .extend(effect.map(|effect| format!(" It {effect}.")));
                 self.incident.announce(event);
             } else {
                 self.incident.record(event);
@@ -98,7 +104,10 @@ impl Case {
     /// Ends an automatic mitigation that has reduced neither the p95 nor the backlog.
     pub(super) fn judge_trial(&mut self, health: &Health, now: Micros) -> Option<Command> {
         let is_over = now - self.changed? >= TRIAL && self.is_settled(self.counted);
-        let trial = self.trial.as_mut().filter(|it| it.has_passed.is_none())?;
+        let trial = self
+            .trial
+            .as_mut()
+            .filter(|trial| trial.has_passed.is_none())?;
         if !is_over {
             (trial.p95, trial.backlog) =
                 (trial.p95.max(health.p95), trial.backlog.max(health.backlog));
@@ -127,7 +136,7 @@ impl Case {
         let helps = match &self.trial {
             Some(trial) => trial
                 .has_passed
-                .is_none_or(|it| it && trial.shows_effect(health)),
+                .is_none_or(|has_passed| has_passed && trial.shows_effect(health)),
             None => health.symptom.is_none(),
         };
         let duration = now - own.since + Micros::from(config.ttl_seconds) * SECOND;
@@ -141,7 +150,7 @@ impl Case {
         health: &Health,
         delay: &Period,
     ) -> Option<Command> {
-        let is_allowed = |it: &&Suggestion| config.auto.contains(&it.kind);
+        let is_allowed = |suggestion: &&Suggestion| config.auto.contains(&suggestion.kind);
         let suggestion = self.incident.suggestion.as_ref().filter(is_allowed)?;
         let is_needed = self.is_open()
             && health.symptom.is_some()
