@@ -71,7 +71,7 @@ pub(super) async fn a_rejected_report_does_not_affect_others(subject: Subject) {
     let (faulty, remote, fences) = claimed(&subject).await;
     faulty.faults.reject(fences[7].job);
     let results = remote
-        .complete(fences.iter().map(|it| (*it).into()).collect())
+        .complete(fences.iter().map(|fence| (*fence).into()).collect())
         .await;
     for (fence, result) in fences.iter().zip(results) {
         let is_rejected = matches!(result, Err(JobsError::Store(StoreError::Database(_))));
@@ -106,7 +106,7 @@ async fn locked_jobs_delay_no_other_results_on_postgres() {
     let other = enqueue(&subject, "free").await;
     becomes(&subject, other, State::Completed).await;
     // Each locked job of a remote worker would otherwise wait for the timeout of its lock.
-    let complete = || remote.complete(fences[1..].iter().map(|it| (*it).into()).collect());
+    let complete = || remote.complete(fences[1..].iter().map(|fence| (*fence).into()).collect());
     let fail = remote.fail(fences[0], AttemptEnd::GivenBack);
     let both = tokio::time::timeout(LONG, async { tokio::join!(complete(), fail) });
     let (results, failed) = both.await.unwrap();
