@@ -254,7 +254,7 @@ impl Registry {
         let _one_at_a_time = self.0.reloading.lock().await;
         let (mut limits, mut placements) = (Vec::new(), Vec::new());
         let stored = self.list().await?.into_iter();
-        for stored in stored.filter(|it| !self.is_fixed(it.limit.name())) {
+        for stored in stored.filter(|stored| !self.is_fixed(stored.limit.name())) {
             let mut limit = stored.limit;
             if let Some(placement) = stored.placement {
                 placements.push((limit.name().clone(), placement));
@@ -270,9 +270,16 @@ impl Registry {
             .map(|limit| (limit.clone(), self.0.started));
         limits.extend(fixed);
         let mut limits = history::attach(&self.0.store, limits).await?;
-        for limit in limits.iter_mut().filter(|it| !self.is_fixed(it.name())) {
+        for limit in limits
+            .iter_mut()
+            .filter(|limit| !self.is_fixed(limit.name()))
+        {
             // No store has to find the buckets of a deleted limit. They are never used again, and expire when they are full.
-            let created_us = limit.origin().history.as_ref().map(|it| it.created_us);
+            let created_us = limit
+                .origin()
+                .history
+                .as_ref()
+                .map(|history| history.created_us);
             *limit = limit.clone().with_own_buckets(created_us.unwrap_or(0));
         }
         let overrides = overrides::apply(&limits, self.overrides().await?);

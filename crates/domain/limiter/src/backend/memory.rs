@@ -158,7 +158,11 @@ impl Lender for Memory {
         let check = request.check()?;
         let mut shard = self.lock(self.shard_of(&check));
         let now_us = self.now_us();
-        for settled in request.settled.iter().filter(|it| it.epoch == self.epoch) {
+        for settled in request
+            .settled
+            .iter()
+            .filter(|settled| settled.epoch == self.epoch)
+        {
             shard.settle(&check, now_us, settled);
         }
         let loan = LeaseRecord {
@@ -187,7 +191,7 @@ impl Lender for Memory {
         let check = Check::new(limit, key, 0)?;
         let mut shard = self.lock(self.shard_of(&check));
         let now_us = self.now_us();
-        for settled in settled.iter().filter(|it| it.epoch == self.epoch) {
+        for settled in settled.iter().filter(|settled| settled.epoch == self.epoch) {
             shard.settle(&check, now_us, settled);
         }
         Ok(())

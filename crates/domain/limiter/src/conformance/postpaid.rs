@@ -79,7 +79,8 @@ pub(super) async fn a_cost_with_an_id_is_applied_once(subject: Subject) {
         return assert_eq!(refused, Err(LimiterError::IdsUnsupported));
     }
     for (id, remaining) in [("first", 7), ("second", 4), ("first", 4)] {
-        let attempts = [&subject.backend, &subject.other].map(|it| it.charge(costing(3, id)));
+        let attempts =
+            [&subject.backend, &subject.other].map(|backend| backend.charge(costing(3, id)));
         for charged in futures_util::future::join_all(attempts).await {
             assert_eq!(charged.expect("a result").remaining, remaining, "{id}");
         }

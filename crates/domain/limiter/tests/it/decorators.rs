@@ -182,7 +182,11 @@ async fn a_limit_in_shadow_mode_never_denies_and_does_not_affect_other_limits() 
     let both = [&silent, &strict].map(|limit| Check::new(limit, "key", 1).unwrap());
     for left in [2, 1, 0] {
         let decisions = shadow.check(&both).await.unwrap();
-        assert!(decisions.iter().all(|it| it.allowed && !it.is_violated()));
+        assert!(
+            decisions
+                .iter()
+                .all(|decision| decision.allowed && !decision.is_violated())
+        );
         assert_eq!(decisions[1].remaining, left);
     }
     let decisions = shadow.check(&both).await.unwrap();

@@ -100,7 +100,14 @@ async fn a_limit_is_read_as_it_was_stored(url: &str) {
     let listed: Vec<_> = listed.into_iter().map(|stored| stored.limit).collect();
     assert_eq!(listed, all);
     let held = registry.limiter().limits();
-    let settings = |it: &Limit| (it.shape(), it.fallback(), it.is_shadow(), it.parts());
+    let settings = |limit: &Limit| {
+        (
+            limit.shape(),
+            limit.fallback(),
+            limit.is_shadow(),
+            limit.parts(),
+        )
+    };
     let is_same =
         |(a, b): (&Arc<Limit>, _)| a.name() == Limit::name(b) && settings(a) == settings(b);
     let is_current = held.len() == all.len() && held.iter().zip(&all).all(is_same);

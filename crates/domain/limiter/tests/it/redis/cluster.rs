@@ -112,7 +112,10 @@ async fn keys_with_different_hash_tags_are_all_or_nothing(cluster: &Arc<RedisClu
     let one = |key| Check::new(&limit, key, 1).expect("a check");
     let all: Vec<_> = keys.iter().map(String::as_str).map(one).collect();
     let decisions = backend.check(&all).await.expect("a result");
-    assert!(decisions.iter().all(|it| !it.allowed), "{decisions:?}");
+    assert!(
+        decisions.iter().all(|decision| !decision.allowed),
+        "{decisions:?}"
+    );
     for (n, key) in keys.iter().enumerate() {
         let expected = if n == 5 { 0 } else { 5 };
         assert_eq!(left(backend, &limit, key).await, expected, "{key}");
