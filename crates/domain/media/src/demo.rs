@@ -79,7 +79,10 @@ pub fn product_image(seed: u64) -> Result<Vec<u8>, MediaError> {
 fn draw(svg: &str, current: [u8; 3], pixels: &mut [u8]) -> Option<()> {
     let document = Document::parse(svg).ok()?;
     let elements = document.root_element().children();
-    for path in elements.clone().filter(|it| it.has_tag_name("path")) {
+    for path in elements
+        .clone()
+        .filter(|element| element.has_tag_name("path"))
+    {
         let color = match path.attribute("fill").or(path.attribute("stroke"))? {
             "currentColor" => current,
             hex => *u32::from_str_radix(hex.strip_prefix('#')?, 16)
@@ -91,7 +94,9 @@ fn draw(svg: &str, current: [u8; 3], pixels: &mut [u8]) -> Option<()> {
         let clip = match path.attribute("clip-path") {
             Some(url) => {
                 let id = url.strip_prefix("url(#")?.strip_suffix(')');
-                let clip = elements.clone().find(|it| it.attribute("id") == id)?;
+                let clip = elements
+                    .clone()
+                    .find(|element| element.attribute("id") == id)?;
                 Some(Coverage::of(clip.first_element_child()?)?)
             }
             None => None,

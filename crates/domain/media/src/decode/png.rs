@@ -36,7 +36,11 @@ pub(super) fn decode(
             "its headers contradict each other",
         ));
     }
-    let profile = reader.info().icc_profile.as_ref().map(|it| it.to_vec());
+    let profile = reader
+        .info()
+        .icc_profile
+        .as_ref()
+        .map(|profile| profile.to_vec());
     let mut downscaler = Downscaler::new(probed.stored(), divisor, channels);
     if probed.progressive {
         let mut pixels = vec![0; probed.stored().pixels() as usize * channels.count()];

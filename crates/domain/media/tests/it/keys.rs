@@ -94,7 +94,7 @@ fn the_rendered_sizes_match_the_planned_sizes() {
     for (width, height) in [(1600, 1200), (900, 1300), (600, 20), (199, 401)] {
         let planned = recipe().renditions(Size { width, height }, Encoding::Jpeg);
         let rendered = renditions(&jpeg(width, height), Encoding::Jpeg);
-        let rendered: Vec<Rendition> = rendered.iter().map(|it| it.rendition).collect();
+        let rendered: Vec<Rendition> = rendered.iter().map(|rendered| rendered.rendition).collect();
         assert_eq!(rendered, planned);
     }
 }

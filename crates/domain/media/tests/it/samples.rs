@@ -41,7 +41,9 @@ pub(crate) fn jpeg(width: u32, height: u32) -> Vec<u8> {
 
 pub(crate) fn progressive_jpeg(width: u32, height: u32) -> Vec<u8> {
     let pixels = scene(width, height);
-    jpeg_with(&pixels, width, height, |it| it.set_progressive(true))
+    jpeg_with(&pixels, width, height, |encoder| {
+        encoder.set_progressive(true)
+    })
 }
 
 /// Returns a progressive square JPEG whose scans have no data. Each scan has its number of components, and its first and last coefficient.
@@ -388,7 +390,10 @@ impl DecodedImage {
 
     /// Returns the mean difference from the scene, 0 to 255. Opacity is ignored.
     pub(crate) fn distance_from_scene(&self) -> f64 {
-        let colors = self.pixels.chunks(self.channels).flat_map(|it| &it[..3]);
+        let colors = self
+            .pixels
+            .chunks(self.channels)
+            .flat_map(|pixel| &pixel[..3]);
         let colors: Vec<u8> = colors.copied().collect();
         distance(&colors, &scene(self.width, self.height))
     }
@@ -429,7 +434,10 @@ pub(crate) fn widest(image: &[u8]) -> DecodedImage {
 
 /// Asserts that no rendition of an image contains one of the marks.
 pub(crate) fn assert_removed(image: &[u8], marks: &[&[u8]]) {
-    for rendered in Encoding::ALL.iter().flat_map(|it| renditions(image, *it)) {
+    for rendered in Encoding::ALL
+        .iter()
+        .flat_map(|encoding| renditions(image, *encoding))
+    {
         for mark in marks {
             assert_eq!(find(&rendered.bytes, mark), None, "{mark:?}");
         }
@@ -451,7 +459,7 @@ pub(crate) fn probed(image: &[u8]) -> ImageInfo {
 pub(crate) fn assert_near(actual: &[u8], expected: &[u8], tolerance: u8) {
     let mut differences = actual.iter().zip(expected).map(|(a, b)| a.abs_diff(*b));
     assert!(
-        differences.all(|it| it <= tolerance),
+        differences.all(|difference| difference <= tolerance),
         "{actual:?} is not {expected:?}"
     );
 }
