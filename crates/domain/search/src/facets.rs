@@ -67,7 +67,10 @@ pub(crate) fn facets(
             Some(docs) => count(index, &docs).remove(&*attribute),
             None => counts.remove(&*attribute),
         };
-        if values.is_none() && !attribute.is_empty() && query.facets.iter().any(|it| it == name) {
+        if values.is_none()
+            && !attribute.is_empty()
+            && query.facets.iter().any(|facet| facet == name)
+        {
             let docs = index.with_prefix(FIELDS.tags, &Tag::value(name, ""))?;
             if name.contains(':') || docs.is_disjoint(&selection.visible) {
                 let reason = format!("unknown facet `{name}`: no product has this attribute");
@@ -90,10 +93,10 @@ fn names<'a>(query: &'a Query, counts: &Counts<'a>, total: usize) -> Vec<&'a str
                 .filter(|(name, _)| !["", CATEGORY].contains(name));
             let mut common: Vec<_> = attributes
                 .filter_map(|(_, values)| {
-                    let groups = values.values().map(|it| it.groups).sum();
+                    let groups = values.values().map(|tally| tally.groups).sum();
                     let names = values
                         .values()
-                        .map(|it| (Reverse(it.groups), it.spelling().0));
+                        .map(|tally| (Reverse(tally.groups), tally.spelling().0));
                     Some((Reverse(total.min(groups)), values.len(), names.min()?.1))
                 })
                 .collect();
@@ -120,16 +123,16 @@ fn facet(query: &Query, name: &str, counts: &HashMap<&str, Tally<'_>>) -> Facet 
     let filters = query
         .attributes
         .iter()
-        .filter(|(it, _)| fold_value(it) == fold_value(name));
+        .filter(|(attribute, _)| fold_value(attribute) == fold_value(name));
     let selected: BTreeMap<String, &str> = match name {
         CATEGORY => query
             .category
             .iter()
-            .map(|it| (it.clone(), &**it))
+            .map(|category| (category.clone(), &**category))
             .collect(),
         _ => filters
             .flat_map(|(_, values)| values)
-            .map(|it| (fold_value(it), &**it))
+            .map(|value| (fold_value(value), &**value))
             .collect(),
     };
     let counted = counts.iter().map(|(key, tally)| {
@@ -167,7 +170,11 @@ fn facet(query: &Query, name: &str, counts: &HashMap<&str, Tally<'_>>) -> Facet 
 
 /// Sorts the values if most of them are sizes or numbers. The others, such as `One size`, follow in their present order.
 fn in_natural_order(values: Vec<FacetValue>) -> Vec<FacetValue> {
-    let mut keyed = Vec::from_iter(values.into_iter().map(|it| (NaturalKey::of(&it.value), it)));
+    let mut keyed = Vec::from_iter(
+        values
+            .into_iter()
+            .map(|value| (NaturalKey::of(&value.value), value)),
+    );
     if 2 * keyed.iter().filter(|(key, _)| key.is_some()).count() > keyed.len() {
         keyed.sort_by(|(a, _), (b, _)| {
             (a.is_none(), a)

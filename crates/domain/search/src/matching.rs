@@ -90,7 +90,10 @@ impl Word {
 
     fn tier(&self, doc: usize) -> Option<usize> {
         // Counting is faster than searching, because it has no branch that the CPU could mispredict.
-        let lacking = self.tiers.iter().map(|it| usize::from(!it.contains(doc)));
+        let lacking = self
+            .tiers
+            .iter()
+            .map(|tier| usize::from(!tier.contains(doc)));
         Some(lacking.sum()).filter(|tier| *tier < TIERS)
     }
 }
@@ -208,8 +211,8 @@ impl Matches {
             rest.difference_with(&same);
             choices.push((self.coverage(doc, &rarities), dropped, same));
             // Only ties are kept, so that there are few sets.
-            let best = choices.iter().map(|it| it.0).max();
-            choices.retain(|it| Some(it.0) == best);
+            let best = choices.iter().map(|choice| choice.0).max();
+            choices.retain(|choice| Some(choice.0) == best);
         }
         let best_quality = |docs: &Docs| index.docs(docs).map(|doc| self.quality(doc)).max();
         let best = match &choices[..] {

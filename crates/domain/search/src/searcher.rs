@@ -251,7 +251,7 @@ impl Snapshot {
         let after = query
             .after
             .as_ref()
-            .map(|it| it.last.with_name(it.last.name.as_str()));
+            .map(|cursor| cursor.last.with_name(cursor.last.name.as_str()));
         let wanted = query.offset + query.limit + 1;
         let (mut page, mut worst) = (Vec::new(), None);
         let mut docs = self

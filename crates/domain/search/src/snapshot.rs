@@ -149,7 +149,7 @@ impl Snapshot {
         for reader in searcher.segment_readers() {
             let mut known = self.segments.iter();
             let (columns, postings) =
-                match known.find(|it| it.reader.segment_id() == reader.segment_id()) {
+                match known.find(|segment| segment.reader.segment_id() == reader.segment_id()) {
                     Some(segment) => (Arc::clone(&segment.columns), Arc::clone(&segment.postings)),
                     None => (
                         Arc::new(Columns::read(reader, &self.parents)?),
@@ -167,8 +167,10 @@ impl Snapshot {
         }
         (self.segments, self.searcher) = (segments.into(), Some(searcher));
         let mut deleted = self.none();
-        for Segment { base, reader, .. } in
-            self.segments.iter().filter(|it| it.reader.has_deletes())
+        for Segment { base, reader, .. } in self
+            .segments
+            .iter()
+            .filter(|segment| segment.reader.has_deletes())
         {
             let docs = (0..reader.max_doc()).filter(|doc| reader.is_deleted(*doc));
             deleted.extend(docs.map(|doc| base + doc as usize));
@@ -220,7 +222,8 @@ impl Snapshot {
 
     /// Finds the documents in a category or below it, including deleted ones.
     pub(crate) fn in_category(&self, category: &str) -> Result<Docs, SearchError> {
-        let is_below = |name: &&String| ancestors(&self.parents, name).any(|it| it == category);
+        let is_below =
+            |name: &&String| ancestors(&self.parents, name).any(|ancestor| ancestor == category);
         let below = self.parents.keys().filter(is_below).map(String::as_str);
         let names = below.chain([category]).map(|name| Tag::value("", name));
         self.with_any(FIELDS.tags, &names.collect::<Vec<_>>())
@@ -287,7 +290,7 @@ impl Snapshot {
         let ends = self
             .segments
             .iter()
-            .flat_map(|it| it.columns.group_ends.as_slice());
+            .flat_map(|segment| segment.columns.group_ends.as_slice());
         for (docs, ends) in docs.as_slice().iter().zip(ends) {
             let sum;
             (sum, carry) = (docs & !ends).carrying_add(!ends, carry);
@@ -300,7 +303,7 @@ impl Snapshot {
     pub fn items(&self, ids: &[Uuid]) -> Result<Vec<String>, SearchError> {
         let terms: Vec<_> = ids.iter().map(|id| Tag::Id.text(&id_text(*id))).collect();
         let docs = self.with_any(FIELDS.tags, &terms)?;
-        let is_alive = |doc: &Doc<'_>| self.statuses.values().any(|it| it.contains(doc.number));
+        let is_alive = |doc: &Doc<'_>| self.statuses.values().any(|docs| docs.contains(doc.number));
         self.docs(&docs)
             .filter(is_alive)
             .map(|doc| self.item(doc))
@@ -308,12 +311,15 @@ impl Snapshot {
     }
 
     pub(crate) fn item(&self, doc: Doc<'_>) -> Result<String, SearchError> {
-        let segment = self.segments.partition_point(|it| it.base <= doc.number) - 1;
+        let segment = self
+            .segments
+            .partition_point(|segment| segment.base <= doc.number)
+            - 1;
         let address = DocAddress::new(segment as u32, (doc.number - doc.segment.base) as u32);
         let stored = self
             .searcher
             .as_ref()
-            .map(|it| it.doc::<TantivyDocument>(address));
+            .map(|searcher| searcher.doc::<TantivyDocument>(address));
         let stored = stored.transpose()?.unwrap_or_default();
         let item = stored.get_first(FIELDS.item).and_then(|item| item.as_str());
         Ok(item.unwrap_or_default().to_owned())
@@ -407,7 +413,7 @@ impl Columns {
                     .row_values
                     .extend(implied.get(&value).into_iter().flatten());
             }
-            let name_key = name_keys.as_ref().and_then(|it| it.ords().first(doc));
+            let name_key = name_keys.as_ref().and_then(|keys| keys.ords().first(doc));
             columns.rows.push(Row {
                 id: u128::from(id_high) << 64 | u128::from(id_low),
                 sku,

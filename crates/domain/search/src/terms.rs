@@ -175,7 +175,7 @@ impl Collector {
         let is_capital = |word: &Word| {
             word.written
                 .as_ref()
-                .is_some_and(|it| it.starts_with(char::is_uppercase))
+                .is_some_and(|written| written.starts_with(char::is_uppercase))
         };
         let marks_nouns = self.language == Language::GERMAN && words.iter().any(is_capital);
         for word in words.iter().filter(|word| !marks_nouns || is_capital(word)) {
@@ -215,7 +215,10 @@ fn ending(end: &str) -> Option<String> {
 
 /// Stems a word before it is folded, because the rules of Snowball know `kitapları` but not `kitaplari`.
 fn written_stem(language: Language, word: &Word) -> Option<String> {
-    let written = word.written.as_ref().filter(|it| !it.is_ascii())?;
+    let written = word
+        .written
+        .as_ref()
+        .filter(|written| !written.is_ascii())?;
     Some(fold(&language.snowball(&written.to_lowercase())?))
 }
 

@@ -67,8 +67,8 @@ impl Language {
     pub fn new(code: &str) -> Option<Self> {
         Self::CODES
             .iter()
-            .find(|it| **it == code)
-            .map(|it| Self(it))
+            .find(|known| **known == code)
+            .map(|known| Self(known))
     }
 
     /// Returns its code.
@@ -178,7 +178,7 @@ mod tests {
 
     #[test]
     fn each_language_has_a_stemmer() {
-        for code in Language::CODES.iter().filter(|it| **it != "none") {
+        for code in Language::CODES.iter().filter(|code| **code != "none") {
             assert!(Stemmer::try_from_name(code).is_ok(), "{code}");
         }
     }

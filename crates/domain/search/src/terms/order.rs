@@ -25,7 +25,7 @@ pub(crate) enum NaturalKey {
 impl NaturalKey {
     /// Returns `None` for a value that is neither a size nor a number.
     pub(crate) fn of(value: &str) -> Option<Self> {
-        if let Some(number) = value.parse().ok().filter(|it: &f64| it.is_finite()) {
+        if let Some(number) = value.parse().ok().filter(|number: &f64| number.is_finite()) {
             return Some(Self::Numbers(String::new(), "", vec![number]));
         }
         let sizes = value.split('/').map(size).collect::<Option<_>>();
@@ -39,7 +39,11 @@ fn size(text: &str) -> Option<i32> {
         .to_lowercase()
         .replace([' ', '-'], "")
         .replace("extra", "x");
-    let without = |endings: [&str; 2]| endings.iter().find_map(|it| letters.strip_suffix(it));
+    let without = |endings: [&str; 2]| {
+        endings
+            .iter()
+            .find_map(|ending| letters.strip_suffix(ending))
+    };
     let (sign, extra) = match &*letters {
         "m" | "medium" => return Some(0),
         _ => without(["small", "s"])
@@ -64,7 +68,7 @@ fn quantity(words: &[Word]) -> Option<NaturalKey> {
     let unit = runs[start..]
         .iter()
         .find(|run| !numbers::is_number(run) && **run != "x");
-    let unit = unit.map(|it| units::unit(it).unwrap_or(it));
+    let unit = unit.map(|name| units::unit(name).unwrap_or(name));
     let scaled = SCALES.iter().find_map(|scale| {
         let (_, size) = scale.iter().find(|(name, _)| Some(*name) == unit)?;
         Some((scale[0].0, *size))
@@ -94,7 +98,11 @@ mod tests {
             "EU 9|EU 42|US 8",
             "9x12|30x30|30 x 32|32x30",
         ] {
-            let keys = Vec::from_iter(values.split('|').map(|it| NaturalKey::of(it).unwrap()));
+            let keys = Vec::from_iter(
+                values
+                    .split('|')
+                    .map(|value| NaturalKey::of(value).unwrap()),
+            );
             assert!(keys.is_sorted_by(|a, b| a < b), "{values}: {keys:?}");
         }
         for other in ["Red", "Pearl", "Moss", "NaN", "", "Made in 1990"] {

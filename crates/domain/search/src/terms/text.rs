@@ -192,7 +192,7 @@ impl Wanted {
         let dimensions = dimensions.filter(|_| numbers::is_number(text));
         forms.extend(
             stem.into_iter()
-                .chain(dimensions.as_ref().map(|it| it.join("x"))),
+                .chain(dimensions.as_ref().map(|dimensions| dimensions.join("x"))),
         );
         match parts[..] {
             [number, unit] => forms.extend(units::unit(unit).map(|unit| units::term(number, unit))),
@@ -218,9 +218,10 @@ impl Wanted {
                 .collect(),
             prefix: text.chars().nth(1).map(|_| text.clone()),
             correctable: language.forms(text),
-            endings: endings.filter_map(|it| ending(&it)).collect(),
+            endings: endings.filter_map(|word| ending(&word)).collect(),
             // Longer ones can be the start of a barcode.
-            is_number: dimensions.is_some() || numbers::value(text).is_some_and(|it| it < 10_000.0),
+            is_number: dimensions.is_some()
+                || numbers::value(text).is_some_and(|number| number < 10_000.0),
             is_stop_word,
         }
     }

@@ -122,9 +122,14 @@ pub(super) fn add_written_words(words: &mut [Word], text: &str) {
     let text = html_escape::decode_html_entities(text);
     let written =
         text.split(|c: char| !c.is_alphanumeric() && !is_combining_mark(c) && c != '\u{AD}');
-    let written: HashMap<String, &str> = written.rev().map(|it| (fold(it), it)).collect();
+    let written: HashMap<String, &str> = written
+        .rev()
+        .map(|spelling| (fold(spelling), spelling))
+        .collect();
     for word in words {
-        word.written = written.get(&word.text).map(|it| it.nfc().collect());
+        word.written = written
+            .get(&word.text)
+            .map(|spelling| spelling.nfc().collect());
     }
 }
 

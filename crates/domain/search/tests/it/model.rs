@@ -88,32 +88,35 @@ fn any_query() -> impl Strategy<Value = Query> {
 
 /// Returns the cheapest matching variant of each group, cheapest first.
 fn expected(catalog: &Catalog, query: &Query) -> Vec<String> {
-    let is_match = |it: &&Variant| {
+    let is_match = |variant: &&Variant| {
         let has = |(name, values): (&String, &BTreeSet<String>)| {
-            it.attributes
+            variant
+                .attributes
                 .iter()
                 .any(|own| own.name == *name && values.contains(&own.value.to_lowercase()))
         };
-        it.status == "active"
+        variant.status == "active"
             && query.attributes.iter().all(has)
             && query
                 .category
                 .iter()
-                .all(|wanted| it.categories.iter().any(|own| own.starts_with(wanted)))
-            && query.price_min.is_none_or(|min| it.price >= min)
+                .all(|wanted| variant.categories.iter().any(|own| own.starts_with(wanted)))
+            && query.price_min.is_none_or(|min| variant.price >= min)
             && query
                 .in_stock
-                .is_none_or(|wanted| wanted == (it.price < SOLD_OUT))
+                .is_none_or(|wanted| wanted == (variant.price < SOLD_OUT))
     };
     let best = catalog.values().filter_map(|group| {
         group
             .iter()
             .filter(is_match)
-            .min_by_key(|it| (it.price, it.position))
+            .min_by_key(|variant| (variant.price, variant.position))
     });
     let mut best: Vec<&Variant> = best.collect();
-    best.sort_by_key(|it| (it.price, it.id));
-    best.into_iter().map(|it| it.sku.clone()).collect()
+    best.sort_by_key(|variant| (variant.price, variant.id));
+    best.into_iter()
+        .map(|variant| variant.sku.clone())
+        .collect()
 }
 
 /// Replaces a group, or removes only its second variant if there are no new ones.
@@ -122,15 +125,16 @@ fn change(writer: &mut Writer, catalog: &mut Catalog, group: usize, mut variants
     if variants.is_empty() && old.len() > 1 {
         return writer.remove(old.remove(1).id);
     }
-    for (position, it) in variants.iter_mut().enumerate() {
+    for (position, member) in variants.iter_mut().enumerate() {
         let named = variant(
             group * 10 + position,
             &format!("{group}-{position}"),
             "",
             "",
         );
-        (it.id, it.sku, it.item, it.position) = (named.id, named.sku, named.item, position as i64);
-        writer.set_availability(&it.sku, u8::from(it.price < SOLD_OUT));
+        (member.id, member.sku, member.item, member.position) =
+            (named.id, named.sku, named.item, position as i64);
+        writer.set_availability(&member.sku, u8::from(member.price < SOLD_OUT));
     }
     writer.remove_group(&slug);
     writer.add(Some(&slug), &variants).unwrap();
@@ -162,7 +166,7 @@ fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
                 _ => only
                     .attributes
                     .insert(name.to_owned(), [value.clone()].into())
-                    .is_some_and(|it| it.contains(&value)),
+                    .is_some_and(|old_values| old_values.contains(&value)),
             };
             Some((value, expected(catalog, &only).len()))
                 .filter(|(_, total)| *total > 0 || was_selected)
@@ -170,7 +174,7 @@ fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
         let facets = results.facets.iter().filter(|facet| facet.name == name);
         let counted: BTreeMap<_, _> = facets
             .flat_map(|facet| &facet.values)
-            .map(|it| (it.value.to_lowercase(), it.count))
+            .map(|value| (value.value.to_lowercase(), value.count))
             .collect();
         assert_eq!(counted, values.iter().filter_map(total).collect(), "{name}");
     }
@@ -265,12 +269,12 @@ fn a_facet_shows_the_most_common_spelling_and_orders_sizes() {
     let [facet] = &results.facets[..] else {
         panic!("{results:?}")
     };
-    let values = facet.values.iter().map(|it| {
+    let values = facet.values.iter().map(|value| {
         format!(
             "{} {}{}",
-            it.value,
-            it.count,
-            if it.is_selected { "!" } else { "" }
+            value.value,
+            value.count,
+            if value.is_selected { "!" } else { "" }
         )
     });
     assert_eq!(
@@ -365,8 +369,10 @@ fn shortcuts_for_large_results_agree_with_a_naive_model() {
             }
         });
         let variants: Vec<_> = variants.collect();
-        let found = variants.iter().filter(|it| it.name != "Old Chair");
-        lamps.extend(found.map(|it| (group, it.price)));
+        let found = variants
+            .iter()
+            .filter(|variant| variant.name != "Old Chair");
+        lamps.extend(found.map(|variant| (group, variant.price)));
         writer.add(Some(&group.to_string()), &variants).unwrap();
         if group % 25 == 9 {
             writer.commit("").unwrap();

@@ -102,7 +102,7 @@ fn searches_of_real_products_count_and_sort_only_complete_matches() {
             product
                 .name
                 .split(' ')
-                .filter(|it| it.chars().all(char::is_alphabetic)),
+                .filter(|word| word.chars().all(char::is_alphabetic)),
         );
         let text = words[words.len().saturating_sub(2)..].join(" ");
         let by_name = |mode| Query {

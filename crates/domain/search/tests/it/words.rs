@@ -258,21 +258,21 @@ fn partial_matches_only_fill_the_first_page() {
         expected(2, "AWAY-1 AWAY-2", "HOME YORK LEEDS SCARF SOAP")
     );
     assert_eq!(
-        search(|it| it.sort = Sort::Newest),
+        search(|query| query.sort = Sort::Newest),
         expected(2, "AWAY-2 AWAY-1", "HOME YORK LEEDS SCARF SOAP")
     );
     assert_eq!(
-        search(|it| it.limit = 3),
+        search(|query| query.limit = 3),
         expected(2, "AWAY-1 AWAY-2", "HOME")
     );
-    assert_eq!(search(|it| it.offset = 1), expected(2, "AWAY-2", ""));
+    assert_eq!(search(|query| query.offset = 1), expected(2, "AWAY-2", ""));
     // The words are chosen before the filters, so a filter drops none.
     assert_eq!(
-        search(|it| it.sku = Some("YORK".to_owned())),
+        search(|query| query.sku = Some("YORK".to_owned())),
         expected(0, "", "YORK")
     );
     assert_eq!(
-        search(|it| it.text = "away-1".to_owned()),
+        search(|query| query.text = "away-1".to_owned()),
         expected(1, "AWAY-1", "")
     );
 }
@@ -287,7 +287,7 @@ fn without_a_complete_match_the_rare_words_are_kept_on_all_pages() {
             products
                 .iter()
                 .enumerate()
-                .map(|(id, it)| variant(100 - id, it.0, it.1, it.2)),
+                .map(|(id, product)| variant(100 - id, product.0, product.1, product.2)),
         );
         products.extend((0..5).map(|id| Variant {
             status: "draft".to_owned(),
