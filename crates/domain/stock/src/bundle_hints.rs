@@ -44,7 +44,7 @@ impl BundleHints {
         }
         let mut all = Vec::new();
         for bundle in bundles {
-            let skus = Vec::from_iter(bundle.components.into_iter().map(|it| it.sku));
+            let skus = Vec::from_iter(bundle.components.into_iter().map(|component| component.sku));
             all.extend(skus.iter().cloned());
             hints.insert(bundle.sku, skus);
         }
@@ -55,7 +55,7 @@ impl BundleHints {
     pub(crate) fn verify(&self, lines: &[HeldLine]) {
         let mut hints = self.0.write().unwrap_or_else(PoisonError::into_inner);
         for line in lines {
-            let actual = line.components.iter().map(|it| &it.sku);
+            let actual = line.components.iter().map(|component| &component.sku);
             if hints.get(&line.sku).is_some_and(|hint| !actual.eq(hint)) {
                 hints.remove(&line.sku);
             }

@@ -210,7 +210,7 @@ impl Batch {
     #[must_use]
     pub fn needs_locations(&self, rows: &[StockRow]) -> bool {
         let is_other =
-            |code: &Option<String>| code.as_ref().is_some_and(|it| it != DEFAULT_LOCATION);
+            |code: &Option<String>| code.as_ref().is_some_and(|code| code != DEFAULT_LOCATION);
         let is_located = rows.iter().any(|row| !row.elsewhere.is_empty());
         self.commands.iter().any(|command| match &command.action {
             Action::Reserve { locations, .. } => is_located || !locations.is_empty(),

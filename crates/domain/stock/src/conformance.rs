@@ -233,7 +233,7 @@ impl Subject {
         let row = self.row(sku).await;
         let levels = row
             .locations()
-            .map(|(code, it)| format!("{code} {}/{}", it.on_hand, it.reserved));
+            .map(|(code, level)| format!("{code} {}/{}", level.on_hand, level.reserved));
         Vec::from_iter(levels).join(", ")
     }
 

@@ -291,7 +291,7 @@ impl Decider {
         let rows = skus.into_iter().filter_map(|sku| self.row(sku));
         let bundles = Vec::from_iter(rows.filter(|row| !row.components.is_empty()));
         let mut components = bundles.iter().flat_map(|row| &row.components);
-        let is_incomplete = components.any(|it| !self.rows.contains_key(&it.sku));
+        let is_incomplete = components.any(|component| !self.rows.contains_key(&component.sku));
         is_incomplete.then(|| Outcome::Unexpanded(bundles.into_iter().cloned().collect()))
     }
 
@@ -367,7 +367,9 @@ impl Decider {
                 continue;
             }
             let level = before.as_ref().map(StockRow::level);
-            plan.is_detailed |= before.as_ref().is_some_and(|it| !it.has_details_of(&row));
+            plan.is_detailed |= before
+                .as_ref()
+                .is_some_and(|before| !before.has_details_of(&row));
             if entry.is_announced || level.unwrap_or(Level::SoldOut) != row.level() {
                 plan.changes.push(announcement(&row, before.is_none()));
             }

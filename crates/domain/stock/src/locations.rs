@@ -158,6 +158,6 @@ pub(crate) fn location(row: &Row<'_>) -> Result<Location, StoreError> {
 pub(crate) fn codes(stored: Vec<Location>) -> Vec<String> {
     Location::complete(stored)
         .into_iter()
-        .map(|it| it.code)
+        .map(|location| location.code)
         .collect()
 }

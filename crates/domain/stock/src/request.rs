@@ -180,7 +180,8 @@ impl Transfer {
 impl Configure {
     pub(crate) fn check(&self) -> Result<(), Invalid> {
         check_sku(&self.sku)?;
-        let is_within = |value: Option<i64>, max| value.is_none_or(|it| (0..=max).contains(&it));
+        let is_within =
+            |value: Option<i64>, max| value.is_none_or(|value| (0..=max).contains(&value));
         if !is_within(self.low_stock, MAX_ON_HAND) {
             return Err(Invalid::Threshold);
         }

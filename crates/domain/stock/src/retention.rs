@@ -203,7 +203,7 @@ impl Retention {
             let is_old = |(id, _, ended): &(Uuid, _, Option<Timestamp>)| {
                 ended.is_some_and(|at| at < cutoff) && !is_named(id)
             };
-            for run in page.split(|it| !is_old(it)) {
+            for run in page.split(|row| !is_old(row)) {
                 if let (Some((first, ..)), Some((last, ..))) = (run.first(), run.last()) {
                     let delete = Query::new("stock_delete_reservations", DELETE_RESERVATIONS)
                         .bind(*first)
@@ -230,7 +230,7 @@ impl Retention {
             let convert = |row: &Row<'_>| {
                 let id = Stored::parse(&row.get::<String>("outcome")?)
                     .ok()
-                    .and_then(|it| it.reservation_id());
+                    .and_then(|outcome| outcome.reservation_id());
                 Ok(([row.get("caller")?, row.get("route")?, row.get("key")?], id))
             };
             let mut page = page.bind(PAGE).read(&self.0, convert).await?;

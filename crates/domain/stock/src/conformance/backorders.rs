@@ -47,7 +47,7 @@ pub(super) async fn concurrent_backorders_on_two_servers_stay_within_the_limit(s
             .map(|call| call.expect("a call")),
     );
     assert_eq!(
-        results.iter().filter(|it| is_short(it)).count(),
+        results.iter().filter(|result| is_short(result)).count(),
         7,
         "{results:?}"
     );
@@ -55,7 +55,7 @@ pub(super) async fn concurrent_backorders_on_two_servers_stay_within_the_limit(s
         results
             .iter()
             .flatten()
-            .map(|it| it.lines[0].backordered)
+            .map(|reservation| reservation.lines[0].backordered)
             .sum::<i64>(),
         4
     );

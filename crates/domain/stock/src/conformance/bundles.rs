@@ -63,7 +63,7 @@ pub(super) async fn the_last_units_are_sold_once_alone_or_in_bundles(subject: Su
             .map(|call| call.expect("a call")),
     );
     assert_eq!(
-        results.iter().filter(|it| is_short(it)).count(),
+        results.iter().filter(|result| is_short(result)).count(),
         11,
         "{results:?}"
     );
@@ -128,7 +128,7 @@ pub(super) async fn each_component_follows_its_own_settings(subject: Subject) {
     let parts = Vec::from_iter(
         line.components
             .iter()
-            .map(|it| (it.counted, it.backordered)),
+            .map(|component| (component.counted, component.backordered)),
     );
     assert_eq!(
         (line.counted, line.backordered, parts),

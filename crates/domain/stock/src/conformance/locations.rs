@@ -10,7 +10,12 @@ use crate::{
 pub(super) fn allocated(reservation: &Reservation) -> String {
     let all = reservation.parts().flat_map(|part| {
         let allocations = part.allocations.iter();
-        allocations.map(|it| format!("{} {} {}", part.sku, it.location, it.quantity))
+        allocations.map(|allocation| {
+            format!(
+                "{} {} {}",
+                part.sku, allocation.location, allocation.quantity
+            )
+        })
     });
     Vec::from_iter(all).join(", ")
 }
@@ -132,7 +137,7 @@ pub(super) async fn a_transfer_moves_only_available_units(subject: Subject) {
     let ledger = Vec::from_iter(
         ledger
             .iter()
-            .map(|it| (it.kind, &*it.location, it.on_hand_delta)),
+            .map(|movement| (movement.kind, &*movement.location, movement.on_hand_delta)),
     );
     let kind = MovementKind::Transferred;
     assert_eq!(ledger, [(kind, "berlin", 3), (kind, "default", -3)]);

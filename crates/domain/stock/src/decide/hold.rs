@@ -118,8 +118,12 @@ impl Decider {
         for wanted @ Line { sku, quantity } in wanted.iter() {
             let line = match kept(old, wanted) {
                 Some(old) => {
-                    let scaled = |it: &HeldLine| {
-                        unallocated(&it.sku, it.quantity / old.quantity * quantity, it.counted)
+                    let scaled = |component: &HeldLine| {
+                        unallocated(
+                            &component.sku,
+                            component.quantity / old.quantity * quantity,
+                            component.counted,
+                        )
                     };
                     bundle(scaled(old), old.components.iter().map(scaled).collect())
                 }
@@ -128,12 +132,17 @@ impl Decider {
                         unallocated(sku, quantity, !self.uncounted.contains(sku))
                     };
                     let components = self.row(sku).into_iter().flat_map(|row| &row.components);
-                    let components =
-                        components.map(|it| part(&it.sku, it.quantity.saturating_mul(*quantity)));
+                    let components = components.map(|component| {
+                        part(&component.sku, component.quantity.saturating_mul(*quantity))
+                    });
                     bundle(part(sku, *quantity), components.collect())
                 }
             };
-            if line.components.iter().any(|it| it.quantity > MAX_QUANTITY) {
+            if line
+                .components
+                .iter()
+                .any(|component| component.quantity > MAX_QUANTITY)
+            {
                 return Err(Refusal::TooManyUnits { sku: line.sku });
             }
             lines.push(line);
@@ -180,10 +189,10 @@ impl Decider {
                     lot.record(part);
                 }
             }
-            let lacking = |it: &HeldLine| {
-                it.backordered
+            let lacking = |part: &HeldLine| {
+                part.backordered
                     .unsigned_abs()
-                    .div_ceil((it.quantity / line.quantity).unsigned_abs())
+                    .div_ceil((part.quantity / line.quantity).unsigned_abs())
             };
             line.backordered = line
                 .parts()
@@ -209,7 +218,7 @@ impl Decider {
                 .flat_map(HeldLine::parts)
                 .flat_map(|part| &part.allocations)
         };
-        locations.sort_by_key(|code| !used().any(|it| it.location == *code));
+        locations.sort_by_key(|code| !used().any(|allocation| allocation.location == *code));
         locations
     }
 
@@ -271,8 +280,9 @@ impl Decider {
         let mut deltas: BTreeMap<(&str, &str), i64> = BTreeMap::new();
         for (lines, sign) in [(old, -1), (new, 1)] {
             for part in lines.iter().flat_map(HeldLine::parts) {
-                for it in &part.allocations {
-                    *deltas.entry((&part.sku, &it.location)).or_default() += sign * it.quantity;
+                for allocation in &part.allocations {
+                    *deltas.entry((&part.sku, &allocation.location)).or_default() +=
+                        sign * allocation.quantity;
                 }
             }
         }
@@ -313,7 +323,11 @@ fn bundle(mut line: HeldLine, components: Vec<HeldLine>) -> HeldLine {
 
 /// Number of units that a part needs and has not been allocated.
 fn missing(part: &HeldLine) -> i64 {
-    let allocated: i64 = part.allocations.iter().map(|it| it.quantity).sum();
+    let allocated: i64 = part
+        .allocations
+        .iter()
+        .map(|allocation| allocation.quantity)
+        .sum();
     if part.counted {
         part.quantity - allocated
     } else {

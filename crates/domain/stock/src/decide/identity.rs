@@ -106,8 +106,11 @@ impl Decider {
                 bundle,
                 Entry::setting(&format!("the component {from} is now {to}")),
             );
-            let renamed = row.components.iter_mut().filter(|it| it.sku == from);
-            renamed.for_each(|it| to.clone_into(&mut it.sku));
+            let renamed = row
+                .components
+                .iter_mut()
+                .filter(|component| component.sku == from);
+            renamed.for_each(|component| to.clone_into(&mut component.sku));
             row.components.sort_by(|a, b| a.sku.cmp(&b.sku));
             self.announce(bundle);
         }

@@ -32,23 +32,34 @@ impl Lot {
     }
 
     pub(super) fn quantity(&self) -> i64 {
-        self.in_stock.iter().map(|it| it.quantity).sum::<i64>() + self.backordered
+        self.in_stock
+            .iter()
+            .map(|allocation| allocation.quantity)
+            .sum::<i64>()
+            + self.backordered
     }
 
     /// Number of units at a location, including backordered ones.
     pub(super) fn at(&self, location: &str) -> i64 {
-        let in_stock = self.in_stock.iter().find(|it| it.location == location);
+        let in_stock = self
+            .in_stock
+            .iter()
+            .find(|allocation| allocation.location == location);
         let backordered = if location == DEFAULT_LOCATION {
             self.backordered
         } else {
             0
         };
-        in_stock.map_or(0, |it| it.quantity) + backordered
+        in_stock.map_or(0, |allocation| allocation.quantity) + backordered
     }
 
     /// Adds units that are in stock.
     pub(super) fn add(&mut self, location: &str, quantity: i64) {
-        match self.in_stock.iter_mut().find(|it| it.location == location) {
+        match self
+            .in_stock
+            .iter_mut()
+            .find(|allocation| allocation.location == location)
+        {
             Some(known) => known.quantity += quantity,
             None if quantity > 0 => self.in_stock.push(Allocation {
                 location: location.to_owned(),

@@ -25,7 +25,9 @@ impl Decider {
             (State::Held, End::Expire) if self.now < reservation.expires_at => {
                 return Ok(reservation);
             }
-            (State::Held, _) if if_version.is_some_and(|it| it != reservation.version) => {
+            (State::Held, _)
+                if if_version.is_some_and(|version| version != reservation.version) =>
+            {
                 return Err(Refusal::ReservationChanged { reservation });
             }
             (State::Held, _) => {}

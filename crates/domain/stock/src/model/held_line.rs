@@ -80,17 +80,22 @@ impl HeldLine {
     /// Whether the quantities of a stored line agree with each other.
     pub(crate) fn adds_up(&self) -> bool {
         self.parts().iter().all(|part| {
-            let quantities = || part.allocations.iter().map(|it| it.quantity);
+            let quantities = || {
+                part.allocations
+                    .iter()
+                    .map(|allocation| allocation.quantity)
+            };
             let at_default = part
                 .allocations
                 .iter()
-                .find(|it| it.location == DEFAULT_LOCATION);
+                .find(|allocation| allocation.location == DEFAULT_LOCATION);
             part.quantity > 0
                 && part.quantity % self.quantity == 0
                 && quantities().all(|quantity| (1..=part.quantity).contains(&quantity))
                 && quantities().try_fold(0, i64::checked_add)
                     == Some(if part.counted { part.quantity } else { 0 })
-                && (0..=at_default.map_or(0, |it| it.quantity)).contains(&part.backordered)
+                && (0..=at_default.map_or(0, |allocation| allocation.quantity))
+                    .contains(&part.backordered)
         })
     }
 }
@@ -114,7 +119,7 @@ pub(crate) struct StoredLine {
 
 impl From<&HeldLine> for StoredLine {
     fn from(line: &HeldLine) -> Self {
-        let is_elsewhere = |it: &Allocation| it.location != DEFAULT_LOCATION;
+        let is_elsewhere = |allocation: &Allocation| allocation.location != DEFAULT_LOCATION;
         let is_located = line.allocations.iter().any(is_elsewhere);
         Self {
             sku: line.sku.clone(),

@@ -33,14 +33,23 @@ impl Location {
 
     /// Sorts the stored locations by priority, and adds the default one, which is only stored once it has been changed.
     pub(crate) fn complete(mut stored: Vec<Self>) -> Vec<Self> {
-        if stored.iter().all(|it| it.code != DEFAULT_LOCATION) {
+        if stored
+            .iter()
+            .all(|location| location.code != DEFAULT_LOCATION)
+        {
             stored.push(Self {
                 code: DEFAULT_LOCATION.to_owned(),
                 name: "Default".to_owned(),
                 priority: 0,
             });
         }
-        stored.sort_by_cached_key(|it| (it.priority, it.code != DEFAULT_LOCATION, it.code.clone()));
+        stored.sort_by_cached_key(|location| {
+            (
+                location.priority,
+                location.code != DEFAULT_LOCATION,
+                location.code.clone(),
+            )
+        });
         stored
     }
 }

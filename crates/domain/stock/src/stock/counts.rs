@@ -148,9 +148,10 @@ impl Stock {
         let (outcomes, _unused_plan) = decide(self.engine.backend.view(&batch).await?, &batch);
         let mut results = outcomes.into_iter().map(counted);
         let result = |count: &Count| {
-            count
-                .check()
-                .map_or_else(|it| Some(Ok(Counted::Invalid(it))), |()| results.next())
+            count.check().map_or_else(
+                |error| Some(Ok(Counted::Invalid(error))),
+                |()| results.next(),
+            )
         };
         Ok(counts.iter().filter_map(result).collect::<Result<_, _>>()?)
     }
@@ -167,7 +168,7 @@ impl Stock {
         all.iter().try_for_each(Configure::check)?;
         let commands = all
             .into_iter()
-            .map(|it| Command::new(Action::Configure(it), None));
+            .map(|configure| Command::new(Action::Configure(configure), None));
         let batch = self.engine.batch(Vec::from_iter(commands));
         let outcomes = self.engine.backend.decide(Some(tx), batch).await?;
         Ok(outcomes.into_iter().map(super::row).collect())
@@ -254,8 +255,8 @@ impl Stock {
                     .filter(|part| part.sku == row.sku)
                     .flat_map(|part| &part.allocations);
                 let quantity = allocations
-                    .filter(|it| it.location == location)
-                    .map(|it| it.quantity)
+                    .filter(|allocation| allocation.location == location)
+                    .map(|allocation| allocation.quantity)
                     .sum();
                 if quantity > 0 && holds.iter().all(|hold| hold.reservation_id != found.id) {
                     holds.push(Hold {

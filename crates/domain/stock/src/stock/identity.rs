@@ -22,7 +22,9 @@ impl Stock {
         tx: Option<&mut dyn Transaction>,
     ) -> Result<StockRow, StockError> {
         check_sku(sku)?;
-        if components.len() > MAX_COMPONENTS || components.iter().any(|it| it.sku == sku) {
+        if components.len() > MAX_COMPONENTS
+            || components.iter().any(|component| component.sku == sku)
+        {
             return Err(Invalid::Components.into());
         }
         if !components.is_empty() {

@@ -144,7 +144,13 @@ fn an_amendment_is_refused_only_on_the_lines_that_its_caller_has_seen() {
 
 #[test]
 fn an_adjustment_can_reach_the_maximum_and_is_a_receipt_if_it_adds_units() {
-    let kind = |delta| adjust(delta).1.movements.first().map(|it| it.kind);
+    let kind = |delta| {
+        adjust(delta)
+            .1
+            .movements
+            .first()
+            .map(|movement| movement.kind)
+    };
     assert_eq!(kind(-1), Some(MovementKind::Adjusted));
     assert_eq!(kind(1), Some(MovementKind::Received));
     assert_eq!(kind(MAX_ON_HAND - 10), Some(MovementKind::Received));

@@ -181,7 +181,13 @@ async fn old_movements_become_opening_balances(subject: Subject) {
     assert_eq!(apply().await, (0, 0));
     let_a_month_pass(&subject).await;
     assert_eq!(apply().await, (8, 1));
-    let state = async |id| stock.reservation(id).await.unwrap().map(|it| it.state);
+    let state = async |id| {
+        stock
+            .reservation(id)
+            .await
+            .unwrap()
+            .map(|reservation| reservation.state)
+    };
     assert_eq!(
         [state(sold).await, state(keyed).await, state(held).await],
         [None, Some(State::Released), Some(State::Held)]
@@ -193,11 +199,14 @@ async fn old_movements_become_opening_balances(subject: Subject) {
     let_a_month_pass(&subject).await;
     assert_eq!(apply().await, (1, 2));
     let balances = retention.opening_balances("A").await.unwrap();
-    let balances = Vec::from_iter(
-        balances
-            .iter()
-            .map(|it| (&*it.location, it.on_hand, it.reserved, it.version)),
-    );
+    let balances = Vec::from_iter(balances.iter().map(|balance| {
+        (
+            &*balance.location,
+            balance.on_hand,
+            balance.reserved,
+            balance.version,
+        )
+    }));
     assert_eq!(balances, [("berlin", 6, 1, 7), ("default", 1, 0, 9)]);
     assert_eq!(stock.movements("A", None, 9).await.unwrap().items, []);
     stock.commit(held, None, None, None).await.unwrap();
