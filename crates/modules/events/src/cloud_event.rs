@@ -103,7 +103,9 @@ impl Types {
     /// Reads stored names, and ignores those that only a later release knows.
     pub(crate) fn known(names: &[String]) -> Self {
         let mut types = Self::all();
-        types.0.retain(|known| names.iter().any(|it| it == known));
+        types
+            .0
+            .retain(|known| names.iter().any(|name| name == known));
         types
     }
 
@@ -117,7 +119,10 @@ impl Types {
             None => pattern == name,
         };
         let is_known = |pattern: &String| all.clone().any(|name| matches(pattern, name));
-        let unknown: Vec<_> = patterns.iter().filter(|it| !is_known(it)).collect();
+        let unknown: Vec<_> = patterns
+            .iter()
+            .filter(|pattern| !is_known(pattern))
+            .collect();
         if patterns.is_empty() || !unknown.is_empty() {
             let all = all.collect::<Vec<_>>().join(", ");
             return Err(format!(
@@ -143,13 +148,13 @@ impl Types {
         if self.contains(JOB_DEAD) {
             caller.require_all_queues()?;
         }
-        let needed = Vec::from_iter(self.0.iter().filter_map(|it| scope(it)));
-        let is_missing = |it: &Scope| needed.contains(it) && !caller.scopes.allows(*it);
+        let needed = Vec::from_iter(self.0.iter().filter_map(|name| scope(name)));
+        let is_missing = |scope: &Scope| needed.contains(scope) && !caller.scopes.allows(*scope);
         let missing = Vec::from_iter(Scope::ALL.into_iter().filter(is_missing));
         let Some(first) = missing.first() else {
             return Ok(());
         };
-        let names = Vec::from_iter(missing.iter().map(|it| it.as_str())).join(", ");
+        let names = Vec::from_iter(missing.iter().map(|scope| scope.as_str())).join(", ");
         Err(forbidden(*first).detail(format!("the event types also require the scopes {names}")))
     }
 
@@ -196,7 +201,9 @@ impl Encoder {
         if change.topic == INCIDENT_TOPIC {
             let incident = read_incident(store, change.key.parse().unwrap_or_default()).await?;
             data["finding"] = incident.as_ref().map(finding).into();
-            if let Some(mitigation) = incident.and_then(|it| mitigation(&it, change.version)) {
+            if let Some(mitigation) =
+                incident.and_then(|incident| mitigation(&incident, change.version))
+            {
                 data["mitigation"] = mitigation;
             }
             if let Some(console) = &self.console {
@@ -245,11 +252,12 @@ async fn read_incident(store: &Store, id: Uuid) -> Result<Option<Incident>, Stor
 /// Returns the fields of an incident that may leave the server. Each is listed here, because others contain the error messages and
 /// log lines of services, which can have personal data.
 fn finding(incident: &Incident) -> Value {
-    let cause = incident.cause.as_ref().map(|it| {
+    let cause = incident.cause.as_ref().map(|cause| {
         json!({
-            "kind": it.kind, "service": it.service, "subject": it.subject,
-            "confidence": it.confidence, "service_confidence": it.service_confidence,
-            "confidence_level": it.confidence_level, "service_confidence_level": it.service_confidence_level,
+            "kind": cause.kind, "service": cause.service, "subject": cause.subject,
+            "confidence": cause.confidence, "service_confidence": cause.service_confidence,
+            "confidence_level": cause.confidence_level,
+            "service_confidence_level": cause.service_confidence_level,
         })
     });
     json!({
@@ -261,7 +269,7 @@ fn finding(incident: &Incident) -> Value {
 /// Describes the start or the end of the mitigation that an event announces.
 fn mitigation(incident: &Incident, version: i64) -> Option<Value> {
     let mut timeline = incident.timeline.iter();
-    let event = timeline.find(|it| it.announcement.map(i64::from) == Some(version))?;
+    let event = timeline.find(|event| event.announcement.map(i64::from) == Some(version))?;
     let name = event.mitigation.as_ref()?;
     Some(
         json!({"name": name, "at": event.at, "end_reason": event.end_reason, "summary": event.text}),

@@ -124,11 +124,14 @@ impl Plan {
                 .map(|backlog| format!("{} has {backlog} waiting messages", source.endpoint));
             (format!("sources.{}", source.name), result)
         });
-        let subscriptions = self.subscriptions.iter().map(async |it| {
-            let result = it.endpoint.check_destination(&it.settings).await;
+        let subscriptions = self.subscriptions.iter().map(async |subscription| {
+            let result = subscription
+                .endpoint
+                .check_destination(&subscription.settings)
+                .await;
             (
-                format!("subscriptions.{}", it.name),
-                result.map(|()| format!("{} can be reached", it.endpoint)),
+                format!("subscriptions.{}", subscription.name),
+                result.map(|()| format!("{} can be reached", subscription.endpoint)),
             )
         });
         let (mut sources, subscriptions) = tokio::join!(join_all(sources), join_all(subscriptions));
@@ -339,13 +342,18 @@ impl Events {
             .plan
             .sources
             .iter()
-            .map(|it| Switch::Source(it.name.clone()));
+            .map(|source| Switch::Source(source.name.clone()));
         let subscriptions = self.registry.all().into_iter();
-        sources.chain(subscriptions.map(|it| Switch::Subscription(it.spec.name.clone())))
+        sources.chain(
+            subscriptions.map(|subscription| Switch::Subscription(subscription.spec.name.clone())),
+        )
     }
 
     pub(crate) fn source(&self, name: &str) -> Option<&Source> {
-        self.plan.sources.iter().find(|it| it.settings.name == name)
+        self.plan
+            .sources
+            .iter()
+            .find(|source| source.settings.name == name)
     }
 }
 

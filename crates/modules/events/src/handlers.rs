@@ -180,10 +180,10 @@ impl Events {
     async fn deliver(self, args: DeliverArgs) -> Result<(), Failure> {
         let find = || {
             let found = self.registry.get(&args.subscription);
-            found.filter(|it| it.id() == args.subscription_id)
+            found.filter(|subscription| subscription.id() == args.subscription_id)
         };
         // Another server may just have created or changed the subscription.
-        if find().is_none_or(|it| !it.spec.types.contains(&args.r#type)) {
+        if find().is_none_or(|subscription| !subscription.spec.types.contains(&args.r#type)) {
             self.registry.refresh().await?;
         }
         let subscription = match find() {

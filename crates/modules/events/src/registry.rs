@@ -136,7 +136,9 @@ impl Registry {
 
     /// Returns the subscription of a row; `None` for one that only another configuration has.
     fn load(&self, record: &Record, labels: &mut Labels) -> Option<Arc<Subscription>> {
-        let known = self.get(&record.name).filter(|it| it.is_at(record));
+        let known = self
+            .get(&record.name)
+            .filter(|subscription| subscription.is_at(record));
         let subscription = known.or_else(|| {
             let spec = match record.definition() {
                 Some(definition) => Arc::new(self.spec(record, definition)?),
@@ -159,7 +161,7 @@ impl Registry {
     fn spec(&self, record: &Record, definition: Definition) -> Option<Spec> {
         let store = &self.services.host.store;
         let usable = definition.secrets(store, &record.id).and_then(|secrets| {
-            let old = secrets.old.iter().map(|(it, end)| (it, Some(*end)));
+            let old = secrets.old.iter().map(|(secret, end)| (secret, Some(*end)));
             let keys = [(&secrets.current, None)].into_iter().chain(old);
             let keys = keys.map(|(secret, end)| Ok(SigningKey::parse(secret)?.until(end)));
             let keys = keys.collect::<Result<Vec<_>, BrokerError>>().ok()?;
@@ -195,10 +197,13 @@ impl Registry {
         let (mut tasks, mut started) = (JoinSet::new(), Vec::<Arc<Subscription>>::new());
         let follow = async {
             loop {
-                started.retain(|it| !it.retired.is_cancelled());
+                started.retain(|subscription| !subscription.retired.is_cancelled());
                 while tasks.try_join_next().is_some() {}
                 for subscription in self.all() {
-                    if !started.iter().any(|it| Arc::ptr_eq(it, &subscription)) {
+                    if !started
+                        .iter()
+                        .any(|other| Arc::ptr_eq(other, &subscription))
+                    {
                         on_start();
                         started.push(Arc::clone(&subscription));
                         tasks.spawn(subscription.run(Arc::clone(&self.services), stop.clone()));

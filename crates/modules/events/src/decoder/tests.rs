@@ -128,7 +128,7 @@ fn only_copies_of_a_message_share_a_unique_key() {
 fn the_named_field_identifies_a_json_message() {
     let orders = orders(Some("event.id"));
     let body = |id: &str| format!(r#"{{"id":1,"event":{{"id":{id}}}}}"#);
-    let job = |broker_id, id| decode(&orders, broker_id, body(id)).map(|mut it| it.remove(0));
+    let job = |broker_id, id| decode(&orders, broker_id, body(id)).map(|mut jobs| jobs.remove(0));
     let key = |broker_id, id| job(broker_id, id).unwrap().unique;
     assert_eq!(job(None, "7").unwrap().args.as_str(), body("7"));
     assert_eq!(key(None, "7"), key(Some("a"), r#""7""#));
@@ -155,7 +155,8 @@ fn envelopes_and_prefixes_of_common_producers_are_removed() {
     assert_eq!(copies[0].unique, copies[1].unique);
 
     let orders = orders(None);
-    let args = |body: &str| decode(&orders, None, body).map(|it| it[0].args.as_str().to_owned());
+    let args =
+        |body: &str| decode(&orders, None, body).map(|jobs| jobs[0].args.as_str().to_owned());
     let lookalike = r#"{"Type":"Notification","Message":"7"}"#;
     assert_eq!(args(lookalike).unwrap(), lookalike);
     assert_eq!(args("\0\0\0\0\x07{\"a\":1}\n").unwrap(), r#"{"a":1}"#);

@@ -71,13 +71,16 @@ impl Registry {
                 Types::known(&old.types).authorize(caller)?;
                 let kept = old.secrets(&host.store, &id);
                 let is_same = old.types == types.names() && old.window == window;
-                let keeps_url = |it: &Secrets| input.url.as_ref().is_none_or(|url| *url == it.url);
+                let keeps_url =
+                    |secrets: &Secrets| input.url.as_ref().is_none_or(|url| *url == secrets.url);
                 if is_same && kept.as_ref().is_some_and(keeps_url) {
                     return Ok((false, None));
                 }
                 (id, old.created_by, kept)
             }
-            None if record.is_some_and(|it| it.is_held) => return Err(conflict(CONFIGURED)),
+            None if record.is_some_and(|record| record.is_held) => {
+                return Err(conflict(CONFIGURED));
+            }
             None => {
                 require_room(&records, &caller.key())?;
                 (host.ids.next().to_string(), caller.key(), None)
@@ -87,10 +90,10 @@ impl Registry {
         let (url, origin) = url
             .zip(origin)
             .ok_or_else(|| Problem::invalid("/url", NO_URL))?;
-        let has_new_url = kept.as_ref().is_none_or(|it| it.url != url);
+        let has_new_url = kept.as_ref().is_none_or(|secrets| secrets.url != url);
         let has_new_secret = kept.is_none();
         let generated = || (Secrets::generate(&host.store), Vec::new());
-        let (current, old) = kept.map_or_else(generated, |it| (it.current, it.old));
+        let (current, old) = kept.map_or_else(generated, |secrets| (secrets.current, secrets.old));
         let secrets = Secrets { url, current, old };
         let definition = Definition {
             types: types.names(),
@@ -142,7 +145,7 @@ impl Registry {
         if let Some(policy) = self.rules.policy_for(url) {
             endpoint
                 .check_address(policy)
-                .map_err(|it| it.to_string())?;
+                .map_err(|error| error.to_string())?;
         }
         Ok(endpoint.to_string())
     }
@@ -209,7 +212,10 @@ fn find<'a>(records: &'a [Record], name: &str) -> Result<(&'a str, Definition), 
 
 fn require_room(records: &[Record], creator: &str) -> Result<(), Problem> {
     let all = Vec::from_iter(records.iter().filter_map(Record::definition));
-    let own = all.iter().filter(|it| it.created_by == creator).count();
+    let own = all
+        .iter()
+        .filter(|definition| definition.created_by == creator)
+        .count();
     if all.len() >= MAX_SUBSCRIPTIONS || own >= MAX_PER_CREATOR {
         return Err(conflict(format!(
             "there can be at most {MAX_SUBSCRIPTIONS} subscriptions, and {MAX_PER_CREATOR} per API key"

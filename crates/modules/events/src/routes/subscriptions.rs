@@ -86,8 +86,11 @@ async fn find(events: &Events, name: &str) -> Result<Arc<Subscription>, Problem>
 }
 
 /// Configured subscriptions belong to the operators, so other callers can only read them.
-fn require_operator_if_configured(it: &Subscription, caller: &Caller) -> Result<(), Problem> {
-    match it.spec.is_configured() && !caller.scopes.allows(Scope::Ops) {
+fn require_operator_if_configured(
+    subscription: &Subscription,
+    caller: &Caller,
+) -> Result<(), Problem> {
+    match subscription.spec.is_configured() && !caller.scopes.allows(Scope::Ops) {
         true => Err(forbidden(Scope::Ops)),
         false => Ok(()),
     }
@@ -109,16 +112,24 @@ pub(crate) async fn list_subscriptions(
 ) -> Result<Json<SubscriptionList>, Problem> {
     events.registry.refresh().await?;
     let mut items = Vec::new();
-    for it in events.registry.all() {
-        if it.spec.types.authorize_unless_operator(&caller).is_ok() {
-            items.extend(it.status(&events.services).await?);
+    for subscription in events.registry.all() {
+        if subscription
+            .spec
+            .types
+            .authorize_unless_operator(&caller)
+            .is_ok()
+        {
+            items.extend(subscription.status(&events.services).await?);
         }
     }
     Ok(Json(SubscriptionList { items }))
 }
 
-async fn status(events: &Events, it: &Subscription) -> Result<SubscriptionStatus, Problem> {
-    let status = it.status(&events.services).await?;
+async fn status(
+    events: &Events,
+    subscription: &Subscription,
+) -> Result<SubscriptionStatus, Problem> {
+    let status = subscription.status(&events.services).await?;
     status.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))
 }
 
@@ -198,7 +209,9 @@ pub(crate) async fn rotate_subscription_secret(
     Optional { value: input, .. }: Optional<RotationInput>,
 ) -> Result<Response, Problem> {
     let seconds = input.and_then(|input| input.overlap_seconds);
-    let overlap = seconds.map_or(DEFAULT_OVERLAP, |it| Duration::from_secs(it.into()));
+    let overlap = seconds.map_or(DEFAULT_OVERLAP, |seconds| {
+        Duration::from_secs(seconds.into())
+    });
     if overlap > MAX_OVERLAP {
         let why = format!("must be at most {}", MAX_OVERLAP.as_secs());
         return Err(Problem::invalid("/overlap_seconds", why));

@@ -112,7 +112,10 @@ impl Record {
             tracing::warn!(subscription = %name, "the configuration replaces a subscription that was created through the API");
         }
         let all = Self::all(&host.store).await?;
-        if all.iter().any(|it| it.name == name && is_gone(it.wait)) {
+        if all
+            .iter()
+            .any(|record| record.name == name && is_gone(record.wait))
+        {
             resume(host, name).await?;
         }
         Ok(())
@@ -169,7 +172,9 @@ impl Record {
 /// Whether a subscription with this name was created through the API.
 pub async fn is_stored(store: &Store, name: &str) -> Result<bool, StoreError> {
     let all = Record::all(store).await?;
-    Ok(all.iter().any(|it| it.name == name && !it.json.is_empty()))
+    Ok(all
+        .iter()
+        .any(|record| record.name == name && !record.json.is_empty()))
 }
 
 /// Ends the pause that the receiver of a subscription has asked for, and the backoff of its failed events. It changes no switch.

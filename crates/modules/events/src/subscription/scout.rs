@@ -97,7 +97,7 @@ mod tests {
         let mut pick = |page: &[(&str, &str)], has_room| {
             let page = page.iter().map(|(r#type, key)| item(r#type, key));
             let picked = scout.pick(page.collect(), &window, has_room).into_iter();
-            let name = |it: Item| it.event.key + if it.is_probe { "?" } else { "" };
+            let name = |item: Item| item.event.key + if item.is_probe { "?" } else { "" };
             Vec::from_iter(picked.map(name)).join(" ")
         };
         let first = [

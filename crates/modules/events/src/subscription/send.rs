@@ -72,13 +72,13 @@ impl Subscription {
             event_id: event.id.clone(),
             event_type: event.r#type.clone(),
             subject: clip(&event.key),
-            status: response.map(|it| it.status),
+            status: response.map(|response| response.status),
             duration_ms: clock.monotonic().saturating_sub(start).as_millis() as u64,
             error: reply.as_ref().err().map(clip),
             // A configured URL can be that of an internal service, whose responses are not for API callers.
             response: response
                 .filter(|_| !spec.is_configured())
-                .map(|it| it.body.clone()),
+                .map(|response| response.body.clone()),
         };
         self.log.add(attempt.clone());
         (attempt, reply)
@@ -99,7 +99,7 @@ impl Subscription {
             Err(error) => vec![Err(error); events.len()],
         };
         let sent = Vec::from_iter(results.into_iter().map(|result| self.judge(result)));
-        if sent.iter().any(|it| it.outcome == Outcome::Unavailable) {
+        if sent.iter().any(|sent| sent.outcome == Outcome::Unavailable) {
             *sender = None;
         }
         sent

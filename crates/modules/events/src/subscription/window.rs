@@ -195,7 +195,8 @@ impl<C> Window<C> {
                 true => self.next_retry(now).or_else(|| self.next_untried(now)),
                 false => self.next_untried(now).or_else(|| self.next_retry(now)),
             };
-            let Some((number, pending)) = next.and_then(|it| Some((it, self.events.get_mut(&it)?)))
+            let Some((number, pending)) =
+                next.and_then(|number| Some((number, self.events.get_mut(&number)?)))
             else {
                 break;
             };

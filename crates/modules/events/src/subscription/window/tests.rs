@@ -233,7 +233,7 @@ proptest! {
             prop_assert!(run.requests.iter().filter(|id| keys[**id] == key).is_sorted());
         }
         for id in &run.set_aside {
-            prop_assert!(run.requests.iter().filter(|it| *it == id).count() >= 3);
+            prop_assert!(run.requests.iter().filter(|requested| *requested == id).count() >= 3);
         }
     }
 }
