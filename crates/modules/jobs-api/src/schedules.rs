@@ -169,7 +169,7 @@ impl Schedules {
     fn parsed(&self, rows: Vec<ScheduleRow>) -> Vec<Schedule> {
         let parsed = rows.into_iter().filter_map(|row| {
             let schedule = row.name.clone();
-            let parsed = parse(row, &self.own_kinds, &ScopeSet::all()).map_err(|it| why(&it));
+            let parsed = parse(row, &self.own_kinds, &ScopeSet::all()).map_err(|error| why(&error));
             let skip =
                 |error: String| tracing::warn!(schedule, error, "skipped an invalid schedule");
             parsed.map_err(skip).ok()

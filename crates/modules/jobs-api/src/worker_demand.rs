@@ -116,7 +116,10 @@ impl Averages {
     fn concurrent_jobs(&mut self, target: Target) -> f64 {
         let (at, load) = (self.loads.at, load(&self.loads, &target));
         if self.targets.len() >= MAX_TARGETS && !self.targets.contains_key(&target) {
-            let oldest = self.targets.iter().min_by_key(|(_, it)| it.requested_at);
+            let oldest = self
+                .targets
+                .iter()
+                .min_by_key(|(_, demand)| demand.requested_at);
             if let Some(oldest) = oldest.map(|(target, _)| target.clone()) {
                 self.targets.remove(&oldest);
             }

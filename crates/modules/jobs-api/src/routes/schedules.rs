@@ -41,7 +41,9 @@ pub(crate) struct ScheduleList {
 
 fn view(row: ScheduleRow, now: Timestamp) -> ScheduleView {
     let definition: Option<ScheduleDefinition> = serde_json::from_str(&row.definition).ok();
-    let cron = definition.as_ref().and_then(|it| it.cron().ok());
+    let cron = definition
+        .as_ref()
+        .and_then(|definition| definition.cron().ok());
     ScheduleView {
         name: row.name,
         definition: definition.and(RawValue::from_string(row.definition).ok()),
@@ -136,7 +138,9 @@ pub(crate) async fn delete_schedule(
 /// Returns the queue of a schedule's job; empty if the definition cannot be read.
 fn queue_of(row: &ScheduleRow) -> String {
     let definition = serde_json::from_str::<ScheduleDefinition>(&row.definition);
-    definition.map(|it| it.job.queue).unwrap_or_default()
+    definition
+        .map(|definition| definition.job.queue)
+        .unwrap_or_default()
 }
 
 fn is_in_queues(caller: &Caller, row: &ScheduleRow) -> bool {

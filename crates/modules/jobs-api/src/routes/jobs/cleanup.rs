@@ -201,7 +201,11 @@ pub(crate) async fn cancel_jobs(
     Strict { value: input, .. }: Strict<SelectionInput>,
 ) -> Result<Json<StepView>, Problem> {
     // An empty filter would also cancel the server's own work, and a cancellation cannot be undone.
-    if input.filter.as_ref().is_some_and(|it| it.queue.is_none()) {
+    if input
+        .filter
+        .as_ref()
+        .is_some_and(|filter| filter.queue.is_none())
+    {
         return Err(Problem::invalid("/filter/queue", "is required"));
     }
     step(&api, &caller, Action::Cancel, input).await

@@ -92,7 +92,10 @@ fn page(items: Vec<JobView>, next: Option<JobId>) -> Json<JobPage> {
 /// Size of the text fields of a job that can be large, in bytes.
 fn size(job: &JobRow) -> usize {
     let messages = job.attempts.iter().map(|attempt| attempt.message.len());
-    let result = job.result.as_ref().map_or(0, |it| it.as_str().len());
+    let result = job
+        .result
+        .as_ref()
+        .map_or(0, |result| result.as_str().len());
     job.args.as_str().len() + result + messages.sum::<usize>()
 }
 
