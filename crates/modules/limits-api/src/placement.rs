@@ -78,7 +78,11 @@ pub(crate) fn placing(section: &LimiterSection, routes: StoredLimits) -> Placing
     if !section.enabled {
         return Placing::default();
     }
-    let configured = section.limits.iter().filter(|it| it.is_in_front()).count();
+    let configured = section
+        .limits
+        .iter()
+        .filter(|limit| limit.is_in_front())
+        .count();
     let max = MAX_CHECKS.saturating_sub(configured);
     let (backend, ipv6_prefix) = (section.backend, section.ipv6_prefix);
     let apply = move |mut placed: Vec<Placed>| {

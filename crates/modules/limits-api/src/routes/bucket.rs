@@ -67,7 +67,10 @@ impl FromRequestParts<Arc<LimitsApi>> for LimitKey {
 
 /// Converts any form of a client's address to the key of its bucket, if the limit has a bucket for each client.
 fn client_key(api: &LimitsApi, name: &LimitName, key: &str) -> Option<String> {
-    let configured = api.route_limits.iter().find(|it| it.limit.name() == name);
+    let configured = api
+        .route_limits
+        .iter()
+        .find(|route_limit| route_limit.limit.name() == name);
     let route_limit = configured
         .cloned()
         .or_else(|| api.stored_limits.get(name))?;

@@ -162,7 +162,10 @@ fn placement(api: &LimitsApi, input: &LimitInput) -> Result<Placement, Problem> 
                 "must be `share` or `allow`, because limits on routes fail open",
             );
         }
-        if input.initial.is_some_and(|it| it != InitialView::Full) {
+        if input
+            .initial
+            .is_some_and(|initial| initial != InitialView::Full)
+        {
             refuse(
                 "initial",
                 "must be `full`, because limits on routes fail open",
