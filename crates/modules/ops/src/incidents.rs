@@ -406,7 +406,7 @@ mod tests {
             incidents.close_abandoned().await.unwrap();
             let timeline = incidents.get(incident.id).await.unwrap().unwrap().timeline;
             assert_eq!(
-                Vec::from_iter(timeline.iter().map(|it| it.kind)),
+                Vec::from_iter(timeline.iter().map(|event| event.kind)),
                 all[..expected]
             );
         }

@@ -73,7 +73,8 @@ impl Telemetry {
         // It logs malformed lines of `.pgpass`, which contain passwords.
         let filter = filter.with_target("sqlx_postgres::options", LevelFilter::OFF);
         // Sources and subscriptions report each failure once, with its cause. These clients log every retry, and lapin its login.
-        let filter = filter.with_targets(["krafka", "lapin"].map(|it| (it, LevelFilter::OFF)));
+        let filter =
+            filter.with_targets(["krafka", "lapin"].map(|target| (target, LevelFilter::OFF)));
         let metrics = recorder::install()?;
         let queue = LogQueue::start(LOG_QUEUE_LINES)?;
         let tap = Tap::default();

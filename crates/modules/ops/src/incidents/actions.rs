@@ -57,11 +57,11 @@ impl Actions {
             let seconds = now.since(active.entry.at).as_secs_f64().min(60.0);
             ActiveMitigation {
                 name: active.mitigation.name.to_string(),
-                since: (own.as_ref()).map_or(active.entry.at.as_micros(), |it| it.since),
+                since: (own.as_ref()).map_or(active.entry.at.as_micros(), |started| started.since),
                 until: now.saturating_add(active.remaining).as_micros(),
                 is_idle: matches!(active.mitigation.effect, Effect::Limit(_, rate)
                     if active.changed_requests as f64 <= IDLE_SHARE * f64::from(rate) * seconds),
-                incident: own.map(|it| it.incident),
+                incident: own.map(|started| started.incident),
             }
         };
         self.mitigations.active().iter().map(describe).collect()
@@ -80,18 +80,20 @@ impl Actions {
         let active = self.mitigations.active();
         active
             .iter()
-            .any(|it| it.mitigation.name.to_string() == NAME)
+            .any(|active| active.mitigation.name.to_string() == NAME)
     }
 
     fn as_own(&self, active: &Active) -> Option<Started> {
         let started = lock(&self.started).clone();
-        started.filter(|it| it.credential == active.entry.origin.credential)
+        started.filter(|started| started.credential == active.entry.origin.credential)
     }
 
     /// Returns the mitigation of an incident, and its start.
     fn find(&self, incident: Uuid) -> Result<(Active, Micros), &'static str> {
         let own = self.mitigations.active().into_iter().find_map(|active| {
-            let started = self.as_own(&active).filter(|it| it.incident == incident)?;
+            let started = self
+                .as_own(&active)
+                .filter(|started| started.incident == incident)?;
             Some((active, started.since))
         });
         own.ok_or("it has ended or was replaced")
