@@ -58,11 +58,15 @@ fn mismatch(row: &StockRow, product: Option<&Product>) -> Option<(Breach, String
     let mut listed = Vec::from_iter(
         product
             .iter()
-            .flat_map(|it| &it.components)
-            .map(|it| (&it.sku, it.quantity)),
+            .flat_map(|product| &product.components)
+            .map(|component| (&component.sku, component.quantity)),
     );
     listed.sort_unstable();
-    let sold = Vec::from_iter(row.components.iter().map(|it| (&it.sku, it.quantity)));
+    let sold = Vec::from_iter(
+        row.components
+            .iter()
+            .map(|component| (&component.sku, component.quantity)),
+    );
     (listed != sold).then(|| {
         (
             Breach::Bundle,

@@ -57,7 +57,7 @@ impl Supply {
         let skus = rows
             .iter()
             .flat_map(|row| &row.components)
-            .map(|it| it.sku.clone());
+            .map(|component| component.sku.clone());
         let (skus, mut components) = (Vec::from_iter(BTreeSet::from_iter(skus)), HashMap::new());
         // A page of bundles can have thousands of components, and a product can be large.
         for skus in skus.chunks(200) {
@@ -71,7 +71,7 @@ impl Supply {
                 found
                     .into_iter()
                     .flatten()
-                    .map(|it| (it.sku, (it.status, it.track_stock))),
+                    .map(|product| (product.sku, (product.status, product.track_stock))),
             );
         }
         let rows = rows.into_iter().map(|row| (row.sku.clone(), row)).collect();
@@ -82,7 +82,11 @@ impl Supply {
         products: &Products,
         wanted: &[Product],
     ) -> Result<Self, CatalogError> {
-        Self::read(products, wanted.iter().map(|it| it.sku.clone()).collect()).await
+        Self::read(
+            products,
+            wanted.iter().map(|product| product.sku.clone()).collect(),
+        )
+        .await
     }
 
     pub(crate) fn row(&self, sku: &str) -> Option<&StockRow> {
@@ -92,7 +96,14 @@ impl Supply {
     /// The components of a bundle with the status of their products; none for another SKU.
     pub(crate) fn components(&self, sku: &str) -> impl Iterator<Item = (&Line, Option<Status>)> {
         let components = self.row(sku).into_iter().flat_map(|row| &row.components);
-        components.map(|it| (it, self.components.get(&it.sku).map(|(status, _)| *status)))
+        components.map(|component| {
+            (
+                component,
+                self.components
+                    .get(&component.sku)
+                    .map(|(status, _)| *status),
+            )
+        })
     }
 
     /// Returns whether one unit of a product can be ordered now.
@@ -116,8 +127,11 @@ impl Supply {
 
     /// Returns the number of complete bundles that the available units make up; `None` if no component is counted.
     pub(crate) fn available_bundles(&self, sku: &str) -> Option<i64> {
-        let bundles = |it: &Line| {
-            self.row(&it.sku).map_or(0, StockRow::available).max(0) / it.quantity.max(1)
+        let bundles = |component: &Line| {
+            self.row(&component.sku)
+                .map_or(0, StockRow::available)
+                .max(0)
+                / component.quantity.max(1)
         };
         self.counted_components(sku).map(bundles).min()
     }
@@ -133,14 +147,14 @@ impl Supply {
         }
         let levels = self
             .counted_components(sku)
-            .map(|it| level(self.row(&it.sku), it.quantity));
+            .map(|component| level(self.row(&component.sku), component.quantity));
         levels.min().unwrap_or(Availability::InStock)
     }
 
     fn counted_components(&self, sku: &str) -> impl Iterator<Item = &Line> {
-        let is_counted = |it: &&Line| {
+        let is_counted = |component: &&Line| {
             self.components
-                .get(&it.sku)
+                .get(&component.sku)
                 .is_none_or(|(_, is_tracked)| *is_tracked)
         };
         self.components(sku)

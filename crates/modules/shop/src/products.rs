@@ -174,7 +174,9 @@ impl Products {
         // A retry acknowledges the write too, and another server may have made it.
         let written = |(KeyedResponse::First(response) | KeyedResponse::Repeated(response)): &KeyedResponse| {
             let created = serde_json::from_slice::<Created>(&response.body);
-            let (ids, slug) = created.map_or((None, None), |it| (Some(vec![it.id]), it.slug));
+            let (ids, slug) = created.map_or((None, None), |product| {
+                (Some(vec![product.id]), product.slug)
+            });
             Written { ids, slug }
         };
         self.write(create, written).await

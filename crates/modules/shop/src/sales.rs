@@ -280,12 +280,12 @@ impl Sales {
         for (line, status) in lines.iter().zip(statuses) {
             let kept = held
                 .iter()
-                .flat_map(|it| &it.lines)
-                .find(|it| it.sku == line.sku);
+                .flat_map(|reservation| &reservation.lines)
+                .find(|kept| kept.sku == line.sku);
             let available = if is_active(&status) {
                 line.quantity
             } else {
-                kept.map_or(0, |it| it.quantity)
+                kept.map_or(0, |kept| kept.quantity)
             };
             let (sku, requested) = (line.sku.clone(), line.quantity);
             servable.extend((available > 0).then(|| Line {

@@ -258,7 +258,7 @@ impl Search {
         permit: P,
     ) -> Result<(Results, Option<String>), ShopError> {
         let wanted = query.category.clone();
-        let known = wanted.as_ref().and_then(|it| index.categories.find(it));
+        let known = wanted.as_ref().and_then(|name| index.categories.find(name));
         if let Some((category, featured)) = known {
             (query.category, query.featured) = (Some(category.name.clone()), featured.clone());
         }

@@ -33,7 +33,7 @@ pub fn export_sheet(
         catalog
             .export_pages(statuses)
             .try_fold(columns, async |mut columns, products| {
-                products.iter().for_each(|it| columns.add(it));
+                products.iter().for_each(|product| columns.add(product));
                 Ok(columns)
             });
     let rest = async move {
@@ -53,7 +53,7 @@ async fn lines(
     let rows = match stock {
         Some(stock) => {
             stock
-                .rows(products.iter().map(|it| it.sku.clone()).collect())
+                .rows(products.iter().map(|product| product.sku.clone()).collect())
                 .await?
         }
         None => Vec::new(),
@@ -70,6 +70,6 @@ async fn lines(
     };
     Ok(products
         .iter()
-        .flat_map(|it| columns.line(it, quantity(it)))
+        .flat_map(|product| columns.line(product, quantity(product)))
         .collect())
 }

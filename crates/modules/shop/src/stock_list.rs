@@ -98,7 +98,7 @@ impl StockQuery {
         };
         let level = (0_i64..)
             .zip(LEVELS)
-            .find(|(_, it)| Some(*it) == self.state);
+            .find(|(_, level)| Some(*level) == self.state);
         let query = Query::new("stock_list", sql)
             .bind(self.location.clone())
             .bind(level.map(|(level, _)| level))

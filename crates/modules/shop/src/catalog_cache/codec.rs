@@ -30,7 +30,9 @@ fn write_product(product: &Option<Arc<CachedProduct>>) -> Vec<u8> {
     let Some(product) = product else {
         return Vec::new();
     };
-    let status = Status::ALL.iter().position(|it| *it == product.status);
+    let status = Status::ALL
+        .iter()
+        .position(|status| *status == product.status);
     let status = status.and_then(|at| u8::try_from(at).ok());
     let mut bytes = Vec::with_capacity(HEADER + product.json.len());
     bytes.push(status.unwrap_or(u8::MAX));

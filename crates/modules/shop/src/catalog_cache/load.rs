@@ -110,7 +110,8 @@ impl CatalogCache {
         let catalog = self.catalog.clone();
         async move {
             let product = catalog.product(id).await;
-            let product = product.and_then(|it| it.as_ref().map(CachedProduct::new).transpose());
+            let product =
+                product.and_then(|product| product.as_ref().map(CachedProduct::new).transpose());
             Ok(product.map_err(|error| from_catalog(&error))?.map(Arc::new))
         }
     }

@@ -22,18 +22,24 @@ impl Images {
     pub(crate) async fn find_copy(&self, id: Uuid) -> Result<Option<ImageCopy>, ShopError> {
         // The backend returns the stored URLs of the renditions, without `media.public_url`.
         let product = (*self.catalog).product_of_image(id).await?.into_iter();
-        let found = product.flat_map(|it| it.images).find(|it| it.id == id);
+        let found = product
+            .flat_map(|product| product.images)
+            .find(|image| image.id == id);
         // The placeholder for an unreadable image has no size.
-        let found = found.filter(|it| it.width > 0);
+        let found = found.filter(|image| image.width > 0);
         let Some((image, (content_hash, bytes))) = found.zip(original_of(&self.store, id).await?)
         else {
             return Ok(None);
         };
         let has_format = |extension: &str| {
             let suffix = format!(".{extension}");
-            image.renditions.iter().any(|it| it.url.ends_with(&suffix))
+            image
+                .renditions
+                .iter()
+                .any(|rendition| rendition.url.ends_with(&suffix))
         };
-        let has_all_formats = (self.settings.encodings.iter()).all(|it| has_format(it.extension()));
+        let has_all_formats =
+            (self.settings.encodings.iter()).all(|encoding| has_format(encoding.extension()));
         let (alt, position) = (image.alt, None);
         Ok(Some(ImageCopy {
             is_complete: image.state == ImageState::Ready && has_all_formats,

@@ -117,7 +117,9 @@ impl Images {
     pub(super) fn log_failure(&self, url: &str, error: &ShopError) {
         let cause = match error {
             // See `describe`.
-            BadUrl(text) | Download(text) => text.split_once(": ").map_or(&**text, |it| it.1),
+            BadUrl(text) | Download(text) => {
+                text.split_once(": ").map_or(&**text, |halves| halves.1)
+            }
             ShopError::Media(_) | ShopError::Undecodable(_) => {
                 "the file is not an acceptable image"
             }
@@ -159,7 +161,8 @@ impl Images {
             let request = request.timeout(deadline.saturating_sub(clock.monotonic()));
             let response = request.send().await.map_err(|why| failed(&url, why))?;
             let (status, location) = (response.status(), response.headers().get(LOCATION));
-            let next = location.and_then(|it| url.join(str::from_utf8(it.as_bytes()).ok()?).ok());
+            let next = location
+                .and_then(|location| url.join(str::from_utf8(location.as_bytes()).ok()?).ok());
             let reason = describe(&url, format_args!("the host responded with {status}"));
             url = match (status.as_u16(), next) {
                 (200, _) => return Ok(response),

@@ -125,10 +125,10 @@ impl Images {
             }
         }
         let id = self.add_shared(tx, product, &file.shared, false).await?;
-        let is_sorted = place.as_ref().is_none_or(|it| it.is_sorted);
+        let is_sorted = place.as_ref().is_none_or(|place| place.is_sorted);
         let origin = folder.origin(id, file.content_hash, is_sorted);
         if let Some(place) = place {
-            if before.iter().all(|it| it.id != id) {
+            if before.iter().all(|image| image.id != id) {
                 catalog
                     .edit_image(Some(tx), id, ImageEdit::moving_to(&place))
                     .await?;
@@ -146,7 +146,7 @@ impl Images {
         }
         folder.sort(&catalog.edit_image(Some(tx), id, edit).await?.images);
         let mut changed = folder.0;
-        changed.retain(|it| !stored.contains(it));
+        changed.retain(|image| !stored.contains(image));
         catalog.put_inbox_images(tx, product, changed).await?;
         Ok(true)
     }

@@ -70,7 +70,10 @@ impl Products {
         dry_run: bool,
     ) -> Result<StatedImages, ShopError> {
         let (catalog, jobs) = (self.catalog(), self.jobs());
-        let skus: Vec<&str> = products.iter().map(|it| it.sku.as_str()).collect();
+        let skus: Vec<&str> = products
+            .iter()
+            .map(|product| product.sku.as_str())
+            .collect();
         let lists = catalog.image_lists(None, &skus).await?.into_iter();
         let mut lists: HashMap<_, _> = lists.map(|list| (list.sku.clone(), list)).collect();
         let (mut changed, mut urls_of_changed) = (Vec::new(), Vec::new());
@@ -134,7 +137,7 @@ impl Products {
             for entries in entries.chunks(PRODUCTS_PER_JOB) {
                 let args = DownloadArgs {
                     url: url.map(str::to_owned),
-                    products: entries.iter().map(|it| lists[it.0].product).collect(),
+                    products: entries.iter().map(|entry| lists[entry.0].product).collect(),
                 };
                 let job = self.jobs().job::<DownloadImage>(&args)?;
                 for &(list, entry) in entries {
@@ -152,12 +155,15 @@ impl Products {
 /// Returns the entry for an image of a file, with the history that it has in the `old` list.
 fn entry(ImageUrl { url, alt }: &ImageUrl, old: &[ListedImage]) -> ListedImage {
     let source = source_of(url);
-    let same = old.iter().find(|it| it.source == source);
-    let related = same.or_else(|| old.iter().find(|it| is_same_file(&it.source, &source)));
+    let same = old.iter().find(|image| image.source == source);
+    let related = same.or_else(|| {
+        old.iter()
+            .find(|image| is_same_file(&image.source, &source))
+    });
     ListedImage {
         alt: alt.clone().filter(|alt| edit(Some(alt), 0).is_ok()),
-        job: same.and_then(|it| it.job),
-        is_initial: related.map_or(old.is_empty(), |it| it.is_initial),
+        job: same.and_then(|image| image.job),
+        is_initial: related.map_or(old.is_empty(), |image| image.is_initial),
         source,
     }
 }
@@ -202,7 +208,7 @@ impl Images {
             let mut applied = self.apply_list(product, &source, shared.as_ref()).await;
             if matches!((&applied, &shared, &result), (Ok(true), None, Ok(()))) {
                 let stored = self.store_url(product, &url).await;
-                result = stored.map(|it| shared = Some(it));
+                result = stored.map(|image| shared = Some(image));
                 applied = self.apply_list(product, &source, shared.as_ref()).await;
             }
             match applied {
@@ -230,7 +236,7 @@ impl Images {
         let lists = catalog.image_lists(Some(&mut tx), &[&current.sku]).await;
         let mut list = lists?.pop().unwrap_or_default();
         let before = list.downloaded.clone();
-        let is_listed = list.listed.iter().any(|it| it.source == source);
+        let is_listed = list.listed.iter().any(|listed| listed.source == source);
         let (is_lacking, mut added) = (is_listed && !before.contains_key(source), None);
         if let Some(shared) = shared.filter(|_| is_lacking) {
             // A product that has these bytes already keeps its image, whatever its URL was.
@@ -258,22 +264,22 @@ impl Images {
         added: Option<&str>,
     ) -> Result<Vec<Uuid>, ShopError> {
         let (mut removed, mut kept): (Vec<_>, Vec<_>) =
-            (outdated(list).into_iter()).partition(|it| it.fate == Disposition::Remove);
+            (outdated(list).into_iter()).partition(|outdated| outdated.fate == Disposition::Remove);
         let max = self.settings.max_per_product;
         if let Some(source) = added.filter(|_| removed.is_empty() && list.images.len() > max) {
             // A full gallery exchanges one image for another, or it could never be replaced.
-            let fits = |it: &Outdated| {
-                it.fate == Disposition::AwaitsAny || is_same_file(&it.source, source)
+            let fits = |outdated: &Outdated| {
+                outdated.fate == Disposition::AwaitsAny || is_same_file(&outdated.source, source)
             };
             let exchanged = kept.iter().position(fits);
             removed.push(kept.remove(exchanged.ok_or(ShopError::TooManyImages { max })?));
         }
         // A listed source stays without its image, so that an image that a client has deleted does not return.
         list.downloaded.retain(|source, image| {
-            list.listed.iter().any(|it| it.source == *source)
-                || kept.iter().any(|it| it.image == *image)
+            list.listed.iter().any(|listed| listed.source == *source)
+                || kept.iter().any(|outdated| outdated.image == *image)
         });
-        Ok(removed.into_iter().map(|it| it.image).collect())
+        Ok(removed.into_iter().map(|outdated| outdated.image).collect())
     }
 
     /// Gives the images that lists have added their positions and alternative texts. The first of several entries of an image counts.
@@ -285,8 +291,8 @@ impl Images {
     ) -> Result<(), CatalogError> {
         let mut open = list.images.clone();
         for (listed, position) in list.listed.iter().zip(0..) {
-            let is_right = |it: &&Image| it.position == position && it.alt == listed.alt;
-            let right = current.images.iter().find(is_right).map(|it| it.id);
+            let is_right = |image: &&Image| image.position == position && image.alt == listed.alt;
+            let right = current.images.iter().find(is_right).map(|image| image.id);
             if let Some(&image) = list.downloaded.get(&listed.source)
                 && open.remove(&image) == Some(true)
                 && right != Some(image)

@@ -55,12 +55,12 @@ impl Images {
         let original = Key::Original(ContentHash(new.content_hash)).to_string();
         let added = catalog.add_image(Some(tx), new).await?;
         let (images, max) = (added.product.images, self.settings.max_per_product);
-        if (images.iter()).any(|it| it.id == added.id && it.state == Ready) {
+        if (images.iter()).any(|image| image.id == added.id && image.state == Ready) {
             return Ok(added.id);
         } else if added.id == id && !is_listed && images.len() > max {
             return Err(ShopError::TooManyImages { max });
         }
-        let urls = shared.renditions.iter().map(|it| &it.url);
+        let urls = shared.renditions.iter().map(|rendition| &rendition.url);
         for key in urls.chain([&original]) {
             let key = object_key(key.trim_start_matches("/media/"))?;
             if !Objects::adopt(tx, added.id, &key).await? {
@@ -86,20 +86,24 @@ impl Images {
         };
         // The backend returns the stored URLs of the renditions, without `media.public_url`.
         let product = (*self.catalog).product_of_image(id).await?.into_iter();
-        let found = product.flat_map(|it| it.images).find(|it| it.id == id);
+        let found = product
+            .flat_map(|product| product.images)
+            .find(|image| image.id == id);
         // The placeholder for an unreadable image has no renditions to share.
-        let shared = found.filter(|it| it.state == Ready).map(|it| Shared {
-            image: NewImage {
-                content_hash,
-                media_type: it.media_type,
-                bytes,
-                width: it.width,
-                height: it.height,
-                source: Some(source.to_owned()),
-                ..NewImage::default()
-            },
-            renditions: it.renditions,
-        });
+        let shared = found
+            .filter(|image| image.state == Ready)
+            .map(|image| Shared {
+                image: NewImage {
+                    content_hash,
+                    media_type: image.media_type,
+                    bytes,
+                    width: image.width,
+                    height: image.height,
+                    source: Some(source.to_owned()),
+                    ..NewImage::default()
+                },
+                renditions: image.renditions,
+            });
         Ok(shared)
     }
 

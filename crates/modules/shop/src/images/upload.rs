@@ -234,9 +234,12 @@ impl Images {
     /// `NotFound`, [`ShopError::SwitchedOff`], errors of the database.
     pub async fn edit(&self, image: Uuid, edit: ImageEdit) -> Result<Image, ShopError> {
         let edit = async { Ok(self.catalog.edit_image(None, image, edit).await?) };
-        let product = self.products.write(edit, |it| Some(it.id)).await?;
+        let product = self
+            .products
+            .write(edit, |product| Some(product.id))
+            .await?;
         let mut images = self.catalog.published(product).images.into_iter();
-        let edited = images.find(|it| it.id == image);
+        let edited = images.find(|other| other.id == image);
         Ok(edited.ok_or(CatalogError::NotFound)?)
     }
 

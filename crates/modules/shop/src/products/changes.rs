@@ -33,9 +33,8 @@ pub(crate) struct Changed {
 pub(super) fn reaches_stock(edit: &Edit, current: Option<&Product>) -> bool {
     match edit {
         Edit::Patch(patch) => patch.get("sku").is_some() || patch.get("components").is_some(),
-        Edit::Replace(new) => {
-            current.is_none_or(|it| it.sku != new.sku || it.components != new.components)
-        }
+        Edit::Replace(new) => current
+            .is_none_or(|product| product.sku != new.sku || product.components != new.components),
     }
 }
 
@@ -103,7 +102,7 @@ impl Products {
             .change_locked(&mut tx, &before, precondition, edit)
             .await?;
         tx.commit().await?;
-        let sku = changed.product.as_ref().map(|it| it.sku.as_str());
+        let sku = changed.product.as_ref().map(|product| product.sku.as_str());
         if sku != Some(&before.sku) {
             self.0
                 .statuses
@@ -128,7 +127,10 @@ impl Products {
                 .await
                 .map(|_| None)?,
         };
-        let (sku, mut bundles) = (product.as_ref().map(|it| it.sku.as_str()), Vec::new());
+        let (sku, mut bundles) = (
+            product.as_ref().map(|product| product.sku.as_str()),
+            Vec::new(),
+        );
         if sku != Some(&before.sku) {
             if let Some(sku) = sku {
                 bundles = self.rename_component(tx, &before.sku, sku).await?;
@@ -136,10 +138,9 @@ impl Products {
             self.stock().rename(&before.sku, sku, tx).await?;
         }
         // Unreadable components are read as none.
-        if let Some(product) = product
-            .as_ref()
-            .filter(|it| it.components != before.components || !before.unreadable.is_empty())
-        {
+        if let Some(product) = product.as_ref().filter(|product| {
+            product.components != before.components || !before.unreadable.is_empty()
+        }) {
             self.record_components(tx, product).await?;
         }
         Ok(Changed { product, bundles })
@@ -147,12 +148,17 @@ impl Products {
 
     /// Checks that the components of a product exist, and writes them to its stock row.
     async fn record_components(&self, tx: &mut Tx, product: &Product) -> Result<(), ShopError> {
-        let skus = Vec::from_iter(product.components.iter().map(|it| it.sku.as_str()));
+        let skus = Vec::from_iter(
+            product
+                .components
+                .iter()
+                .map(|component| component.sku.as_str()),
+        );
         let known = self.catalog().lock_skus(tx, &skus, true).await?;
         let unknown = skus
             .iter()
             .enumerate()
-            .filter(|(_, sku)| !known.iter().any(|it| it == *sku));
+            .filter(|(_, sku)| !known.iter().any(|other| other == *sku));
         let errors = Vec::from_iter(unknown.map(|(at, sku)| FieldError {
             pointer: format!("/components/{at}/sku"),
             message: format!("must be the SKU of an existing product, but no product has `{sku}`"),
@@ -160,9 +166,9 @@ impl Products {
         if !errors.is_empty() {
             return Err(CatalogError::Invalid(errors).into());
         }
-        let line = |it: &Component| Line {
-            sku: it.sku.clone(),
-            quantity: it.quantity,
+        let line = |component: &Component| Line {
+            sku: component.sku.clone(),
+            quantity: component.quantity,
         };
         let lines = product.components.iter().map(line).collect();
         self.stock()
@@ -194,8 +200,8 @@ impl Products {
             bundle
                 .components
                 .iter_mut()
-                .filter(|it| it.sku == old)
-                .for_each(|it| new.clone_into(&mut it.sku));
+                .filter(|component| component.sku == old)
+                .for_each(|component| new.clone_into(&mut component.sku));
             let edit = Edit::Patch(json!({"components": bundle.components}));
             ids.push(
                 catalog

@@ -64,7 +64,10 @@ async fn create_all(
     let mut tx = host.store.begin().await?;
     tx.shorten_lock_timeout().await?;
     let write = async {
-        let (new, once): (Vec<_>, Vec<_>) = batch.into_iter().map(|it| (it.new, it.once)).unzip();
+        let (new, once): (Vec<_>, Vec<_>) = batch
+            .into_iter()
+            .map(|creation| (creation.new, creation.once))
+            .unzip();
         let products = catalog.create_all(Some(&mut tx), new).await?;
         let (mut created, mut responses) = (Vec::new(), Vec::new());
         for (product, once) in products.into_iter().zip(once) {

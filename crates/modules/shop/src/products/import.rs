@@ -238,7 +238,8 @@ impl Products {
                         ReaderStream::with_capacity(input, CHUNK_BYTES),
                         Arc::clone(&target),
                     );
-                    let input = StreamReader::new(chunks.map(move |it| checked.check().and(it)));
+                    let input =
+                        StreamReader::new(chunks.map(move |chunk| checked.check().and(chunk)));
                     inner
                         .catalog
                         .import(input, Some(target.clone()), options, events)
@@ -321,7 +322,11 @@ impl Target {
             } else {
                 // Without a result, another client has just deleted or renamed the product.
                 let counted = sales.count(counts).await.map_err(to_catalog)?;
-                results.extend(counted.into_iter().map(|it| it.unwrap_or(Counted::Locked)));
+                results.extend(
+                    counted
+                        .into_iter()
+                        .map(|result| result.unwrap_or(Counted::Locked)),
+                );
             }
         }
         Ok(results)
@@ -329,7 +334,7 @@ impl Target {
 
     fn warn(&self, new: Warning) {
         let mut warnings = self.warnings();
-        match warnings.iter_mut().find(|it| it.kind == new.kind) {
+        match warnings.iter_mut().find(|warning| warning.kind == new.kind) {
             Some(known) => known.count += new.count,
             None => warnings.push(new),
         }
@@ -366,7 +371,7 @@ impl ImportTarget for Target {
         if !self.dry_run {
             // A new option divides the units among several variants, so this one keeps only its part.
             let options = patch["options"].as_array().map_or(0, Vec::len);
-            if let Some((row, on_hand)) = row.zip(on_hand.map(|it| it.max(0)))
+            if let Some((row, on_hand)) = row.zip(on_hand.map(|units| units.max(0)))
                 && options > product.options.len()
                 && on_hand < row.on_hand
             {
@@ -429,15 +434,15 @@ impl ImportTarget for Target {
 
     async fn first_stock(&self, tx: &mut Tx, stocks: &[&StatedStock]) -> Result<(), CatalogError> {
         let stock = self.products.stock();
-        let limits = Vec::from_iter(stocks.iter().filter_map(|it| new_limit(it, 0)));
+        let limits = Vec::from_iter(stocks.iter().filter_map(|stock| new_limit(stock, 0)));
         if !limits.is_empty() {
             let results = stock.configure_all(limits, tx).await.map_err(to_catalog)?;
             results
                 .into_iter()
-                .try_for_each(|it| it.map(drop))
+                .try_for_each(|result| result.map(drop))
                 .map_err(to_catalog)?;
         }
-        let counts = Vec::from_iter(stocks.iter().filter_map(|it| new_count(it)));
+        let counts = Vec::from_iter(stocks.iter().filter_map(|stock| new_count(stock)));
         let counted = stock.count(&counts, Some("import"), Some(tx)).await;
         counted
             .map_err(to_catalog)?
@@ -452,15 +457,15 @@ impl ImportTarget for Target {
         let rows = self
             .products
             .stock()
-            .rows(stocks.iter().map(|it| it.sku.clone()).collect())
+            .rows(stocks.iter().map(|stock| stock.sku.clone()).collect())
             .await?;
         let rows: HashMap<_, _> = rows.iter().map(|row| (&row.sku, row)).collect();
         let (sales, mut results) = (Sales::new(self.products.clone()), Vec::new());
         for stock in stocks {
             let row = rows.get(&stock.sku);
             // The components of a bundle have limits of their own.
-            let limit = new_limit(stock, row.map_or(0, |it| it.backorder_limit))
-                .filter(|_| row.is_none_or(|it| it.components.is_empty()));
+            let limit = new_limit(stock, row.map_or(0, |row| row.backorder_limit))
+                .filter(|_| row.is_none_or(|row| row.components.is_empty()));
             results.push(match limit {
                 Some(limit) if !self.dry_run => {
                     match sales.configure(limit).await.map_err(to_catalog) {
@@ -474,7 +479,7 @@ impl ImportTarget for Target {
         let counts = stocks
             .iter()
             .zip(&mut results)
-            .filter_map(|(it, result)| Some((new_count(it)?, result)));
+            .filter_map(|(stock, result)| Some((new_count(stock)?, result)));
         let (counts, slots): (Vec<_>, Vec<_>) = counts.unzip();
         for ((counted, count), slot) in self
             .count(&counts)
@@ -502,8 +507,10 @@ impl ImportTarget for Target {
             skipped, images, ..
         } = stated.map_err(to_catalog)?;
         *self.images() += images;
-        if let (1.., Some(byte_limit)) = (skipped, variants.iter().max_by_key(|it| it.images.len()))
-        {
+        if let (1.., Some(byte_limit)) = (
+            skipped,
+            variants.iter().max_by_key(|variant| variant.images.len()),
+        ) {
             self.warn(Warning {
                 kind: "skipped_images".to_owned(),
                 message: "The variant has more images than media.max_per_product. The last ones were dropped.".to_owned(),

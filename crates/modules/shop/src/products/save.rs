@@ -48,8 +48,10 @@ struct Step<'a> {
 impl Step<'_> {
     /// Bundles come last, so that their components have their final SKUs. New variants follow old ones, whose values they may take.
     fn order(&self) -> (bool, bool) {
-        let was_bundle = self.before.is_some_and(|it| !it.components.is_empty());
-        let sets_components = (self.listed).is_some_and(|(_, it)| it.sets("components"));
+        let was_bundle = self
+            .before
+            .is_some_and(|product| !product.components.is_empty());
+        let sets_components = (self.listed).is_some_and(|(_, variant)| variant.sets("components"));
         (was_bundle || sets_components, self.before.is_none())
     }
 }
@@ -108,10 +110,13 @@ impl Products {
                 return Err(invalid("/shared/slug", "belongs to another product").into());
             }
         }
-        let is_removed = |it: &&Product| save.input.is_none_or(|all| all.remove.contains(&it.id));
+        let is_removed = |product: &&Product| {
+            save.input
+                .is_none_or(|all| all.remove.contains(&product.id))
+        };
         let (mut removed, kept): (Vec<_>, Vec<_>) = stored.iter().partition(is_removed);
         // A component cannot be deleted before its bundle.
-        removed.sort_by_key(|it| it.components.is_empty());
+        removed.sort_by_key(|product| product.components.is_empty());
         let mut effects = Effects::default();
         for variant in removed {
             self.change_locked(&mut tx, variant, &Precondition::Exists, None)
@@ -169,7 +174,10 @@ impl Products {
         stored: &[Product],
     ) -> Result<Vec<Product>, ShopError> {
         let mut joining = Vec::new();
-        let versions: HashMap<_, _> = stored.iter().map(|it| (it.id, it.version)).collect();
+        let versions: HashMap<_, _> = stored
+            .iter()
+            .map(|product| (product.id, product.version))
+            .collect();
         for (at, variant) in input.variants.iter().enumerate() {
             let Some(id) = variant.id else { continue };
             let version = if let Some(version) = versions.get(&id) {
@@ -228,8 +236,8 @@ impl Products {
                     effects.listed.extend(listed.map(|(at, _)| (at, (id, sku))));
                 }
                 Err(ShopError::Catalog(CatalogError::Invalid(found))) => {
-                    let found = found.into_iter().map(|it| input.locate(listed, it));
-                    errors.extend(found.filter(|it| seen.insert(it.pointer.clone())));
+                    let found = found.into_iter().map(|error| input.locate(listed, error));
+                    errors.extend(found.filter(|error| seen.insert(error.pointer.clone())));
                 }
                 // This may be a consequence of a variant that was not written.
                 Err(_) if !errors.is_empty() => break,
@@ -250,7 +258,9 @@ impl Products {
     ) -> Result<(), ShopError> {
         let listed = input.variants.iter().enumerate();
         let (places, counts): (Vec<usize>, Vec<Count>) = listed
-            .filter_map(|(at, it)| Some((at, it.stock.as_ref()?.of(&effects.listed[&at].1))))
+            .filter_map(|(at, variant)| {
+                Some((at, variant.stock.as_ref()?.of(&effects.listed[&at].1)))
+            })
             .unzip();
         let results = self.stock().count(&counts, Some("count"), Some(tx)).await?;
         let (mut errors, mut changed) = (Vec::new(), Vec::new());
@@ -303,15 +313,17 @@ fn check_precondition(if_match: Option<&Tags>, stored: &[Product]) -> Result<(),
 /// Lists the writes of the stored variants that remain, and of the new ones.
 fn steps<'a>(input: &'a GroupInput, kept: Vec<&'a Product>) -> Vec<Step<'a>> {
     let listed = || input.variants.iter().enumerate();
-    let by_id: HashMap<_, _> = listed().map(|it| (it.1.id, it)).collect();
+    let by_id: HashMap<_, _> = listed().map(|entry| (entry.1.id, entry)).collect();
     let old = kept.into_iter().map(|before| Step {
         before: Some(before),
         listed: by_id.get(&Some(before.id)).copied(),
     });
-    let new = listed().filter(|(_, it)| it.id.is_none()).map(|it| Step {
-        before: None,
-        listed: Some(it),
-    });
+    let new = listed()
+        .filter(|(_, variant)| variant.id.is_none())
+        .map(|entry| Step {
+            before: None,
+            listed: Some(entry),
+        });
     let mut steps = Vec::from_iter(old.chain(new));
     steps.sort_by_key(Step::order);
     steps

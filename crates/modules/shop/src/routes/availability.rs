@@ -76,7 +76,12 @@ pub(crate) async fn get_availability(
         .await
         .map_err(to_problem)?;
     // Only a read by id has the images.
-    let ids = Vec::from_iter(products.iter().filter(|_| has_details).map(|it| it.id));
+    let ids = Vec::from_iter(
+        products
+            .iter()
+            .filter(|_| has_details)
+            .map(|product| product.id),
+    );
     let detailed = match ids.is_empty() {
         true => Vec::new(),
         false => shop
@@ -87,13 +92,13 @@ pub(crate) async fn get_availability(
             .map_err(to_problem)?,
     };
     let items = products.into_iter().map(|product| {
-        let detailed = detailed.iter().find(|it| it.id == product.id);
+        let detailed = detailed.iter().find(|other| other.id == product.id);
         let components = supply.components(&product.sku);
         let readable =
-            components.filter(|(_, status)| status.is_some_and(|it| can_read(&caller, it)));
+            components.filter(|(_, status)| status.is_some_and(|status| can_read(&caller, status)));
         Offer {
             availability: supply.exact(&product),
-            variant: detailed.map(|it| SearchVariant::new(it, None)),
+            variant: detailed.map(|product| SearchVariant::new(product, None)),
             components: readable.map(|(component, _)| component.clone()).collect(),
             sku: product.sku,
             price: product.price,

@@ -71,8 +71,8 @@ pub(crate) async fn get_category(
     let matches = categories
         .map_err(to_problem)?
         .into_iter()
-        .filter(|it| it.name == name || it.slug == name);
-    let category = matches.max_by_key(|it| it.name == name);
+        .filter(|category| category.name == name || category.slug == name);
+    let category = matches.max_by_key(|category| category.name == name);
     Ok(Json(category.ok_or(ProblemKind::NOT_FOUND)?))
 }
 

@@ -199,13 +199,13 @@ fn page<'a>(
     results: &'a Results,
     next_cursor: Option<String>,
 ) -> SearchPage<'a> {
-    let link = |it: &Category| CategoryLink {
-        name: it.name.clone(),
-        label: it.label.clone(),
-        slug: it.slug.clone(),
+    let link = |category: &Category| CategoryLink {
+        name: category.name.clone(),
+        label: category.label.clone(),
+        slug: category.slug.clone(),
     };
     let category = category
-        .and_then(|it| index.categories.find(it))
+        .and_then(|name| index.categories.find(name))
         .map(|(category, _)| {
             let mut ancestors = Vec::from_iter(index.categories.ancestors(category).map(link));
             ancestors.reverse();
@@ -216,16 +216,16 @@ fn page<'a>(
             }
         });
     let facets = results.facets.iter().map(|facet| {
-        let values = facet.values.iter().map(|it| {
+        let values = facet.values.iter().map(|value| {
             let category = (facet.name == "category")
-                .then(|| index.categories.get(&it.value))
+                .then(|| index.categories.get(&value.value))
                 .flatten();
             FacetValue {
-                value: &it.value,
-                label: category.map(|it| it.label.as_str()),
-                slug: category.map(|it| it.slug.as_str()),
-                selected: it.is_selected,
-                count: it.count,
+                value: &value.value,
+                label: category.map(|category| category.label.as_str()),
+                slug: category.map(|category| category.slug.as_str()),
+                selected: value.is_selected,
+                count: value.count,
             }
         });
         Facet {

@@ -17,7 +17,7 @@ pub(crate) struct Categories {
 
 impl Categories {
     pub(super) async fn read(catalog: &Catalog) -> Result<Self, CatalogError> {
-        let count = |all: &[Category]| all.iter().map(|it| it.featured.len()).sum();
+        let count = |all: &[Category]| all.iter().map(|category| category.featured.len()).sum();
         let mut all = catalog.categories().await?;
         let stored_featured = count(&all);
         catalog.resolve_featured(&mut all, true).await?;
@@ -59,7 +59,7 @@ impl Categories {
 
     pub(super) fn parents(&self) -> BTreeMap<String, String> {
         let all = self.by_name.values();
-        all.filter_map(|(it, _)| Some((it.name.clone(), it.parent.clone()?)))
+        all.filter_map(|(category, _)| Some((category.name.clone(), category.parent.clone()?)))
             .collect()
     }
 

@@ -57,7 +57,7 @@ pub(super) fn slugs(snapshot: &Snapshot, ids: &[Uuid]) -> Result<Vec<(Uuid, Stri
     }
     let items = snapshot.items(ids)?.into_iter();
     let grouped = items.filter_map(|item| serde_json::from_str::<Grouped>(&item).ok());
-    Ok(grouped.map(|it| (it.id, it.slug)).collect())
+    Ok(grouped.map(|product| (product.id, product.slug)).collect())
 }
 
 /// Adds whole groups, whose variants follow each other, and products without a slug.
@@ -65,12 +65,12 @@ pub(super) fn add(writer: &mut Writer, products: &[Product]) -> Result<(), Searc
     for group in products.chunk_by(|one, other| one.slug.is_some() && one.slug == other.slug) {
         let mut active = group
             .iter()
-            .filter(|it| it.status == stanchion_catalog::Status::Active);
+            .filter(|product| product.status == stanchion_catalog::Status::Active);
         let shared = active.find_map(image);
         let variants: Vec<_> = group
             .iter()
             .zip(0..)
-            .map(|(it, position)| variant(it, position, shared))
+            .map(|(product, position)| variant(product, position, shared))
             .collect();
         writer.add(group[0].slug.as_deref(), &variants)?;
     }

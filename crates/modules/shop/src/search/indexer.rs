@@ -286,7 +286,7 @@ impl<'a> Indexer<'a> {
             // `track_stock` of a component affects its bundles.
             products
                 .iter()
-                .for_each(|it| self.bundles.sku_changed(&it.sku));
+                .for_each(|product| self.bundles.sku_changed(&product.sku));
             let mut grouped = HashMap::new();
             products.retain_mut(|product: &mut Product| {
                 let slug = product.slug.take();
@@ -310,7 +310,9 @@ impl<'a> Indexer<'a> {
             self.write(move |writer| {
                 slugs.iter().for_each(|slug| writer.remove_group(slug));
                 // A variant may have come from another group, with a change on a later page.
-                variants.iter().for_each(|it| writer.remove(it.id));
+                variants
+                    .iter()
+                    .for_each(|variant| writer.remove(variant.id));
                 documents::add(writer, &variants)
             })
             .await?;

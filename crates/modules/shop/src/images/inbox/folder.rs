@@ -20,21 +20,25 @@ impl Folder {
     /// Returns the id of the last import of a file.
     pub(super) fn last_import(&self, key: &str) -> Option<Uuid> {
         let mut images = self.0.iter();
-        images.find_map(|it| it.origin.files.get(key).copied())
+        images.find_map(|image| image.origin.files.get(key).copied())
     }
 
     /// Returns the files that have the same bytes, unless `key` is one of them already. It is a copy of those, or has been renamed.
     pub(super) fn former_names(&self, key: &str, content_hash: [u8; 32]) -> Vec<String> {
-        let same = self.0.iter().filter(|it| it.content_hash == content_hash);
-        let same = same.filter(|it| !it.origin.files.contains_key(key));
-        same.flat_map(|it| it.origin.files.keys().cloned())
+        let same = self
+            .0
+            .iter()
+            .filter(|image| image.content_hash == content_hash);
+        let same = same.filter(|image| !image.origin.files.contains_key(key));
+        same.flat_map(|image| image.origin.files.keys().cloned())
             .collect()
     }
 
     /// Stops sorting the present images if a client has moved any of them. Later files are sorted among themselves.
     pub(super) fn keep_chosen_order(&mut self) {
-        let was_moved =
-            |it: &InboxImage| (it.origin.sorted_position).is_some_and(|at| at != it.position);
+        let was_moved = |image: &InboxImage| {
+            (image.origin.sorted_position).is_some_and(|at| at != image.position)
+        };
         if self.0.iter().any(was_moved) {
             for image in &mut self.0 {
                 image.origin.sorted_position = None;
@@ -49,18 +53,22 @@ impl Folder {
         content_hash: [u8; 32],
         gallery: &[Image],
     ) -> (OldImage, Option<InboxPlace>) {
-        let is_outdated =
-            |it: &InboxImage| it.content_hash != content_hash && it.origin.files.contains_key(key);
+        let is_outdated = |image: &InboxImage| {
+            image.content_hash != content_hash && image.origin.files.contains_key(key)
+        };
         let Some(index) = self.0.iter().position(is_outdated) else {
             return (OldImage::Stays, None);
         };
         let InboxImage { id, origin, .. } = &mut self.0[index];
         let id = *id;
-        let present = gallery.iter().find(|it| it.id == id).map(|it| InboxPlace {
-            alt: it.alt.clone(),
-            position: it.position,
-            is_sorted: origin.sorted_position.is_some(),
-        });
+        let present = gallery
+            .iter()
+            .find(|image| image.id == id)
+            .map(|image| InboxPlace {
+                alt: image.alt.clone(),
+                position: image.position,
+                is_sorted: origin.sorted_position.is_some(),
+            });
         origin.files.remove(key);
         let former = origin.displaced.remove(key);
         if origin.is_upload {
@@ -88,7 +96,7 @@ impl Folder {
         content_hash: [u8; 32],
         is_sorted: bool,
     ) -> &mut InboxOrigin {
-        let index = self.0.iter().position(|it| it.id == id);
+        let index = self.0.iter().position(|image| image.id == id);
         let index = index.unwrap_or(self.0.len());
         if let Some(known) = self.0.get_mut(index) {
             known.origin.is_upload |= known.origin.files.is_empty();
@@ -110,15 +118,22 @@ impl Folder {
     /// Lets the sorted images exchange the positions that they have in `gallery`, so that all other images keep theirs.
     pub(super) fn sort(&mut self, gallery: &[Image]) {
         for image in &mut self.0 {
-            let current = gallery.iter().find(|it| it.id == image.id);
-            image.position = current.map_or(image.position, |it| it.position);
+            let current = gallery.iter().find(|other| other.id == image.id);
+            image.position = current.map_or(image.position, |other| other.position);
         }
         let images = self.0.iter_mut();
         let mut sorted: Vec<_> =
-            (images.filter(|it| it.origin.sorted_position.is_some())).collect();
-        let mut positions: Vec<_> = sorted.iter().map(|it| it.position).collect();
+            (images.filter(|image| image.origin.sorted_position.is_some())).collect();
+        let mut positions: Vec<_> = sorted.iter().map(|image| image.position).collect();
         positions.sort_unstable();
-        sorted.sort_by_cached_key(|it| it.origin.files.keys().map(|key| natural_order(key)).min());
+        sorted.sort_by_cached_key(|image| {
+            image
+                .origin
+                .files
+                .keys()
+                .map(|key| natural_order(key))
+                .min()
+        });
         for (image, position) in sorted.into_iter().zip(positions) {
             (image.position, image.origin.sorted_position) = (position, Some(position));
         }

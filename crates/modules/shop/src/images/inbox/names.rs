@@ -68,7 +68,10 @@ mod tests {
     fn names_are_sorted_as_in_a_file_manager() {
         let sorted = "0.jpg|01.png|1.jpg|1_2.jpg|1_10.jpg|2.jpg|10.jpg|99999999999999999999999.jpg|back|front.jpg|Front (2).jpg|\
             front-2.jpg|IMG_9.JPG|img_0010.jpg|Übersicht.jpg";
-        let sorted: Vec<_> = sorted.split('|').map(|it| format!("A.1/{it}")).collect();
+        let sorted: Vec<_> = sorted
+            .split('|')
+            .map(|name| format!("A.1/{name}"))
+            .collect();
         for pair in sorted.windows(2) {
             let is_before = natural_order(&pair[0]) < natural_order(&pair[1]);
             assert!(is_before, "{pair:?}");
@@ -81,8 +84,8 @@ mod tests {
             A/~syncthing~front.jpg.tmp|A/~$list.xlsx|A/front.jpg~|A/front.jpg:Zone.Identifier|A_$folder$|__MACOSX/A/front.jpg|\
             .stversions/A/front.jpg|A/@eaDir/front.jpg/SYNOPHOTO_THUMB_M.jpg|A/front (Ann's conflicted copy 2026-12-01).jpg|\
             A/front.sync-conflict-20261201-101500-ABCDEFG.jpg";
-        assert_eq!(ignored.split('|').find(|it| !is_ignored(it)), None);
+        assert_eq!(ignored.split('|').find(|name| !is_ignored(name)), None);
         let kept = "A/front.jpg|A/front|A/notes.txt|A/spare.part.jpg|A/~1.jpg|.22-LR/box.jpg|A.tmp/1.jpg|../shop.db";
-        assert_eq!(kept.split('|').find(|it| is_ignored(it)), None);
+        assert_eq!(kept.split('|').find(|name| is_ignored(name)), None);
     }
 }

@@ -41,15 +41,31 @@ pub(super) enum Disposition {
 
 /// Lists the outdated images of a product.
 pub(super) fn outdated(list: &ImageList) -> Vec<Outdated> {
-    let is_lacking = |it: &&ListedImage| !list.downloaded.contains_key(&it.source);
+    let is_lacking = |listed: &&ListedImage| !list.downloaded.contains_key(&listed.source);
     let lacking: Vec<_> = list.listed.iter().filter(is_lacking).collect();
-    let is_version = |source: &str| list.downloaded.keys().any(|it| is_same_file(it, source));
-    let lacks_new_file = (lacking.iter()).any(|it| !it.is_initial && !is_version(&it.source));
+    let is_version = |source: &str| {
+        list.downloaded
+            .keys()
+            .any(|downloaded| is_same_file(downloaded, source))
+    };
+    let lacks_new_file =
+        (lacking.iter()).any(|listed| !listed.is_initial && !is_version(&listed.source));
     let judge = |image: Uuid| {
-        let sources = list.downloaded.iter().filter(|it| *it.1 == image);
-        let sources: Vec<&String> = sources.map(|it| it.0).collect();
-        let is_related = |new: &ListedImage| sources.iter().any(|it| is_same_file(it, &new.source));
-        let fate = if list.listed.iter().any(|it| sources.contains(&&it.source)) {
+        let sources = list
+            .downloaded
+            .iter()
+            .filter(|download| *download.1 == image);
+        let sources: Vec<&String> = sources.map(|download| download.0).collect();
+        let is_related = |new: &ListedImage| {
+            sources
+                .iter()
+                .any(|source| is_same_file(source, &new.source))
+        };
+        let fate = if list
+            .listed
+            .iter()
+            .any(|listed| sources.contains(&&listed.source))
+        {
             return None;
         } else if lacking.iter().copied().any(is_related) {
             Disposition::AwaitsVersion

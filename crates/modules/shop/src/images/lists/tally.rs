@@ -77,7 +77,7 @@ impl Tally {
         if let Some(known) = self.jobs.get(&job) {
             return Ok(*known);
         }
-        let state = jobs.job_store().job(JobId(job)).await?.map(|it| it.state);
+        let state = jobs.job_store().job(JobId(job)).await?.map(|job| job.state);
         self.jobs.insert(job, state);
         Ok(state)
     }
@@ -88,7 +88,12 @@ impl Tally {
     }
 
     pub(super) fn counts(&self) -> ImportedImages {
-        let count = |status| self.sources.values().filter(|it| **it == status).count() as u64;
+        let count = |status| {
+            self.sources
+                .values()
+                .filter(|other| **other == status)
+                .count() as u64
+        };
         ImportedImages {
             present: count(Status::Present),
             waiting: count(Status::Waiting),

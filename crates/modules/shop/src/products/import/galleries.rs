@@ -13,8 +13,8 @@ pub(super) async fn complete(
     catalog: &Catalog,
     variants: &[&Variant],
 ) -> Result<(Vec<ProductImages>, Vec<Warning>), CatalogError> {
-    let variants = Vec::from_iter(variants.iter().filter(|it| !it.images.is_empty()));
-    let skus = Vec::from_iter(variants.iter().map(|it| it.sku.as_str()));
+    let variants = Vec::from_iter(variants.iter().filter(|variant| !variant.images.is_empty()));
+    let skus = Vec::from_iter(variants.iter().map(|variant| variant.sku.as_str()));
     let stored = catalog.image_lists(None, &skus).await?.into_iter();
     let stored: HashMap<_, _> = stored.map(|list| (list.sku, list.listed)).collect();
     let (mut lists, mut warnings) = (Vec::new(), Vec::new());
@@ -28,8 +28,8 @@ pub(super) async fn complete(
             continue;
         }
         // Only the first stored image is missing, which can be the variant's own.
-        let is_rest = images.len() + 1 == old.len() && images.iter().all(|it| it.0 > Some(0));
-        let drops = (0..old.len()).any(|at| images.iter().all(|it| it.0 != Some(at)));
+        let is_rest = images.len() + 1 == old.len() && images.iter().all(|image| image.0 > Some(0));
+        let drops = (0..old.len()).any(|at| images.iter().all(|image| image.0 != Some(at)));
         if (!columns.has_own && is_rest) || (columns.has_invalid && drops) {
             continue;
         }
@@ -44,11 +44,12 @@ pub(super) async fn complete(
 
 /// Returns the images of a variant, each with its index in the stored list.
 fn with_places(variant: &Variant, old: &[ListedImage]) -> Vec<(Option<usize>, ImageUrl)> {
-    let sources = Vec::from_iter(variant.images.iter().map(|it| source_of(&it.url)));
+    let sources = Vec::from_iter(variant.images.iter().map(|image| source_of(&image.url)));
     let images = variant.images.iter().zip(&sources).map(|(image, source)| {
-        let is_earlier_version =
-            |it: &ListedImage| is_same_file(&it.source, source) && !sources.contains(&it.source);
-        let place = old.iter().position(|it| it.source == *source);
+        let is_earlier_version = |listed: &ListedImage| {
+            is_same_file(&listed.source, source) && !sources.contains(&listed.source)
+        };
+        let place = old.iter().position(|listed| listed.source == *source);
         let place = place.or_else(|| old.iter().position(is_earlier_version));
         let url = image.url.clone();
         let alt = match variant.image_columns.has_alt {

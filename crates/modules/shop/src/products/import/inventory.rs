@@ -198,7 +198,7 @@ impl<'a> InventoryImport<'a> {
             let mut counts = Vec::new();
             for row in rows {
                 match self.plan_row(row, &stock).await? {
-                    Ok(some) => counts.extend(some.into_iter().map(|it| (it, row.line))),
+                    Ok(some) => counts.extend(some.into_iter().map(|count| (count, row.line))),
                     Err(reason) => rejected.push(BadLine {
                         line: row.line,
                         reason,
@@ -221,7 +221,7 @@ impl<'a> InventoryImport<'a> {
         let reject = |pointer, message: &str| Ok(Err(invalid(pointer, message.to_owned()).into()));
         let may_add = |(name, units): &(String, Option<i64>)| {
             let code = self.places.find(name, stock);
-            *units > Some(0) && (self.set_stock || code.is_none_or(|it| !stock.was_stocked(it)))
+            *units > Some(0) && (self.set_stock || code.is_none_or(|code| !stock.was_stocked(code)))
         };
         let had_units = match self.set_stock {
             true => stock.at(DEFAULT_LOCATION).on_hand > 0,
@@ -238,7 +238,7 @@ impl<'a> InventoryImport<'a> {
         for (name, units) in &row.levels {
             let code = self.places.find(name, stock);
             // `not stocked` matters only where the SKU has been.
-            if units.is_none() && code.is_none_or(|it| !stock.was_stocked(it)) {
+            if units.is_none() && code.is_none_or(|code| !stock.was_stocked(code)) {
                 continue;
             }
             let is_new = code.is_none();
@@ -281,12 +281,13 @@ impl<'a> InventoryImport<'a> {
 
     /// Moves the negative quantities of a SKU to `default`, the only location that can owe units. Without backorders they become 0.
     fn move_debts(&self, counts: &mut Vec<Planned>, stock: &StockRow) {
-        let Some((first, line)) = counts.iter().find(|(it, _)| it.on_hand < 0).cloned() else {
+        let Some((first, line)) = counts.iter().find(|(count, _)| count.on_hand < 0).cloned()
+        else {
             return;
         };
         let debt: i64 = counts
             .iter()
-            .map(|(it, _)| it.on_hand.min(0))
+            .map(|(count, _)| count.on_hand.min(0))
             .fold(0, i64::saturating_add);
         for (count, _) in counts.iter_mut() {
             count.on_hand = count.on_hand.max(0);
@@ -296,7 +297,9 @@ impl<'a> InventoryImport<'a> {
             return self.warn("negative_quantity", message, line, &stock.sku);
         }
         let location = Some(DEFAULT_LOCATION.to_owned());
-        let at = counts.iter().position(|(it, _)| it.location == location);
+        let at = counts
+            .iter()
+            .position(|(count, _)| count.location == location);
         if at.is_none() {
             counts.push((
                 Count {
@@ -320,15 +323,18 @@ impl<'a> InventoryImport<'a> {
         stock: &StockRow,
     ) -> Result<(), ImportFailure> {
         let is_first = |(count, _): &Planned| {
-            count.on_hand != 0 && !count.location.iter().any(|it| stock.was_stocked(it))
+            count.on_hand != 0 && !count.location.iter().any(|code| stock.was_stocked(code))
         };
-        let Some(&(_, line)) = counts.iter().find(|it| stock.version > 0 && is_first(it)) else {
+        let Some(&(_, line)) = counts
+            .iter()
+            .find(|planned| stock.version > 0 && is_first(planned))
+        else {
             return Ok(());
         };
         let listed = self.places.listed(stock);
         if !self.set_stock && !self.agrees(&listed, stock).await? {
             let before = counts.len();
-            counts.retain(|it| !is_first(it));
+            counts.retain(|planned| !is_first(planned));
             self.summary.stock.get_or_insert_default().skipped += (before - counts.len()) as u64;
             let message = "The file shows fewer units at one location than the SKU had there, so its units at new locations were \
                 skipped: they may be the same units. Add --set-stock to apply all quantities.";
@@ -359,10 +365,10 @@ impl<'a> InventoryImport<'a> {
             .movements(&stock.sku, None, MAX_MOVEMENTS);
         let ledger = ledger.await.map_err(to_catalog)?.items;
         let has_had = |code: &str| {
-            let sales = ledger
-                .iter()
-                .filter(|it| it.kind == MovementKind::Committed && it.location == code);
-            stock.at(code).on_hand - sales.map(|it| it.on_hand_delta).sum::<i64>()
+            let sales = ledger.iter().filter(|movement| {
+                movement.kind == MovementKind::Committed && movement.location == code
+            });
+            stock.at(code).on_hand - sales.map(|movement| movement.on_hand_delta).sum::<i64>()
         };
         let is_complete = ledger.len() as i64 == stock.version;
         Ok(is_complete
@@ -393,7 +399,8 @@ fn read_batch(
 ) -> Result<Vec<Result<InventoryRow, BadLine>>, ShopFileError> {
     let mut rows: Vec<Result<InventoryRow, _>> = file.take(ROWS).collect::<Result<_, _>>()?;
     while let Some(Ok(last)) = rows.last().filter(|_| rows.len() < ROWS + MAX_LOCATIONS)
-        && let Some(next) = file.next_if(|it| matches!(it, Ok(Ok(it)) if it.is_same_variant(last)))
+        && let Some(next) =
+            file.next_if(|next| matches!(next, Ok(Ok(row)) if row.is_same_variant(last)))
     {
         rows.push(next?);
     }

@@ -14,14 +14,16 @@ impl Target {
         counts: &[Count],
         results: &[Counted],
     ) -> Result<(), CatalogError> {
-        let skus = counts.iter().map(|it| it.sku.clone()).collect();
+        let skus = counts.iter().map(|count| count.sku.clone()).collect();
         let rows = self.products.stock().rows(skus).await?;
         let rows: HashMap<_, _> = rows.iter().map(|row| (&row.sku, row)).collect();
         for (count, result) in counts.iter().zip(results) {
             let location = count.location.as_deref().unwrap_or(DEFAULT_LOCATION);
-            let old = rows.get(&count.sku).map_or(0, |it| it.at(location).on_hand);
+            let old = rows
+                .get(&count.sku)
+                .map_or(0, |row| row.at(location).on_hand);
             if matches!(result, Counted::Changed(_)) && old != count.on_hand {
-                let location = Some(location).filter(|it| *it != DEFAULT_LOCATION);
+                let location = Some(location).filter(|code| *code != DEFAULT_LOCATION);
                 self.preview
                     .add_quantity(&count.sku, location, old, count.on_hand);
             }
@@ -44,13 +46,13 @@ impl Target {
     /// Returns the changes, and looks up the names of the products of which only a quantity changes.
     async fn changes(&self) -> Result<Vec<ProductChange>, CatalogError> {
         let mut changes = self.preview.take();
-        let nameless = Vec::from_iter(changes.iter_mut().filter(|it| it.name.is_empty()));
+        let nameless = Vec::from_iter(changes.iter_mut().filter(|change| change.name.is_empty()));
         if !nameless.is_empty() {
-            let skus = Vec::from_iter(nameless.iter().map(|it| it.sku.as_str()));
+            let skus = Vec::from_iter(nameless.iter().map(|change| change.sku.as_str()));
             let catalog = self.products.catalog();
             let products = catalog.products_by_sku(&skus, usize::MAX).await?;
             for (change, product) in nameless.into_iter().zip(products) {
-                change.name = product.map(|it| it.name).unwrap_or_default();
+                change.name = product.map(|product| product.name).unwrap_or_default();
             }
         }
         Ok(changes)

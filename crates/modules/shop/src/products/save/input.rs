@@ -89,7 +89,7 @@ impl VariantInput {
 
 impl GroupInput {
     pub(crate) fn counts_stock(&self) -> bool {
-        self.variants.iter().any(|it| it.stock.is_some())
+        self.variants.iter().any(|variant| variant.stock.is_some())
     }
 
     /// Returns the slug that the group has afterwards.
@@ -99,7 +99,11 @@ impl GroupInput {
     }
 
     pub(super) fn check(&self) -> Result<(), CatalogError> {
-        let copies: usize = self.variants.iter().map(|it| it.copy_images.len()).sum();
+        let copies: usize = self
+            .variants
+            .iter()
+            .map(|variant| variant.copy_images.len())
+            .sum();
         if self.variants.len() > MAX_VARIANTS {
             return Err(invalid("/variants", "must have at most 2,048 items"));
         } else if self.remove.len() > MAX_VARIANTS {
@@ -143,7 +147,7 @@ impl GroupInput {
 
     /// Checks that only variants of the group are removed, and that one remains.
     pub(super) fn check_against(&self, stored: &[Product]) -> Result<(), CatalogError> {
-        let ids: HashSet<Uuid> = stored.iter().map(|it| it.id).collect();
+        let ids: HashSet<Uuid> = stored.iter().map(|product| product.id).collect();
         if let Some(at) = self.remove.iter().position(|id| !ids.contains(id)) {
             let pointer = format!("/remove/{at}");
             return Err(invalid(&pointer, "must be a variant of this group"));

@@ -127,7 +127,7 @@ async fn load(products: Products, slug: String, any_status: bool) -> Result<Byte
         .await?;
     present
         .get(&slug)
-        .filter(|it| **it != slug)
+        .filter(|current| **current != slug)
         .map_or(Ok(Bytes::new()), json)
 }
 
@@ -171,7 +171,8 @@ async fn find_related(
         .search(caller, Latest::Optional, query, None)
         .await
         .ok()?;
-    let is_other = |item: &str| serde_json::from_str(item).is_ok_and(|it: Placed| it.slug != slug);
+    let is_other =
+        |item: &str| serde_json::from_str(item).is_ok_and(|placed: Placed| placed.slug != slug);
     let others = found.results.hits.iter().filter(|hit| is_other(&hit.item));
     Some(others.take(count).filter_map(item).collect())
 }

@@ -183,7 +183,7 @@ impl Group {
         let levels = Vec::from_iter(
             variants
                 .iter()
-                .map(|it| supply.announced(&it.sku, it.track_stock)),
+                .map(|variant| supply.announced(&variant.sku, variant.track_stock)),
         );
         let best = levels.iter().max().copied();
         Ok(Some(Self {

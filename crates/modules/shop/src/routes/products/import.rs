@@ -135,7 +135,7 @@ pub(crate) async fn import_products(
         options,
     };
     let import = Import::open(input, shop.host.clock.now()).await;
-    let import = import.map_err(|it| problem(&it))?;
+    let import = import.map_err(|error| problem(&error))?;
     if import.changes_stock() && !caller.scopes.allows(Scope::StockWrite) {
         return Err(forbidden(Scope::StockWrite));
     }
@@ -208,9 +208,9 @@ fn end(outcome: Outcome) -> ImportLine {
     match outcome {
         Ok(report) => ImportLine::End {
             summary: Box::new(report.summary),
-            warnings: Some(report.warnings).filter(|it| !it.is_empty()),
+            warnings: Some(report.warnings).filter(|warnings| !warnings.is_empty()),
             file: report.file,
-            changes: Some(report.changes).filter(|it| !it.is_empty()),
+            changes: Some(report.changes).filter(|changes| !changes.is_empty()),
             error: None,
         },
         Err(error) => ImportLine::End {

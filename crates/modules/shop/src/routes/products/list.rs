@@ -123,7 +123,12 @@ async fn list(
         return catalog.list(&query).await;
     };
     let known = catalog.category_path(&wanted).await?.pop();
-    query.category = Some(known.as_ref().map_or(&wanted, |it| &it.name).clone());
+    query.category = Some(
+        known
+            .as_ref()
+            .map_or(&wanted, |category| &category.name)
+            .clone(),
+    );
     let page = catalog.list(&query).await?;
     if !page.items.is_empty() || (is_editor && known.is_some()) {
         return Ok(page);

@@ -51,7 +51,11 @@ pub(crate) async fn list_movements(
         let retention = Retention::new(&shop.host.store);
         opening_balances = retention.opening_balances(&sku).await.map_err(to_problem)?;
         // Movements may have been folded since they were read.
-        items.retain(|item| opening_balances.iter().all(|it| it.version < item.version));
+        items.retain(|item| {
+            opening_balances
+                .iter()
+                .all(|balance| balance.version < item.version)
+        });
     }
     Ok(Json(MovementPage {
         items,

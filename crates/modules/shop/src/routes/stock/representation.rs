@@ -102,7 +102,7 @@ impl From<Product> for ProductLabel {
             image
                 .renditions
                 .into_iter()
-                .min_by_key(|it| (it.width, it.bytes))
+                .min_by_key(|rendition| (rendition.width, rendition.bytes))
         });
         Self {
             id: product.id,
@@ -149,9 +149,10 @@ impl StockView {
                 .products(&ids)
                 .await?
                 .into_iter()
-                .filter(|it| can_read(caller, it.status));
-            let mut labels: HashMap<_, _> =
-                shown.map(|it| (it.id, ProductLabel::from(it))).collect();
+                .filter(|product| can_read(caller, product.status));
+            let mut labels: HashMap<_, _> = shown
+                .map(|product| (product.id, ProductLabel::from(product)))
+                .collect();
             let mut view = |product: Product| Self {
                 product: labels.remove(&product.id),
                 ..Self::of(product, &supply)

@@ -44,7 +44,7 @@ impl Places {
         let Some(at) = places
             .locations
             .iter()
-            .position(|it| it.code == DEFAULT_LOCATION)
+            .position(|location| location.code == DEFAULT_LOCATION)
         else {
             return Ok(places);
         };
@@ -77,20 +77,23 @@ impl Places {
     /// Returns the code of the location with a name.
     pub(super) fn find(&self, name: &str, stock: &StockRow) -> Option<&str> {
         // An earlier import may have created a location with the name that `default` has now. A SKU that was there stays there.
-        let rank = |it: &&Location| {
-            let is_default = it.code == DEFAULT_LOCATION;
-            (!is_default && stock.was_stocked(&it.code), is_default)
+        let rank = |location: &&Location| {
+            let is_default = location.code == DEFAULT_LOCATION;
+            (!is_default && stock.was_stocked(&location.code), is_default)
         };
-        let named = self.locations.iter().filter(|it| self.is_named(it, name));
+        let named = self
+            .locations
+            .iter()
+            .filter(|location| self.is_named(location, name));
         let by_code = || {
             let code = plain_code(name)?;
-            let same = self.locations.iter().find(|it| it.code == code);
-            same.filter(|it| !self.imported.contains_key(&it.code))
+            let same = self.locations.iter().find(|location| location.code == code);
+            same.filter(|location| !self.imported.contains_key(&location.code))
         };
         named
             .max_by_key(rank)
             .or_else(by_code)
-            .map(|it| it.code.as_str())
+            .map(|location| location.code.as_str())
     }
 
     /// Returns the codes of the file's locations that exist.
@@ -124,11 +127,15 @@ impl Places {
     }
 
     async fn create(&mut self, name: &str) -> Result<String, ImportFailure> {
-        let is_free = |code: &String| self.locations.iter().all(|it| it.code != *code);
+        let is_free = |code: &String| self.locations.iter().all(|location| location.code != *code);
         let code = plain_code(name)
             .filter(is_free)
             .unwrap_or_else(|| hashed_code(name));
-        let last = self.locations.iter().map(|it| it.priority).max();
+        let last = self
+            .locations
+            .iter()
+            .map(|location| location.priority)
+            .max();
         let new = Location {
             code: code.clone(),
             name: name.to_owned(),
@@ -148,12 +155,12 @@ impl Places {
 
     /// Whether a name of the file stands for a location. While the file lists its imported name, no other name does.
     fn is_named(&self, location: &Location, name: &str) -> bool {
-        let is_listed = |imported: &str| self.names.iter().any(|it| is_same(it, imported));
+        let is_listed = |imported: &str| self.names.iter().any(|listed| is_same(listed, imported));
         match self.imported.get(&location.code) {
             Some(imported) if is_same(imported, name) => true,
             imported => {
                 (is_same(&location.name, name) || location.code == name)
-                    && !imported.is_some_and(|it| is_listed(it))
+                    && !imported.is_some_and(|imported| is_listed(imported))
             }
         }
     }
@@ -175,7 +182,7 @@ fn hashed_code(name: &str) -> String {
     let name = name.to_lowercase();
     let words = name
         .split(|c: char| !c.is_ascii_alphanumeric())
-        .filter(|it| !it.is_empty());
+        .filter(|word| !word.is_empty());
     let stem: String = words
         .flat_map(|word| word.chars().chain(['-']))
         .take(MAX_LOCATION_CODE - 8)
