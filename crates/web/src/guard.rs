@@ -89,7 +89,10 @@ impl Guard {
         Err(SwitchedOff {
             switch: switch.clone(),
             is_enabled: state.is_enabled,
-            mitigation: state.mitigation.filter(|_| is_temporary).map(|it| it.0),
+            mitigation: state
+                .mitigation
+                .filter(|_| is_temporary)
+                .map(|mitigation| mitigation.0),
             retry_seconds: left.min(MAX_RETRY_SECONDS) as u32,
         })
     }

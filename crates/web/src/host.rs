@@ -61,9 +61,13 @@ impl Host {
         };
         let mitigations = Mitigations::open(&store, ids.clone(), mitigations).await?;
         let background = Background::new(clock.clone(), stop.child_token());
-        background.run("mitigations", mitigations.clone(), |it| async move {
-            it.follow().await;
-        });
+        background.run(
+            "mitigations",
+            mitigations.clone(),
+            |mitigations| async move {
+                mitigations.follow().await;
+            },
+        );
         let shedding = ShedderConfig {
             enabled: config.guard.adaptive,
             max_in_flight: config.http.max_in_flight,

@@ -51,7 +51,7 @@ pub struct RouteLimit {
 
 impl RouteLimit {
     fn covers(&self, route: &str) -> bool {
-        self.routes.is_empty() || self.routes.iter().any(|it| it == route)
+        self.routes.is_empty() || self.routes.iter().any(|covered| covered == route)
     }
 }
 

@@ -156,7 +156,7 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
             is_compressed: self.is_compressed,
             schemas: self.schemas,
             paths: self.paths,
-            handler: state.map_or_else(MethodRouter::new, |it| self.handler.with_state(it)),
+            handler: state.map_or_else(MethodRouter::new, |state| self.handler.with_state(state)),
         }
     }
 }
@@ -186,8 +186,9 @@ fn only_operation(paths: &mut Paths) -> (&'static str, String, bool) {
     for (path, item) in &mut paths.paths {
         for (method, operation) in operations(item) {
             let mut parameters = operation.parameters.iter().flatten();
-            let has_if_match =
-                parameters.any(|it| matches!(it, RefOr::T(it) if it.name == "If-Match"));
+            let has_if_match = parameters.any(
+                |parameter| matches!(parameter, RefOr::T(inline) if inline.name == "If-Match"),
+            );
             found.push((method, path.clone(), has_if_match));
         }
     }

@@ -51,7 +51,10 @@ impl StoredLimits {
     /// Finds a limit by its name.
     pub fn get(&self, name: &LimitName) -> Option<RouteLimit> {
         let table = self.lock();
-        let found = table.limits.iter().find(|it| it.limit.name() == name);
+        let found = table
+            .limits
+            .iter()
+            .find(|stored| stored.limit.name() == name);
         found.cloned()
     }
 
