@@ -57,9 +57,9 @@ pub fn products(seed: u64, count: usize) -> impl Iterator<Item = Product> {
 /// Returns the demo's bundle, which is not among the [`products`], and the SKUs of its components.
 pub(crate) fn bundle() -> (Product, Vec<String>) {
     let pans = products(SEED, PRODUCTS)
-        .filter(|it| it.category == "kitchen" && it.status == Status::Active);
+        .filter(|product| product.category == "kitchen" && product.status == Status::Active);
     let pans = Vec::from_iter(pans.take(2));
-    let amount = pans.iter().map(|it| it.price.amount).sum::<i64>();
+    let amount = pans.iter().map(|pan| pan.price.amount).sum::<i64>();
     let mut set = Product {
         sku: "KIT-SET".to_owned(),
         name: "Set of two pans".to_owned(),
@@ -78,7 +78,7 @@ pub(crate) fn bundle() -> (Product, Vec<String>) {
         options: &[],
         position: 0,
     });
-    (set, pans.into_iter().map(|it| it.sku).collect())
+    (set, pans.into_iter().map(|pan| pan.sku).collect())
 }
 
 /// Returns all products of the demo, the oldest first.
@@ -123,7 +123,7 @@ pub fn look(product: &Product) -> Option<(&'static str, [u8; 3])> {
     let words = VOCABULARY
         .categories
         .iter()
-        .find(|it| it.name == product.category)?;
+        .find(|category| category.name == product.category)?;
     let Attribute::Text(color) = product.attributes.get("color")? else {
         return None;
     };
@@ -146,7 +146,9 @@ pub fn tree() -> [Vec<(&'static str, Option<&'static str>)>; 2] {
     }
     [
         top,
-        categories.map(|it| (it.name, Some(it.parent))).collect(),
+        categories
+            .map(|category| (category.name, Some(category.parent)))
+            .collect(),
     ]
 }
 

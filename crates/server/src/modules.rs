@@ -63,12 +63,12 @@ pub fn job_kinds() -> OwnKinds {
 /// Returns the routes of all modules. Without a server, they are only described.
 pub fn api(modules: Option<&Modules>) -> Api {
     Api::default()
-        .with(modules.map(|it| &it.jobs))
-        .with(modules.map(|it| &it.shop))
-        .with(modules.map(|it| &it.limits))
-        .with(modules.map(|it| &it.events))
-        .with(modules.map(|it| &it.ops))
-        .with(modules.map(|it| &it.console))
+        .with(modules.map(|modules| &modules.jobs))
+        .with(modules.map(|modules| &modules.shop))
+        .with(modules.map(|modules| &modules.limits))
+        .with(modules.map(|modules| &modules.events))
+        .with(modules.map(|modules| &modules.ops))
+        .with(modules.map(|modules| &modules.console))
 }
 
 /// The modules of a server.

@@ -191,12 +191,12 @@ impl Monitoring {
         let steps = incident["steps"].as_array().expect("steps").iter();
         let evidence = steps.flat_map(|step| step["evidence"].as_array().expect("evidence"));
         // The other queries are for traces and logs.
-        let is_promql = |it: &&str| {
-            !(it.is_empty() || it.starts_with("{ ") || it.starts_with("{service_name="))
+        let is_promql = |query: &&str| {
+            !(query.is_empty() || query.starts_with("{ ") || query.starts_with("{service_name="))
         };
         let queries = Vec::from_iter(
             evidence
-                .filter_map(|it| it["query"].as_str())
+                .filter_map(|evidence| evidence["query"].as_str())
                 .filter(is_promql),
         );
         assert!(!queries.is_empty(), "{incident}");

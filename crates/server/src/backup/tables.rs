@@ -83,7 +83,12 @@ pub(super) fn lacking<'a>(
     others: &'a [Table],
     schema: &Schema,
 ) -> impl Iterator<Item = (&'a str, &'a str)> {
-    let columns = |table: &'a Table| table.columns.iter().map(|it| (&*table.name, &*it.name));
+    let columns = |table: &'a Table| {
+        table
+            .columns
+            .iter()
+            .map(|column| (&*table.name, &*column.name))
+    };
     let all = others.iter().flat_map(columns);
     all.filter(|(table, column)| !has(tables, table, column) && !is_excluded(schema, table, column))
 }

@@ -11,7 +11,9 @@ fn sections(path: &str, parent: &Command) -> String {
         let own = format!("\n## `{path}`\n\n{about}.\n\n{arguments}");
         format!("{}\n{}", own.trim_end(), sections(&path, command))
     };
-    let visible = parent.get_subcommands().filter(|it| !it.is_hide_set());
+    let visible = parent
+        .get_subcommands()
+        .filter(|command| !command.is_hide_set());
     visible.map(section).collect()
 }
 
@@ -22,17 +24,18 @@ fn item(argument: &Arg) -> String {
         let names = argument.get_value_names().unwrap_or_default();
         words.extend(names.iter().map(ToString::to_string));
         let values = argument.get_possible_values();
-        let values = Vec::from_iter(values.iter().map(|it| format!("`{}`", it.get_name())));
+        let values = Vec::from_iter(values.iter().map(|value| format!("`{}`", value.get_name())));
         if !values.is_empty() {
             help = format!("{help}: {}", values.join(", "));
         }
     }
     let defaults = argument.get_default_values().iter();
-    let mut notes = Vec::from_iter(defaults.map(|it| format!(" (default `{}`)", it.display())));
+    let mut notes =
+        Vec::from_iter(defaults.map(|value| format!(" (default `{}`)", value.display())));
     notes.extend(
         argument
             .get_env()
-            .map(|it| format!(" (`${}`)", it.display())),
+            .map(|variable| format!(" (`${}`)", variable.display())),
     );
     notes.extend(argument.is_required_set().then(|| " (required)".to_owned()));
     format!("* `{}`{}: {help}\n", words.join(" "), notes.concat())

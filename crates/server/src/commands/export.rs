@@ -43,8 +43,8 @@ const STATUSES: [Status; 3] = [Status::Draft, Status::Active, Status::Archived];
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let store = database::open(session).await?;
     let catalog = session.catalog(&store);
-    let extension = arguments.output.as_ref().and_then(|it| it.extension());
-    let is_named_csv = extension.is_some_and(|it| it.eq_ignore_ascii_case("csv"));
+    let extension = arguments.output.as_ref().and_then(|path| path.extension());
+    let is_named_csv = extension.is_some_and(|extension| extension.eq_ignore_ascii_case("csv"));
     let options = ExportOptions {
         complete: false,
         private: true,

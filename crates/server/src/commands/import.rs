@@ -64,7 +64,9 @@ const EVENTS: usize = 64;
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let (stream, file) = open(&arguments.file).await?;
-    let size = file.as_ref().and_then(|it| Some(it.metadata().ok()?.len()));
+    let size = file
+        .as_ref()
+        .and_then(|file| Some(file.metadata().ok()?.len()));
     let read = Arc::new(AtomicU64::new(0));
     let counted = Arc::clone(&read);
     let stream = InspectReader::new(stream, move |bytes: &[u8]| {
@@ -201,13 +203,17 @@ fn print_report(
         ));
         lines.extend(summary.images.into_iter().flat_map(describe_images));
         let warnings = file.warnings.iter().chain(warnings);
-        lines.extend(warnings.flat_map(|it| describe_warning(it, "row")));
+        lines.extend(warnings.flat_map(|warning| describe_warning(warning, "row")));
         if !file.ignored_columns.is_empty() {
             lines.push(format!("ignored   {}", file.ignored_columns.join(", ")));
         }
     } else {
         lines.push(format!("{} lines: {counts}", summary.lines));
-        lines.extend(warnings.iter().flat_map(|it| describe_warning(it, "line")));
+        lines.extend(
+            warnings
+                .iter()
+                .flat_map(|warning| describe_warning(warning, "line")),
+        );
     }
     lines.extend(dry_run.then(|| "This was a dry run: nothing was written.".to_owned()));
     lines

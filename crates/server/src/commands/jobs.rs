@@ -390,7 +390,7 @@ fn view(row: &JobRow) -> anyhow::Result<JobView> {
         "message": row.message,
         "attempts": row.attempts,
     });
-    let result = row.result.as_ref().map_or("null", |it| it.as_str());
+    let result = row.result.as_ref().map_or("null", |result| result.as_str());
     Ok(JobView {
         args,
         result: serde_json::from_str(result)?,

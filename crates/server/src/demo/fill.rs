@@ -68,7 +68,7 @@ pub(crate) async fn prepare(products: &Products, keys: &Keys) -> anyhow::Result<
 
 async fn fill(shop: &Products) -> anyhow::Result<()> {
     let catalog = shop.catalog();
-    let products = demo::products(demo::SEED, demo::PRODUCTS).map(|it| to_new(json!(it)));
+    let products = demo::products(demo::SEED, demo::PRODUCTS).map(|product| to_new(json!(product)));
     let products: Vec<_> = products.collect::<anyhow::Result<_>>()?;
     add_categories(catalog)
         .await
@@ -153,10 +153,16 @@ async fn add_categories(catalog: &Catalog) -> anyhow::Result<()> {
 
 /// Features the oldest products of the sale, which the order by age would show last.
 async fn feature(catalog: &Catalog, products: &[NewProduct]) -> Result<(), CatalogError> {
-    let on_sale = products.iter().filter(|it| {
-        it.status == Status::Active && it.options.is_empty() && !it.collections.is_empty()
+    let on_sale = products.iter().filter(|product| {
+        product.status == Status::Active
+            && product.options.is_empty()
+            && !product.collections.is_empty()
     });
-    let slugs = Vec::from_iter(on_sale.filter_map(|it| it.slug.as_ref()).take(FEATURED));
+    let slugs = Vec::from_iter(
+        on_sale
+            .filter_map(|product| product.slug.as_ref())
+            .take(FEATURED),
+    );
     let edit = CategoryEdit::Patch(json!({"featured": slugs}));
     catalog.save_category(demo::SALE, edit).await.map(drop)
 }

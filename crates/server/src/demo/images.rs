@@ -24,7 +24,7 @@ async fn fill(catalog: &Catalog, images: &Images) -> anyhow::Result<usize> {
         .collect();
     let mut added = 0;
     while let Some(&(look, _)) = waiting.last() {
-        let alike: Vec<_> = waiting.extract_if(.., |it| it.0 == look).collect();
+        let alike: Vec<_> = waiting.extract_if(.., |entry| entry.0 == look).collect();
         let skus: Vec<_> = alike.iter().map(|(_, sku)| sku.as_str()).collect();
         let products = catalog.products_by_sku(&skus, usize::MAX).await;
         let products = products
@@ -32,8 +32,8 @@ async fn fill(catalog: &Catalog, images: &Images) -> anyhow::Result<usize> {
             .into_iter()
             .flatten();
         let ids: Vec<_> = products
-            .filter(|it| it.version == 1)
-            .map(|it| it.id)
+            .filter(|product| product.version == 1)
+            .map(|product| product.id)
             .collect();
         if !ids.is_empty() {
             let bytes = tokio::task::spawn_blocking(move || illustration(look.0, look.1)).await??;

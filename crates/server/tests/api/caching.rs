@@ -43,12 +43,16 @@ async fn a_load_keeps_its_slot_after_its_client_has_disconnected() {
     let database = Postgres::shared().await.empty_database().await;
     let unknown = "/v1/products/01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57";
     for bytes in [1 << 20, 0] {
-        let world = World::over(database.url(), options(|it| it.cache.l1_bytes = bytes)).await;
+        let world = World::over(
+            database.url(),
+            options(|options| options.cache.l1_bytes = bytes),
+        )
+        .await;
         let mut other = PgConnection::connect(database.url()).await.unwrap();
         let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_catalog.products");
         lock.execute(&mut other).await.unwrap();
         let running =
-            || [Class::Lists, Class::Reads].map(|it| world.guard.shedder.load(it).running);
+            || [Class::Lists, Class::Reads].map(|class| world.guard.shedder.load(class).running);
         let mut clients = Vec::new();
         for path in [LIST, unknown] {
             let mut client = Raw::connect(world.address).await;
@@ -67,7 +71,7 @@ async fn a_load_keeps_its_slot_after_its_client_has_disconnected() {
 
 #[tokio::test]
 async fn an_outdated_list_replaces_one_that_is_shed() {
-    let world = World::with(options(|it| it.cache.list_ms = 0)).await;
+    let world = World::with(options(|options| options.cache.list_ms = 0)).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     wait_for_hit(|| world.get(LIST)).await;
     world.product(&writer, "NEW", "active").await;
@@ -95,7 +99,7 @@ async fn an_outdated_list_replaces_one_that_is_shed() {
 
 #[tokio::test]
 async fn a_shopper_waits_only_briefly_for_a_slow_list_and_its_load_is_not_wasted() {
-    let world = World::with(options(|it| it.cache.list_ms = 0)).await;
+    let world = World::with(options(|options| options.cache.list_ms = 0)).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     wait_for_hit(|| world.get("/v1/categories")).await;
     // A load returns its number when the test lets it end.
@@ -175,7 +179,7 @@ async fn a_caller_is_not_shed_with_the_load_of_another_one() {
 #[ignore = "needs PostgreSQL"]
 async fn stale_results_replace_neither_a_changed_product_nor_the_list_of_a_writer() {
     let database = Postgres::shared().await.empty_database().await;
-    let world = World::over(database.url(), options(|it| it.cache.list_ms = 0)).await;
+    let world = World::over(database.url(), options(|options| options.cache.list_ms = 0)).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let (lamp, _) = world.product(&writer, "A", "active").await;
     let lamp = format!("{LIST}/{}", lamp["id"].as_str().unwrap());
@@ -197,7 +201,10 @@ async fn stale_results_replace_neither_a_changed_product_nor_the_list_of_a_write
 
 #[tokio::test]
 async fn the_policy_through_loads_every_product_of_an_import() {
-    let world = World::with(options(|it| it.cache.policy = CachePolicy::Through)).await;
+    let world = World::with(options(|options| {
+        options.cache.policy = CachePolicy::Through
+    }))
+    .await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
     wait_for_hit(|| world.get(LIST)).await;
     let lines = (0..500).map(|n| product(&format!("A{n}"), "active").to_string() + "\n");

@@ -134,7 +134,7 @@ async fn a_key_leaves_waiting_slots_to_others_and_requests_hold_no_connection_on
     let query = format!("topic=product&after={}", feed.now().await);
     let wait = || tokio::spawn(feed.request(&query).timeout(Duration::from_mins(1)).fetch());
     let waiting: Vec<_> = (0..MAX_WAITING + 10).map(|_| wait()).collect();
-    let refused = async || waiting.iter().filter(|it| it.is_finished()).count() == 10;
+    let refused = async || waiting.iter().filter(|task| task.is_finished()).count() == 10;
     eventually("10 requests are refused", SOON, refused).await;
     let other = feed.world.key(&[Scope::ChangesRead]).await;
     let path = format!("/v1/changes?{query}&wait_seconds=1");

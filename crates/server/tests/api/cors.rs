@@ -92,9 +92,12 @@ fn headers_of(value: &Value, sent: &mut Vec<String>, read: &mut Vec<String>) {
         value["headers"]
             .as_object()
             .into_iter()
-            .flat_map(|it| it.keys().cloned()),
+            .flat_map(|headers| headers.keys().cloned()),
     );
-    let fields = value.as_object().into_iter().flat_map(|it| it.values());
+    let fields = value
+        .as_object()
+        .into_iter()
+        .flat_map(|object| object.values());
     for child in fields.chain(value.as_array().into_iter().flatten()) {
         headers_of(child, sent, read);
     }
@@ -114,7 +117,7 @@ async fn browsers_can_send_and_read_every_documented_header() {
         let options = text
             .split(" -H ")
             .skip(1)
-            .filter_map(|it| it.split_once(':'));
+            .filter_map(|option| option.split_once(':'));
         sent.extend(options.map(|(name, _)| name.trim_start_matches(['"', '\'']).to_owned()));
     }
     // Browsers set this one themselves.
@@ -135,7 +138,8 @@ async fn browsers_can_send_and_read_every_documented_header() {
         assert!(!names.is_empty());
         for name in names {
             assert!(
-                rule.split(',').any(|it| it.eq_ignore_ascii_case(&name)),
+                rule.split(',')
+                    .any(|listed| listed.eq_ignore_ascii_case(&name)),
                 "{name}: {rule}"
             );
         }

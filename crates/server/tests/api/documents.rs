@@ -85,7 +85,8 @@ fn docs_http_api_contains_the_generated_reference() {
     let document: Value = serde_json::from_str(&api(None).openapi()).unwrap();
     let mut rows = Vec::new();
     for (route, operation) in operations(&document) {
-        let [scope, summary] = ["x-access", "summary"].map(|it| operation[it].as_str().unwrap());
+        let [scope, summary] =
+            ["x-access", "summary"].map(|field| operation[field].as_str().unwrap());
         rows.push(format!("| `{route}` | {scope} | {summary} |\n"));
     }
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/http-api.md");

@@ -108,7 +108,7 @@ async fn a_save_changes_only_what_it_mentions(shop: Shop) {
         ("/stock/0/on_hand", json!([5, 5, 5])),
     ] {
         let variants = saved["variants"].as_array().unwrap().iter();
-        let values = Value::from_iter(variants.map(|it| it.pointer(pointer).cloned()));
+        let values = Value::from_iter(variants.map(|variant| variant.pointer(pointer).cloned()));
         assert_eq!(values, expected, "{pointer}");
     }
     // Only a group may be stale for anonymous callers, unless they refuse that.
@@ -334,7 +334,7 @@ async fn the_feed_announces_each_variant_of_a_save_and_of_a_deletion(shop: Shop)
         let has = |id: &Value, kind: &str| {
             items
                 .iter()
-                .any(|it| it["key"] == *id && it["kind"] == kind)
+                .any(|change| change["key"] == *id && change["kind"] == kind)
         };
         let mut ids = shop.ids.as_array().unwrap().iter();
         ids.all(|id| has(id, "updated") && has(id, "deleted"))

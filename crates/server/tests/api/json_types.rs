@@ -68,7 +68,7 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
                 let text = request.read_text().await;
                 let mut words = text.split(|c: char| !c.is_alphanumeric());
                 let is_foreign = words.any(|word| FOREIGN.split(' ').any(|other| other == word));
-                let is_rejected = REJECTIONS.iter().any(|it| text.contains(it));
+                let is_rejected = REJECTIONS.iter().any(|rejection| text.contains(rejection));
                 arrays += usize::from(is_array);
                 if is_foreign || (is_array && !is_rejected) {
                     wrong.push(format!("{method} {path} {body}: {text}"));

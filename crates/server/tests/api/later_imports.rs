@@ -38,7 +38,7 @@ impl Shop {
         let request = self.world.post_as(&self.key, &path).body(file.to_owned());
         let request = request.timeout(std::time::Duration::from_secs(120));
         let text = request.read_text().await;
-        let lines = text.lines().map(|it| serde_json::from_str(it).unwrap());
+        let lines = text.lines().map(|line| serde_json::from_str(line).unwrap());
         lines.collect()
     }
 
@@ -54,7 +54,7 @@ impl Shop {
         let skus = Vec::from_iter(products.keys().cloned());
         let names = Vec::from_iter(skus.iter().map(String::as_str));
         for list in self.world.catalog.image_lists(None, &names).await.unwrap() {
-            let images = list.listed.iter().map(|it| (&it.source, &it.alt));
+            let images = list.listed.iter().map(|image| (&image.source, &image.alt));
             products.get_mut(&list.sku).unwrap()["listed"] = json!(Vec::from_iter(images));
         }
         for row in self.world.stock.rows(skus).await.unwrap() {
@@ -76,7 +76,7 @@ impl Shop {
         let stored = self.world.catalog.products_by_sku(&skus, 1 << 24).await;
         let mut stored = Vec::from_iter(stored.unwrap().into_iter().flatten());
         // Neither a component nor a product with backorders can be deleted.
-        stored.sort_by_key(|it| it.components.is_empty());
+        stored.sort_by_key(|product| product.components.is_empty());
         for product in stored {
             if let Some(owed @ ..0) = products[&product.sku]["at"]["default"].as_i64() {
                 let path = format!("/v1/stock/{}/adjustments", product.sku);
@@ -146,9 +146,9 @@ impl Shop {
     /// Runs one import of `cases.txt`, first as a dry run. Returns the expectations that it misses.
     async fn step(&self, step: &str) -> Vec<String> {
         let (query, rest) = step.split_once('\n').unwrap();
-        let lines = rest.lines().filter(|it| !it.starts_with('#'));
+        let lines = rest.lines().filter(|line| !line.starts_with('#'));
         let (expected, rows): (Vec<_>, Vec<_>) =
-            lines.partition(|it| it.starts_with(['=', '!', '$']));
+            lines.partition(|line| line.starts_with(['=', '!', '$']));
         let (query, file) = (query.trim(), rows.join("\n"));
         let state = async || (self.products().await, self.locations().await);
         let before = state().await;
@@ -165,7 +165,7 @@ impl Shop {
             missed.push(format!("the dry run reports {}", json!(foreseen)));
         }
         let summary = &report.last().unwrap()["summary"];
-        let counts = ["created", "updated", "unchanged", "failed"].map(|it| &summary[it]);
+        let counts = ["created", "updated", "unchanged", "failed"].map(|name| &summary[name]);
         for line in expected {
             let is_met = match line.split_once(' ').unwrap() {
                 ("=", expected) => counts.map(Value::to_string).join("/") == expected,
@@ -215,7 +215,7 @@ async fn run_cases(shop: &Shop, cases: &str) {
         let title = steps.next().unwrap();
         for step in steps {
             let missed = shop.step(step).await;
-            failures.extend(missed.first().map(|it| format!("{title}\n  {it}")));
+            failures.extend(missed.first().map(|miss| format!("{title}\n  {miss}")));
         }
         shop.clear().await;
     }
@@ -241,7 +241,7 @@ async fn an_export_with_bundles_can_be_imported(shop: Shop) {
     let between = (0..1_000).map(|n| crate::world::product(&format!("P{n}"), "active"));
     let part = crate::world::product("Z-PART", "draft");
     let lines = [kit].into_iter().chain(between).chain([part]);
-    let file = String::from_iter(lines.map(|it| format!("{it}\n")));
+    let file = String::from_iter(lines.map(|line| format!("{line}\n")));
     assert_eq!(shop.import("", &file).await[0]["summary"]["created"], 1_002);
     let export = shop.world.get_as(&shop.key, "/v1/products/export");
     let report = shop.import("replace=true", &export.read_text().await).await;

@@ -85,7 +85,12 @@ impl Shop {
     async fn slugs(&self, query: &str) -> String {
         let (_, page) = self.public(&format!("/v1/search?{query}")).await;
         let items = page["items"].as_array().unwrap_or_else(|| panic!("{page}"));
-        Vec::from_iter(items.iter().map(|it| it["slug"].as_str().unwrap())).join(" ")
+        Vec::from_iter(
+            items
+                .iter()
+                .map(|product| product["slug"].as_str().unwrap()),
+        )
+        .join(" ")
     }
 
     async fn import(&self, query: &str, file: &str) -> String {
@@ -359,7 +364,7 @@ async fn featured_products_survive_swapped_and_shifted_slugs(shop: Shop) {
             .as_array()
             .unwrap()
             .iter()
-            .filter_map(|it| it["slug"].as_str());
+            .filter_map(|product| product["slug"].as_str());
         assert_eq!(Vec::from_iter(slugs).join(" "), searched, "{rows}");
     }
     // The old slug of an active product is now that of a featured draft.
@@ -480,7 +485,7 @@ async fn changes_of_categories_reach_only_editors(shop: Shop) {
                 .as_array()
                 .unwrap()
                 .iter()
-                .map(|it| json!([it["key"], it["kind"]])),
+                .map(|change| json!([change["key"], change["kind"]])),
         );
         json!(changes)
             == json!([
@@ -546,7 +551,7 @@ async fn an_exported_sheet_changes_nothing_and_an_old_row_is_rejected(shop: Shop
     assert!(
         ["private:", "quantity", "draft"]
             .iter()
-            .all(|it| !public.contains(it)),
+            .all(|text| !public.contains(text)),
         "{public}"
     );
 

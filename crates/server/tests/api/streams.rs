@@ -48,11 +48,14 @@ const HEADER: &str = "Handle,Title,Option1 Name,Option1 Value,Option2 Name,Optio
 async fn newer_exports_of_a_shop_update_in_place(world: World) {
     let key = world.key(&Scope::ALL).await;
     for step in include_str!("shop_exports.txt").split("\n\n").skip(1) {
-        let lines: Vec<&str> = step.lines().filter(|it| !it.starts_with('#')).collect();
+        let lines: Vec<&str> = step.lines().filter(|line| !line.starts_with('#')).collect();
         let [query, rows @ .., expected] = &lines[..] else {
             panic!("{step}")
         };
-        if let Some((_, sku)) = step.lines().find_map(|it| it.split_once("from here on: ")) {
+        if let Some((_, sku)) = step
+            .lines()
+            .find_map(|line| line.split_once("from here on: "))
+        {
             let stock = &world.stock;
             stock.adjust(Adjust::new(sku, 2), None).await.unwrap();
             let hold = Reserve::new(Lines::one(sku, 2).unwrap());
@@ -67,7 +70,7 @@ async fn newer_exports_of_a_shop_update_in_place(world: World) {
             let summary = &report.last().unwrap()["summary"];
             let counts = names
                 .split(' ')
-                .map(|it| summary.pointer(it).unwrap().to_string());
+                .map(|pointer| summary.pointer(pointer).unwrap().to_string());
             counts.collect::<Vec<_>>().join("/")
         };
         let jobs = world
@@ -104,7 +107,9 @@ async fn partial_exports_of_woocommerce_mix_up_neither_products_nor_prices() {
         assert_eq!(report[0]["summary"]["unchanged"], unchanged, "{report:?}");
     }
     let products = export(&world, &key).await;
-    let products = products.lines().map(|it| serde_json::from_str(it).unwrap());
+    let products = products
+        .lines()
+        .map(|line| serde_json::from_str(line).unwrap());
     let [a, b]: [Value; 2] = Vec::from_iter(products).try_into().unwrap();
     assert_eq!(a["slug"], "ring", "{a}");
     assert!(

@@ -27,7 +27,7 @@ async fn a_demo_start_creates_a_catalog_and_a_key() {
     assert_eq!(categories, demo::tree().concat().len());
     let variants = server.json("/v1/products?category=fashion&sort=name").await;
     let mut variants = variants["items"].as_array().expect("a list").iter();
-    assert!(variants.any(|it| it["options"][1] == "size" && it["position"] == 5));
+    assert!(variants.any(|variant| variant["options"][1] == "size" && variant["position"] == 5));
     server.wait_for_status("/v1/search", 200).await;
     let found = server
         .json("/v1/products?q=saucep&category=kitchen&sort=price&limit=5")
@@ -182,13 +182,13 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
     let (dead, log) = ("/v1/jobs?state=dead", "/v1/subscriptions/erp-demo/attempts");
     let subscriptions = "/v1/subscriptions";
     first
-        .until(subscriptions, |it| it["items"][0].is_object())
+        .until(subscriptions, |page| page["items"][0].is_object())
         .await;
     let has_tests = |log: &Value| log.to_string().matches("subscription.test").count() == 2;
     let attempts = first.until(log, has_tests).await.to_string();
     assert_contains(&attempts, "invalid signature");
     assert_contains(&attempts, "received");
-    first.until(dead, |it| it["items"][0].is_object()).await;
+    first.until(dead, |page| page["items"][0].is_object()).await;
     let victim = first.json("/v1/products?sort=name&limit=1").await["items"][0].clone();
     let path = format!("/v1/products/{}", victim["id"].as_str().expect("an id"));
     first.delete(&path).await;

@@ -271,7 +271,8 @@ async fn only_a_peer_can_send_telemetry_in_the_name_of_the_server() {
     let peer = new_key(receiver.site.command(&[]), "telemetry:peer").await;
     let send = |key: &str, services: &[&str]| {
         let now = Clock::system().now().as_micros();
-        let span = |it: &&str| Span::request(now as u128, Operation::new(it, "GET /"), now, 1);
+        let span =
+            |service: &&str| Span::request(now as u128, Operation::new(service, "GET /"), now, 1);
         let batch = services.iter().map(span).collect();
         status(receiver.export(key, PROTOBUF, encode(Signal::Traces, &batch)))
     };

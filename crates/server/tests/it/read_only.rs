@@ -132,7 +132,11 @@ async fn a_server_and_a_worker_start_on_a_standby_and_take_up_their_work_after_i
 
     postgres.psql("SELECT pg_promote()").await;
     for hook in [&old_hook, &new_hook] {
-        let has_gap = async || hook.accepted().iter().any(|it| it["type"] == "feed.gap");
+        let has_gap = async || {
+            hook.accepted()
+                .iter()
+                .any(|event| event["type"] == "feed.gap")
+        };
         eventually("the subscription reports a gap", DEADLINE, has_gap).await;
     }
     let is_ready = async || worker_status().await == 200;

@@ -23,9 +23,14 @@ fn lines(name: &str, count: usize) -> Vec<u8> {
 async fn start(process: Process, (text, total): (&str, u32), build: Option<&str>) -> Server {
     let server = Server::start(process).await;
     server.wait_for_status("/v1/search", 200).await;
-    assert_eq!(server.json(&format!("/v1/search?q={text}")).await["total"], total);
+    assert_eq!(
+        server.json(&format!("/v1/search?q={text}")).await["total"],
+        total
+    );
     let metrics = server.text("/metrics").await;
-    let reason = metrics.split("stanchion_search_builds_total{reason=\"").nth(1);
+    let reason = metrics
+        .split("stanchion_search_builds_total{reason=\"")
+        .nth(1);
     assert_eq!(reason.and_then(|rest| rest.split('"').next()), build);
     server
 }
@@ -33,7 +38,10 @@ async fn start(process: Process, (text, total): (&str, u32), build: Option<&str>
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_index_is_reused_after_a_kill_and_built_again_if_it_cannot_be_trusted() {
     let directory = TempDir::new().expect("a directory");
-    let (path, index) = (directory.path(), directory.path().join("stanchion-data/search"));
+    let (path, index) = (
+        directory.path(),
+        directory.path().join("stanchion-data/search"),
+    );
     import(stanchion(path), &lines("Bocaux", 30)).await;
     let server = start(serve(path), ("bocaux", 30), Some("missing")).await;
     import(stanchion(path), &lines("Kettle", 500)).await;
@@ -42,25 +50,52 @@ async fn an_index_is_reused_after_a_kill_and_built_again_if_it_cannot_be_trusted
     import(stanchion(path), &lines("Kettles", 20)).await;
     start(serve(path), ("kettle", 520), None).await.stop().await;
 
-    let files = fs::read_dir(index.join("index-1")).expect("an index").flatten();
-    for file in files.filter(|file| file.path().extension().is_some_and(|it| it == "idx")) {
+    let files = fs::read_dir(index.join("index-1"))
+        .expect("an index")
+        .flatten();
+    for file in files.filter(|file| {
+        file.path()
+            .extension()
+            .is_some_and(|extension| extension == "idx")
+    }) {
         fs::write(file.path(), "damaged").expect("a file");
     }
-    start(serve(path), ("kettle", 520), Some("damage")).await.stop().await;
+    start(serve(path), ("kettle", 520), Some("damage"))
+        .await
+        .stop()
+        .await;
 
     import(stanchion(path), &lines("Teapot", 5)).await;
     let database = rusqlite::Connection::open(path.join("shop.db")).expect("a database");
-    database.execute_batch("DELETE FROM stanchion_store_feed").expect("a pruned feed");
-    start(serve(path), ("teapot", 5), Some("gap")).await.stop().await;
+    database
+        .execute_batch("DELETE FROM stanchion_store_feed")
+        .expect("a pruned feed");
+    start(serve(path), ("teapot", 5), Some("gap"))
+        .await
+        .stop()
+        .await;
 
     let french = serve(path).env("STANCHION_CATALOG__LANGUAGE", "fr");
     let server = start(french, ("bocal", 30), Some("missing")).await;
-    database.execute_batch("UPDATE stanchion_catalog_products SET name = 'Jug'").expect("an edit by hand");
+    database
+        .execute_batch("UPDATE stanchion_catalog_products SET name = 'Jug'")
+        .expect("an edit by hand");
     succeed(stanchion(path).args(["cache", "purge", "--all"])).await;
     let is_found = async || server.json("/v1/search?q=jug").await["total"] == 555;
-    eventually("the old index serves until the new one is built", DEADLINE, is_found).await;
-    let names = fs::read_dir(index).expect("a directory").flatten().map(|it| it.file_name());
-    assert_eq!(names.filter(|name| name != "lock").collect::<Vec<_>>(), ["index-5"]);
+    eventually(
+        "the old index serves until the new one is built",
+        DEADLINE,
+        is_found,
+    )
+    .await;
+    let names = fs::read_dir(index)
+        .expect("a directory")
+        .flatten()
+        .map(|entry| entry.file_name());
+    assert_eq!(
+        names.filter(|name| name != "lock").collect::<Vec<_>>(),
+        ["index-5"]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -89,10 +124,18 @@ async fn a_disabled_search_and_wrong_synonyms_name_their_settings() {
     let directory = TempDir::new().expect("a directory");
     let wrong = serve(directory.path()).env("STANCHION_SEARCH__SYNONYMS", "sofa");
     assert_contains(&fail(wrong.arg("--check")).await, "sofa = couch");
-    let server = Server::start(serve(directory.path()).env("STANCHION_SEARCH__ENABLED", "false")).await;
-    for path in ["/v1/search", "/v1/products?q=a", "/v1/products?attribute=a:b"] {
+    let server =
+        Server::start(serve(directory.path()).env("STANCHION_SEARCH__ENABLED", "false")).await;
+    for path in [
+        "/v1/search",
+        "/v1/products?q=a",
+        "/v1/products?attribute=a:b",
+    ] {
         let (status, problem) = server.anonymous(Method::GET, path).status_and_json().await;
-        assert_eq!((status, &problem["type"]), (501, &json!("/problems/search-disabled")));
+        assert_eq!(
+            (status, &problem["type"]),
+            (501, &json!("/problems/search-disabled"))
+        );
     }
     for path in ["/readyz", "/v1/products"] {
         assert_eq!(server.status(path).await, 200);
@@ -106,25 +149,47 @@ async fn a_server_waits_for_its_index_only_while_another_server_has_one() {
     let database = Postgres::shared().await.empty_database().await;
     let process = |at: usize| {
         let store = format!("file:{}", directories[0].path().join("images").display());
-        serve(directories[at].path()).migrating(database.url()).env("STANCHION_MEDIA__STORE", store)
+        serve(directories[at].path())
+            .migrating(database.url())
+            .env("STANCHION_MEDIA__STORE", store)
     };
     let old = Server::with_key(process(0)).await;
     old.product("MUG-1").await;
     old.adjust("MUG-1", 5).await;
-    let has_heartbeat = async || !database.psql("TABLE stanchion_store.heartbeats").await.trim().is_empty();
-    eventually("the old server announces its index", DEADLINE, has_heartbeat).await;
+    let has_heartbeat = async || {
+        !database
+            .psql("TABLE stanchion_store.heartbeats")
+            .await
+            .trim()
+            .is_empty()
+    };
+    eventually(
+        "the old server announces its index",
+        DEADLINE,
+        has_heartbeat,
+    )
+    .await;
     // A build reads the categories, and a checkout does not.
-    let mut other = PgConnection::connect(database.url()).await.expect("a session");
+    let mut other = PgConnection::connect(database.url())
+        .await
+        .expect("a session");
     let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_catalog.categories");
     lock.execute(&mut other).await.expect("a lock");
 
     let new = Server::with_key(process(1)).await;
-    let (status, problem) = new.anonymous(Method::GET, "/readyz").status_and_json().await;
+    let (status, problem) = new
+        .anonymous(Method::GET, "/readyz")
+        .status_and_json()
+        .await;
     assert_eq!(status, 503);
     assert_contains(&problem.to_string(), "the search index is being built");
     old.running.sigkill();
     new.wait_for_status("/readyz", 200).await;
-    new.post("/v1/reservations", json!({"lines": [{"sku": "MUG-1", "quantity": 1}]})).await;
+    new.post(
+        "/v1/reservations",
+        json!({"lines": [{"sku": "MUG-1", "quantity": 1}]}),
+    )
+    .await;
     let search = new.anonymous(Method::GET, "/v1/search?q=mug").fetch().await;
     assert!(search.status() == 503 && search.headers().contains_key("retry-after"));
 
@@ -145,13 +210,24 @@ async fn shoppers_can_search_while_postgres_is_stopped() {
         let request = server.anonymous(Method::GET, "/v1/search?q=mug&facet=category");
         let response = request.header("cache-control", "no-cache").fetch().await;
         let is_stale = response.headers().contains_key("cache-status");
-        assert_eq!(response.json::<serde_json::Value>().await.expect("JSON")["total"], 1);
+        assert_eq!(
+            response.json::<serde_json::Value>().await.expect("JSON")["total"],
+            1
+        );
         is_stale
     };
     eventually("the results are marked as stale", DEADLINE, is_marked).await;
-    assert_eq!(server.call(Method::GET, "/v1/search", &json!(null)).await.0, 503);
+    assert_eq!(
+        server.call(Method::GET, "/v1/search", &json!(null)).await.0,
+        503
+    );
     postgres.start_again().await;
-    let is_created = async || matches!(server.create(&server.key, "MUG-2").await.status().as_u16(), 201 | 409);
+    let is_created = async || {
+        matches!(
+            server.create(&server.key, "MUG-2").await.status().as_u16(),
+            201 | 409
+        )
+    };
     eventually("the database is back", DEADLINE, is_created).await;
     let is_found = async || server.json("/v1/search?q=mug").await["total"] == 2;
     eventually("the index follows again", DEADLINE, is_found).await;

@@ -65,7 +65,9 @@ fn mug(sku: &str) -> Value {
 }
 
 async fn import_all(site: &Site, products: impl IntoIterator<Item = Value>) {
-    let lines = products.into_iter().map(|it| it.to_string() + "\n");
+    let lines = products
+        .into_iter()
+        .map(|product| product.to_string() + "\n");
     import(site.command(&[]), lines.collect::<String>().as_bytes()).await;
 }
 
@@ -103,7 +105,7 @@ async fn all(server: &Server, path: &str, field: &str) -> Vec<String> {
     let (mut found, mut page) = (Vec::new(), server.get(path).await);
     for _ in 0..100 {
         let items = page["items"].as_array().expect("items").iter();
-        found.extend(items.map(|it| it[field].as_str().expect("a text").to_owned()));
+        found.extend(items.map(|item| item[field].as_str().expect("a text").to_owned()));
         let Some(cursor) = page["next_cursor"].as_str() else {
             found.sort();
             return found;
@@ -115,7 +117,9 @@ async fn all(server: &Server, path: &str, field: &str) -> Vec<String> {
 }
 
 async fn wait_for_search(server: &Server, total: u32, unreadable: u32) {
-    server.until("/v1/search", |it| it["total"] == total).await;
+    server
+        .until("/v1/search", |page| page["total"] == total)
+        .await;
     let count = format!("\nstanchion_catalog_unreadable_products {unreadable}\n");
     server.wait_for_metric(&count).await;
 }
@@ -189,7 +193,7 @@ async fn unreadable_products_stop_no_start_list_or_sale_and_can_be_deleted(site:
         .lines()
         .filter_map(|line| serde_json::from_str::<Value>(line).ok());
     let found: Vec<Value> = found
-        .filter(|it| it["breach"] == "unreadable_product")
+        .filter(|finding| finding["breach"] == "unreadable_product")
         .collect();
     assert_eq!(found.len(), damage.len() + 1);
     for finding in found {

@@ -63,7 +63,10 @@ pub(super) fn list_and_end(
         })
     })?;
     let all = rows.collect::<Result<Vec<_>, _>>()?;
-    for end in End::value_variants().iter().filter(|it| ends.contains(it)) {
+    for end in End::value_variants()
+        .iter()
+        .filter(|end| ends.contains(end))
+    {
         match end {
             End::Keys => {
                 file.execute(REVOKE_KEYS, [now.as_micros()])?;

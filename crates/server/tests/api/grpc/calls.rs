@@ -151,7 +151,10 @@ async fn descriptors_with_the_same_bucket_cost_their_sum() {
     assert_eq!(codes(&response), expected);
     let response = service.decide(vec![three("/a"), path("/b")]).await;
     assert_eq!(codes(&response), (Code::Ok, vec![Code::Ok, Code::Ok]));
-    let left = response.statuses.iter().map(|it| it.limit_remaining);
+    let left = response
+        .statuses
+        .iter()
+        .map(|status| status.limit_remaining);
     assert_eq!(left.collect::<Vec<_>>(), [1, 1]);
     let sum = costing(u64::MAX, path("/a"));
     let response = service.decide(vec![sum.clone(), sum]).await;

@@ -52,7 +52,9 @@ impl EnvoyProxy {
         let envoy = Envoy::start(&configuration, admin_port).await;
         eventually("Envoy reports the service as healthy", SOON, || async {
             let clusters = envoy.admin("/clusters").await;
-            let mut ours = clusters.lines().filter(|it| it.starts_with("stanchion::"));
+            let mut ours = clusters
+                .lines()
+                .filter(|line| line.starts_with("stanchion::"));
             ours.any(|line| line.ends_with("::health_flags::healthy"))
         })
         .await;

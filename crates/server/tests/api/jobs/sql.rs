@@ -281,7 +281,7 @@ async fn an_open_transaction_stalls_nothing_and_its_job_is_next_after_the_commit
         client.enqueue(json!({"queue": "other"})).await;
     };
     let ((), refused, ()) = tokio::join!(open, duplicates, unrelated);
-    assert!(refused.iter().all(|it| it.status() == 503));
+    assert!(refused.iter().all(|response| response.status() == 503));
     let others = async {
         let (id, _) = enqueue(&mut other, &unique("other")).await.unwrap();
         assert_eq!(client.take(json!({})).await["id"], id);

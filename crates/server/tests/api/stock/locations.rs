@@ -104,7 +104,7 @@ async fn send_invalid_requests(shop: &Shop) {
             .await;
     }
     let counts = [json!(null), json!("rome"), json!("berlin")]
-        .map(|it| json!({"sku": "LAMP", "location": it, "on_hand": 1}));
+        .map(|location| json!({"sku": "LAMP", "location": location, "on_hand": 1}));
     let counted = shop.post_ndjson("/v1/stock-counts", &counts).await;
     assert_eq!(
         [&counted[0]["reason"], &counted[1]["reason"]],

@@ -71,10 +71,13 @@ impl Shop {
                 "/problems/idempotency-in-progress",
                 "/problems/stock-contended",
             ];
-            types.iter().any(|it| body["type"] == *it)
+            types
+                .iter()
+                .any(|problem_type| body["type"] == *problem_type)
         };
         for attempt in first.. {
-            let complete = |it: RequestBuilder| it.header("idempotency-key", key).json(body);
+            let complete =
+                |request: RequestBuilder| request.header("idempotency-key", key).json(body);
             if let Some((status @ ..500, body)) = self
                 .attempt(attempt, (method.clone(), path), complete)
                 .await

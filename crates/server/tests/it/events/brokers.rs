@@ -66,9 +66,10 @@ async fn slow_a_source_lets_go_of_its_messages_while_the_database_refuses_them()
     let shop = Shop::on_postgres(&queue.source("")).await;
     shop.refuse_jobs(true).await;
     queue.publish(0..50).await;
-    shop.source("in", |it| it["connection"] == "connected")
+    shop.source("in", |status| status["connection"] == "connected")
         .await;
-    shop.source("in", |it| it["connection"] == "failing").await;
+    shop.source("in", |status| status["connection"] == "failing")
+        .await;
     queue.has_backlog(50).await;
     shop.refuse_jobs(false).await;
     faults::Outcome::default().assert_jobs(&shop, 50).await;

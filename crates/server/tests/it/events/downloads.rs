@@ -103,7 +103,7 @@ async fn downloads_are_bounded_and_reach_only_allowed_addresses() {
         assert_lacks(&body.to_string(), "hidden");
     }
     enqueue(&shop, &format!("{base}/2")).await;
-    shop.until(&product, |it| it["images"][1]["state"] == "ready")
+    shop.until(&product, |product| product["images"][1]["state"] == "ready")
         .await;
     // Jobs that have taken all their slots do not lock out a request.
     let before = requests();
@@ -236,12 +236,14 @@ async fn follow_lists(shop: Shop) {
 async fn galleries(shop: &Shop, ids: &[String], expected: [&str; 3]) {
     let all = |list: &Value| list.as_array().cloned().unwrap_or_default().into_iter();
     let has_ended = |job: Value| job["state"] == "completed" || job["state"] == "dead";
-    shop.until("/v1/jobs", |it| all(&it["items"]).all(has_ended))
+    shop.until("/v1/jobs", |page| all(&page["items"]).all(has_ended))
         .await;
     for (id, expected) in ids.iter().zip(expected) {
-        let rendered = |it: &Value| all(&it["images"]).filter(|it| it["renditions"][5].is_object());
-        let alt = |it: Value| it["alt"].as_str()?.chars().next();
-        let is_right = |it: &Value| rendered(it).filter_map(alt).eq(expected.chars());
+        let rendered = |product: &Value| {
+            all(&product["images"]).filter(|image| image["renditions"][5].is_object())
+        };
+        let alt = |image: Value| image["alt"].as_str()?.chars().next();
+        let is_right = |product: &Value| rendered(product).filter_map(alt).eq(expected.chars());
         shop.until(&format!("/v1/products/{id}"), is_right).await;
     }
 }

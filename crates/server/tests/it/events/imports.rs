@@ -76,7 +76,7 @@ async fn missing_stores_are_outages_that_name_their_settings() {
     assert_contains(&failed.to_string(), "correct `media.inbox`");
     rename("away", "inbox");
     shop.job_in_state(&job, "completed").await;
-    let is_rendered = |it: &Value| it["images"][0]["renditions"][5].is_object();
+    let is_rendered = |product: &Value| product["images"][0]["renditions"][5].is_object();
     let rendered = shop.until(&product, is_rendered).await;
     let check = || shop.command().args(["serve", "--check"]);
     assert_contains(&succeed(check()).await, "`media.inbox` can be read");

@@ -76,9 +76,12 @@ impl<'a> Folder<'a> {
     async fn shows(&self, numbers: &[u8]) {
         let shown = async || {
             let images = self.images().await;
-            assert!(images.iter().all(|it| it["state"] == "ready"), "{images:?}");
-            let widths = images.iter().map(|it| it["width"].as_u64());
-            widths.eq(numbers.iter().map(|it| Some(u64::from(*it))))
+            assert!(
+                images.iter().all(|image| image["state"] == "ready"),
+                "{images:?}"
+            );
+            let widths = images.iter().map(|image| image["width"].as_u64());
+            widths.eq(numbers.iter().map(|number| Some(u64::from(*number))))
         };
         eventually(&format!("{} shows {numbers:?}", self.sku), DEADLINE, shown).await;
     }
@@ -225,7 +228,7 @@ async fn the_newest_content_wins(folder: Folder<'_>) {
     let has_read = async || {
         let uploads = fs::read_dir(folder.shop.directory.path().join("work"));
         let mut uploads = uploads.expect("a directory").flatten();
-        uploads.any(|it| it.path().join("original").exists())
+        uploads.any(|upload| upload.path().join("original").exists())
             || folder.shop.get(&job).await["state"] == "completed"
     };
     eventually("the job has opened the file", DEADLINE, has_read).await;

@@ -54,9 +54,12 @@ fn is_signed(request: &Request, secret: &Value) -> bool {
 async fn signers(server: &Server, hook: &Webhook, secrets: &[&Value]) -> Vec<bool> {
     let attempt = action(server, "test", Value::Null).await;
     let mut requests = hook.requests().into_iter();
-    let request = requests.find(|it| it.event["id"] == attempt["event_id"]);
+    let request = requests.find(|request| request.event["id"] == attempt["event_id"]);
     let request = request.expect("a request");
-    secrets.iter().map(|it| is_signed(&request, it)).collect()
+    secrets
+        .iter()
+        .map(|secret| is_signed(&request, secret))
+        .collect()
 }
 
 async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(
@@ -81,7 +84,7 @@ async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(
     old.respond(|_| Some(404));
     let waiting = shop.product("B").await;
     let path = format!("{ERP}/attempts");
-    let log = other.until(&path, |it| it["items"][0]["status"] == 404);
+    let log = other.until(&path, |page| page["items"][0]["status"] == 404);
     let failure = log.await["items"][0].take();
     assert_eq!(failure["response"], "Cannot POST ***");
     assert_eq!(failure["subject"], waiting);
@@ -92,7 +95,11 @@ async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(
     shop.adjust("A", 1).await;
     new.event("stock.available", "A").await;
     new.event("product.created", &waiting).await;
-    assert!(new.requests().iter().all(|it| is_signed(it, &secret)));
+    assert!(
+        new.requests()
+            .iter()
+            .all(|request| is_signed(request, &secret))
+    );
     other.set_switch("subscription.erp", false).await;
     succeed(
         shop.command()
@@ -109,7 +116,11 @@ async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(
     assert_ne!(create(&shop, &old, "product.*").await, secret);
     assert_eq!(other.get(&path).await["items"], json!([]));
     old.event("product.created", &shop.product("D").await).await;
-    assert!(!old.accepted().iter().any(|it| it["subject"] == dropped));
+    assert!(
+        !old.accepted()
+            .iter()
+            .any(|event| event["subject"] == dropped)
+    );
 }
 
 #[tokio::test]
@@ -145,7 +156,7 @@ async fn a_replay_sends_events_again_and_skips_none(start: impl AsyncFn(&str) ->
     let count = |id: &str| {
         hook.accepted()
             .iter()
-            .filter(|it| it["subject"] == id)
+            .filter(|event| event["subject"] == id)
             .count()
     };
     let earlier = shop.product("A").await;
@@ -158,7 +169,10 @@ async fn a_replay_sends_events_again_and_skips_none(start: impl AsyncFn(&str) ->
     let is_replayed = async || (count(&missed), count(&sent)) == (1, 2);
     eventually("the replay", DEADLINE, is_replayed).await;
     assert_eq!(
-        hook.accepted().iter().filter(|it| **it == original).count(),
+        hook.accepted()
+            .iter()
+            .filter(|event| **event == original)
+            .count(),
         2
     );
     assert_eq!(count(&earlier), 0);
@@ -199,8 +213,8 @@ async fn only_public_and_allowed_addresses_are_called() {
     let by_name = hook.url.replace("127.0.0.1", "localhost");
     shop.put(ERP, input(&by_name, "product.*")).await;
     shop.product("A").await;
-    let has_failed = |it: &Value| {
-        it["last_error"]
+    let has_failed = |status: &Value| {
+        status["last_error"]
             .to_string()
             .contains("webhooks.allowed_networks")
     };

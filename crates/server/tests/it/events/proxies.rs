@@ -17,7 +17,8 @@ async fn proxy() -> (Webhook, Vec<(String, String)>) {
 
 fn hosts(proxy: &Webhook) -> Vec<String> {
     let requests = proxy.requests().into_iter();
-    let hosts = requests.map(|it| it.headers["host"].to_str().expect("a name").to_owned());
+    let hosts =
+        requests.map(|request| request.headers["host"].to_str().expect("a name").to_owned());
     hosts.collect::<BTreeSet<_>>().into_iter().collect()
 }
 

@@ -97,40 +97,40 @@ async fn an_image_stays_until_its_replacement_is_ready_on_postgres() {
 }
 
 async fn replace_images(shop: Shop) {
-    let it = Importer::start(shop).await;
-    it.import("a", "a?v=1:1 b?v=1:2 c?v=1:3").await;
-    let first = it.ids("a").await;
+    let importer = Importer::start(shop).await;
+    importer.import("a", "a?v=1:1 b?v=1:2 c?v=1:3").await;
+    let first = importer.ids("a").await;
     // The same bytes, a missing file, and other bytes.
     let second = "a?v=2:1 b?v=2 c?v=2:4";
-    let report = it.import("a", second).await;
-    let ids = it.ids("a").await;
+    let report = importer.import("a", second).await;
+    let ids = importer.ids("a").await;
     assert_eq!((ids.len(), &ids[..2]), (3, &first[..2]));
     assert_ne!(ids[2], first[2]);
     assert_contains(&report, "0 present, 3 waiting, 0 failed, 0 removed");
     assert_contains(&report, "3 kept");
-    let report = it.import("a", second).await;
+    let report = importer.import("a", second).await;
     assert_contains(&report, "2 present, 0 waiting, 1 failed, 0 removed");
     assert_contains(&report, "1 kept");
-    assert_eq!(it.ids("a").await, ids);
-    let dead = it.shop.get("/v1/jobs?state=dead").await;
+    assert_eq!(importer.ids("a").await, ids);
+    let dead = importer.shop.get("/v1/jobs?state=dead").await;
     assert_eq!(items(&dead["items"]).len(), 1);
     // The same file again fetches the image once its host has it.
-    it.import("a", "a?v=2:1 b?v=2:5 c?v=2:4").await;
-    let repaired = it.ids("a").await;
+    importer.import("a", "a?v=2:1 b?v=2:5 c?v=2:4").await;
+    let repaired = importer.ids("a").await;
     assert_eq!(repaired, [&*ids[0], &repaired[1], &ids[2]]);
     assert_ne!(repaired[1], ids[1]);
 
     // All files move, and none has arrived at its new place yet.
-    it.import("a", "x y").await;
-    assert_eq!(it.ids("a").await, repaired);
-    it.import("a", "x:4 y:1").await;
-    assert_eq!(it.ids("a").await, [&*ids[2], &ids[0]]);
-    let report = it.import("a", "y").await;
+    importer.import("a", "x y").await;
+    assert_eq!(importer.ids("a").await, repaired);
+    importer.import("a", "x:4 y:1").await;
+    assert_eq!(importer.ids("a").await, [&*ids[2], &ids[0]]);
+    let report = importer.import("a", "y").await;
     assert_contains(&report, "1 present, 0 waiting, 0 failed, 1 removed");
-    assert_eq!(it.ids("a").await, [&*ids[0]]);
+    assert_eq!(importer.ids("a").await, [&*ids[0]]);
 
-    it.shop.stop().await;
-    let log = it.shop.running.stdout() + &it.shop.running.stderr();
+    importer.shop.stop().await;
+    let log = importer.shop.running.stdout() + &importer.shop.running.stderr();
     assert_eq!(log.matches("cannot download an image").count(), 1);
     assert_contains(&log, "/b: the host responded with 404");
     assert_lacks(&log, "v=2");
@@ -138,34 +138,37 @@ async fn replace_images(shop: Shop) {
 
 #[tokio::test]
 async fn full_galleries_duplicates_and_broken_urls_do_not_block_a_list() {
-    let it = Importer::start(Shop::on_sqlite(&config()).await).await;
-    it.import("a", "a:1 b:2 c:3").await;
-    let full = it.ids("a").await;
-    it.import("a", "d:4 e:5 f:6").await;
-    let ids = it.ids("a").await;
+    let importer = Importer::start(Shop::on_sqlite(&config()).await).await;
+    importer.import("a", "a:1 b:2 c:3").await;
+    let full = importer.ids("a").await;
+    importer.import("a", "d:4 e:5 f:6").await;
+    let ids = importer.ids("a").await;
     assert!(ids.len() == 3 && ids.iter().all(|id| !full.contains(id)));
 
-    it.import("b", "a twin:1 broken").await;
-    let ids = it.ids("b").await;
+    importer.import("b", "a twin:1 broken").await;
+    let ids = importer.ids("b").await;
     for gallery in ["a broken", "twin broken"] {
-        it.import("b", gallery).await;
-        assert_eq!((ids.len(), &it.ids("b").await), (1, &ids));
+        importer.import("b", gallery).await;
+        assert_eq!((ids.len(), &importer.ids("b").await), (1, &ids));
     }
 
     // A URL that never worked replaces nothing, and a deleted image does not return.
-    it.import("c", "d e broken").await;
-    let ids = it.ids("c").await;
-    it.shop.delete(&format!("/v1/images/{}", ids[0])).await;
-    let report = it.import("c", "d broken").await;
+    importer.import("c", "d e broken").await;
+    let ids = importer.ids("c").await;
+    importer
+        .shop
+        .delete(&format!("/v1/images/{}", ids[0]))
+        .await;
+    let report = importer.import("c", "d broken").await;
     assert_contains(&report, "0 present, 0 waiting, 1 failed, 2 removed");
-    assert!(it.ids("c").await.is_empty());
+    assert!(importer.ids("c").await.is_empty());
 }
 
 #[tokio::test]
 async fn a_later_import_shares_an_image_that_has_a_public_url() {
     let config = config() + "\nmedia.public_url = 'https://cdn.example.com'";
-    let it = Importer::start(Shop::on_sqlite(&config).await).await;
-    it.import("a", "a:1").await;
-    it.import("b", "a").await;
-    assert_eq!(it.ids("b").await.len(), 1);
+    let importer = Importer::start(Shop::on_sqlite(&config).await).await;
+    importer.import("a", "a:1").await;
+    importer.import("b", "a").await;
+    assert_eq!(importer.ids("b").await.len(), 1);
 }

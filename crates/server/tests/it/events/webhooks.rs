@@ -63,7 +63,10 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
     assert_eq!(event["data"], json!({"key": id, "version": 1}));
     all.event("category.created", "tests").await;
     // Events about different subjects arrive in any order.
-    let request = all.requests().into_iter().find(|it| it.event == event);
+    let request = all
+        .requests()
+        .into_iter()
+        .find(|request| request.event == event);
     let headers = request.expect("a request").headers;
     assert_eq!(headers["content-type"], "application/cloudevents+json");
     assert_eq!(headers["webhook-id"], id_of(&event));
@@ -76,7 +79,7 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
     for (kind, version) in [("product.deleted", 3), ("product.updated", 2)] {
         assert_eq!(all.event(kind, &other).await["data"]["version"], version);
     }
-    let shown = subscription(&shop, |it| it["backlog"] == 0).await;
+    let shown = subscription(&shop, |status| status["backlog"] == 0).await;
     assert_eq!(shown["connection"], "connected");
     assert_eq!(shown["last_error"], Value::Null);
     assert!(!shown.to_string().contains("secret-path"), "{shown}");
@@ -132,7 +135,10 @@ async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl Async
         rename(&shop, &first, &format!("Lamp {version}")).await;
         rename(&shop, &second, &format!("Desk {version}")).await;
     }
-    let shown = subscription(&shop, |it| it["last_error"].to_string().contains("503")).await;
+    let shown = subscription(&shop, |status| {
+        status["last_error"].to_string().contains("503")
+    })
+    .await;
     assert_eq!(shown["connection"], "failing");
     assert_eq!(shown["backlog"], 20);
     assert!(shown["lag_seconds"].as_f64() > Some(0.2), "{shown}");
@@ -140,7 +146,7 @@ async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl Async
     shop.crash().await;
     hook.respond(|_| Some(204));
     let _standby = shop.serve(shop.command()).await;
-    subscription(&shop, |it| it["backlog"] == 0).await;
+    subscription(&shop, |status| status["backlog"] == 0).await;
     for id in [&first, &second] {
         let mut events = hook.accepted();
         events.retain(|event| event["subject"] == *id);
@@ -164,7 +170,7 @@ async fn a_rejected_event_becomes_a_job_and_stops_no_other(start: impl AsyncFn(&
     shop.delete(&format!("/v1/products/{id}")).await;
     shop.product("B-2").await;
     hook.event("product.deleted", &id).await;
-    subscription(&shop, |it| it["backlog"] == 0).await;
+    subscription(&shop, |status| status["backlog"] == 0).await;
     let has_failed = |list: &Value| list["items"][0]["failures"].as_u64() > Some(0);
     let jobs = shop.until("/v1/jobs?kind=event.deliver", has_failed).await;
     let job = id_of(&jobs["items"][0]);
@@ -177,7 +183,7 @@ async fn a_rejected_event_becomes_a_job_and_stops_no_other(start: impl AsyncFn(&
     let rejected = hook
         .requests()
         .into_iter()
-        .find(|it| it.status == Some(422));
+        .find(|request| request.status == Some(422));
     let accepted = hook.event("product.updated", &id).await;
     assert_eq!(accepted, rejected.expect("a request").event);
 }
@@ -224,14 +230,18 @@ async fn a_wrong_secret_makes_no_jobs_and_ends_in_a_gap_after_the_retention(
     assert_eq!(subscription(&shop, |_| true).await["backlog"], 10);
 
     let file = format!("sqlite:{}", shop.directory.path().join("shop.db").display());
-    let mut config = StoreConfig::from(shop.database.as_ref().map_or(&*file, |it| it.url()));
+    let mut config = StoreConfig::from(
+        shop.database
+            .as_ref()
+            .map_or(&*file, |database| database.url()),
+    );
     config.feed_retention = Duration::ZERO;
     let store = Store::connect(config).await.expect("the database");
     assert!(store.prune_feed().await.expect("a shorter feed") > 0);
     let has_gap = async || {
         hook.requests()
             .iter()
-            .any(|it| it.event["type"] == "feed.gap")
+            .any(|request| request.event["type"] == "feed.gap")
     };
     eventually("the gap is reported", DEADLINE, has_gap).await;
     hook.respond(|_| Some(204));
@@ -248,8 +258,8 @@ async fn a_receiver_can_ask_for_a_pause_that_keeps_the_cursor(start: impl AsyncF
     hook.ask_to_wait(120);
     let mut shop = start(&hook.section("shop", "product.*")).await;
     let first = shop.product("A").await;
-    subscription(&shop, |it| {
-        it["retry_at"].is_string() && it["connection"] == "failing"
+    subscription(&shop, |status| {
+        status["retry_at"].is_string() && status["connection"] == "failing"
     })
     .await;
     shop.server.stop().await;
@@ -261,7 +271,7 @@ async fn a_receiver_can_ask_for_a_pause_that_keeps_the_cursor(start: impl AsyncF
     hook.respond(|_| Some(410));
     shop.post("/v1/subscriptions/shop/resume", Value::Null)
         .await;
-    let shown = subscription(&shop, |it| it["gone"] == true).await;
+    let shown = subscription(&shop, |status| status["gone"] == true).await;
     assert_eq!(shown["backlog"], 2);
     hold(
         "a receiver that is gone gets nothing",
@@ -276,7 +286,7 @@ async fn a_receiver_can_ask_for_a_pause_that_keeps_the_cursor(start: impl AsyncF
     shop.server = shop.serve(shop.command()).await;
     let is_tried = async || hook.requests().len() > requests;
     eventually("the receiver is tried again", DEADLINE, is_tried).await;
-    subscription(&shop, |it| it["gone"] == true).await;
+    subscription(&shop, |status| status["gone"] == true).await;
 
     hook.ask_to_wait(1);
     hook.respond(|_| Some(503));
@@ -285,7 +295,10 @@ async fn a_receiver_can_ask_for_a_pause_that_keeps_the_cursor(start: impl AsyncF
             .args(["events", "resume", "--subscription", "shop"]),
     )
     .await;
-    subscription(&shop, |it| it["last_error"].to_string().contains("503")).await;
+    subscription(&shop, |status| {
+        status["last_error"].to_string().contains("503")
+    })
+    .await;
     hook.respond(|_| Some(204));
     for id in [first, second] {
         hook.event("product.created", &id).await;
@@ -312,7 +325,7 @@ async fn a_slow_response_takes_one_place_of_the_window_and_holds_up_only_its_sub
     let hanging = || {
         hook.requests()
             .iter()
-            .filter(|it| it.status.is_none())
+            .filter(|request| request.status.is_none())
             .count()
     };
     eventually("the window fills", DEADLINE, async || hanging() >= 3).await;
@@ -330,7 +343,7 @@ async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
     import(&shop, 10_000).await;
     shop.adjust("P-1", 1).await;
     other.event("stock.available", "P-1").await;
-    subscription(&shop, |it| it["backlog"] == 10_000).await;
+    subscription(&shop, |status| status["backlog"] == 10_000).await;
     shop.server.running.interrupt();
     let exit = shop.running.wait(Duration::from_secs(12)).await;
     assert!(exit.success(), "a request hangs for 15 s");
@@ -345,7 +358,7 @@ async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
     shop.adjust("P-1", -1).await;
     hanging.event("feed.gap", "feed").await;
     hanging.event("stock.out", "P-1").await;
-    subscription(&shop, |it| it["backlog"] == 0).await;
+    subscription(&shop, |status| status["backlog"] == 0).await;
 }
 
 async fn a_restored_copy_is_paused_and_then_reports_a_gap(start: impl AsyncFn(&str) -> Shop) {
@@ -360,8 +373,10 @@ async fn a_restored_copy_is_paused_and_then_reports_a_gap(start: impl AsyncFn(&s
     )
     .await;
     let id = shop.product("A-1").await;
-    subscription(&shop, |it| {
-        it["paused"] == true && it["backlog"] == 1 && it["lag_seconds"].as_f64() > Some(0.7)
+    subscription(&shop, |status| {
+        status["paused"] == true
+            && status["backlog"] == 1
+            && status["lag_seconds"].as_f64() > Some(0.7)
     })
     .await;
     assert!(hook.requests().is_empty());

@@ -61,7 +61,13 @@ async fn the_trace_of_an_upload_contains_the_rendering_of_all_encodings() {
         let ours = spans.filter(|span| span.trace == trace);
         ours.map(|span| span.name).collect()
     };
-    let has_both = async || names().iter().filter(|it| *it == "image.render").count() == 2;
+    let has_both = async || {
+        names()
+            .iter()
+            .filter(|name| *name == "image.render")
+            .count()
+            == 2
+    };
     eventually("the spans of both jobs have arrived", DEADLINE, has_both).await;
     let names = names();
     for wanted in ["POST /v1/products/{id}/images", "fetch", "render", "put"] {

@@ -23,7 +23,9 @@ async fn assert_passes_its_scenarios(language: &str) {
     let directory = TempDir::new().expect("a directory");
     let process = TIMEOUTS
         .into_iter()
-        .fold(serve(directory.path()), |it, name| it.env(name, "60000"))
+        .fold(serve(directory.path()), |command, name| {
+            command.env(name, "60000")
+        })
         .env("STANCHION_GUARD__ADAPTIVE", "false")
         .env("STANCHION_JOBS__SCAN_MS", "100")
         .env("STANCHION_SERVER__CORS_ORIGINS", r#"["*"]"#)

@@ -78,7 +78,7 @@ async fn routes_and_the_service_graph_become_series_whose_queries_return_their_v
     let site = Site::new();
     let (_prometheus, address) = start_prometheus(&site).await;
     let mut metrics = Metrics::default();
-    for range in queries(&SERIES.iter().map(|it| it.0.to_owned()).collect()) {
+    for range in queries(&SERIES.iter().map(|series| series.0.to_owned()).collect()) {
         let result = query(&address, "query_range", &range.promql()).await;
         let result: Vec<RangeSeries> = serde_json::from_value(result).unwrap();
         metrics.add(&range, &result, 1);
@@ -100,7 +100,7 @@ async fn routes_and_the_service_graph_become_series_whose_queries_return_their_v
         assert!(
             [shown, shown / 1e3]
                 .iter()
-                .any(|it| (it - value).abs() < 1e-9),
+                .any(|candidate| (candidate - value).abs() < 1e-9),
             "{key:?}: {shown}"
         );
     }
@@ -183,7 +183,7 @@ async fn an_alert_of_alertmanager_starts_an_investigation() {
             .send()
     };
     eventually("an accepted alert", DEADLINE, async || {
-        post().await.is_ok_and(|it| it.status() == 200)
+        post().await.is_ok_and(|response| response.status() == 200)
     })
     .await;
     assert_contains(&receiver.logs("an alert was received").await, "opened");

@@ -55,7 +55,7 @@ fn products() -> Vec<u8> {
     let mut lines = Vec::from_iter(TEXTS.into_iter().enumerate().map(product));
     lines[0]["description_html"] = "<p>long</p>\n".repeat(4_000).into();
     [
-        String::from_iter(lines.iter().map(|it| format!("{it}\n"))).into_bytes(),
+        String::from_iter(lines.iter().map(|line| format!("{line}\n"))).into_bytes(),
         data::retail_products().1,
     ]
     .concat()
@@ -96,9 +96,9 @@ async fn slow_a_file_that_a_spreadsheet_has_saved_alters_no_product() {
         let report: Value = printed
             .lines()
             .last()
-            .and_then(|it| it.parse().ok())
+            .and_then(|line| line.parse().ok())
             .expect("a report");
-        let counts = ["created", "updated", "lines"].map(|it| &report["summary"][it]);
+        let counts = ["created", "updated", "lines"].map(|name| &report["summary"][name]);
         assert_eq!(
             counts,
             [0, 0, TEXTS.len() + data::RETAIL_PRODUCTS],

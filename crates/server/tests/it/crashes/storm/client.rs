@@ -91,7 +91,7 @@ impl Client {
         let ((sku, _), from, quantity) =
             (self.pick(&PARTS), self.pick(&LOCATIONS), self.pick(&[1, 2]));
         let to = self.pick(&Vec::from_iter(
-            LOCATIONS.into_iter().filter(|it| *it != from),
+            LOCATIONS.into_iter().filter(|location| *location != from),
         ));
         let path = format!("/v1/stock/{sku}/transfers");
         let body = json!({"from": from, "to": to, "quantity": quantity});
@@ -114,8 +114,9 @@ impl Client {
         let on_hand = (expected + self.pick(&[-2, -1, 1])).max(0);
         let line =
             json!({"sku": sku, "location": location, "on_hand": on_hand, "expected": expected});
-        let complete = |it: RequestBuilder| {
-            it.header("content-type", "application/x-ndjson")
+        let complete = |request: RequestBuilder| {
+            request
+                .header("content-type", "application/x-ndjson")
                 .body(line.to_string())
         };
         let response = self
@@ -138,7 +139,7 @@ impl Client {
     async fn edit_kit(&mut self) {
         let path = &self.storm.kits[self.pick(&[0, 1])];
         let patch = json!({"components": components(self.pick(&RECIPES))});
-        let complete = |it: RequestBuilder| it.header("if-match", "*").json(&patch);
+        let complete = |request: RequestBuilder| request.header("if-match", "*").json(&patch);
         match self
             .storm
             .shop
@@ -170,7 +171,7 @@ impl Client {
                 body["locations"] = json!((locations != LOCATIONS).then_some(locations));
                 body.as_object_mut()
                     .expect("an object")
-                    .retain(|_, it| !it.is_null());
+                    .retain(|_, value| !value.is_null());
                 (
                     Method::POST,
                     "/v1/reservations".to_owned(),
@@ -183,7 +184,7 @@ impl Client {
         };
         let lines = lines_of(&held);
         assert_eq!(
-            Vec::from_iter(lines.iter().map(|it| (&*it.sku, it.quantity))),
+            Vec::from_iter(lines.iter().map(|line| (&*line.sku, line.quantity))),
             wanted
         );
         let mut ledger = self.storm.ledger();
@@ -220,8 +221,8 @@ impl Client {
             .flat_map(HeldLine::parts)
             .filter(|_| end == "commit")
         {
-            for it in &part.allocations {
-                ledger.level(&part.sku, &it.location).units.on_hand -= it.quantity;
+            for allocation in &part.allocations {
+                ledger.level(&part.sku, &allocation.location).units.on_hand -= allocation.quantity;
             }
         }
         ledger.note(end);
@@ -239,19 +240,21 @@ fn check_line(line: &HeldLine, locations: &[&str]) -> Vec<&'static str> {
         let recipe = line
             .components
             .iter()
-            .map(|it| (&*it.sku, it.quantity / line.quantity));
+            .map(|component| (&*component.sku, component.quantity / line.quantity));
         assert!(RECIPES.contains(&&*Vec::from_iter(recipe)), "{line:?}");
         events.push("bundle");
     }
     for part in line.parts() {
         let allocations = || part.allocations.iter();
         assert_eq!(
-            allocations().map(|it| it.quantity).sum::<i64>(),
+            allocations()
+                .map(|allocation| allocation.quantity)
+                .sum::<i64>(),
             part.quantity,
             "{line:?}"
         );
         assert!(
-            allocations().all(|it| locations.contains(&&*it.location)),
+            allocations().all(|allocation| locations.contains(&&*allocation.location)),
             "{line:?}"
         );
         assert!(

@@ -39,8 +39,9 @@ impl Ledger {
     /// Adds the units that a reservation holds, or removes them if `sign` is -1.
     pub(super) fn hold(&mut self, lines: &[HeldLine], sign: i64) {
         for part in lines.iter().flat_map(HeldLine::parts) {
-            for it in &part.allocations {
-                self.level(&part.sku, &it.location).units.reserved += sign * it.quantity;
+            for allocation in &part.allocations {
+                self.level(&part.sku, &allocation.location).units.reserved +=
+                    sign * allocation.quantity;
             }
         }
     }
@@ -50,14 +51,16 @@ impl Ledger {
         let sku = stock["sku"].as_str().expect("a SKU");
         let levels = stock["locations"].as_array().expect("locations");
         for location in LOCATIONS {
-            let found = levels.iter().find(|it| it["location"] == location);
-            let found: Units = found.map_or(Units::default(), |it| {
-                serde_json::from_value(it.clone()).expect("units")
+            let found = levels.iter().find(|level| level["location"] == location);
+            let found: Units = found.map_or(Units::default(), |level| {
+                serde_json::from_value(level.clone()).expect("units")
             });
             let ours = self.level(sku, location);
             let mut possible = BTreeSet::from([ours.units.on_hand]);
             for difference in &ours.unknown {
-                possible.extend(Vec::from_iter(possible.iter().map(|it| it + difference)));
+                possible.extend(Vec::from_iter(
+                    possible.iter().map(|units| units + difference),
+                ));
             }
             assert!(
                 possible.contains(&found.on_hand) && found.reserved == ours.units.reserved,

@@ -32,21 +32,22 @@ pub(super) async fn a_source_obeys_its_operator(
     shop.jobs("queue=work", 1).await;
     shop.set_switch("source.orders", false).await;
     hold("the pause reaches the source", Duration::from_secs(1)).await;
-    shop.source("orders", |it| it["paused"] == true).await;
+    shop.source("orders", |status| status["paused"] == true)
+        .await;
     queue.publish(1..10).await;
 
     let error = fail(shop.command().args(["serve", "--check"])).await;
     let line = error.lines().find(|line| line.contains("`sources.wrong`"));
     assert!(line.is_some_and(|line| line.contains(advice)), "{error}");
     let status = shop
-        .source("wrong", |it| {
-            it["connection"] == "failing" && reports(it, advice)
+        .source("wrong", |status| {
+            status["connection"] == "failing" && reports(status, advice)
         })
         .await;
     let shown = format!("{error}{status}");
     assert_lacks(&shown, "hunter2");
-    shop.source("orders", |it| {
-        it["backlog"] == 9 && it["lag_seconds"].as_f64() > Some(1.0)
+    shop.source("orders", |status| {
+        status["backlog"] == 9 && status["lag_seconds"].as_f64() > Some(1.0)
     })
     .await;
     shop.metric(r#"stanchion_source_backlog{source="orders"}"#, 9.0)
@@ -54,7 +55,8 @@ pub(super) async fn a_source_obeys_its_operator(
     shop.jobs("queue=work", 1).await;
 
     shop.set_switch("source.orders", true).await;
-    shop.source("orders", |it| it["queue_full"] == true).await;
+    shop.source("orders", |status| status["queue_full"] == true)
+        .await;
     let delayed = json!({"kind": "count", "args": 10, "delay_seconds": 13 * 3600});
     queue.send([(None, delayed.to_string())]).await;
     hold("a full queue takes nothing", Duration::from_secs(2)).await;
@@ -63,8 +65,8 @@ pub(super) async fn a_source_obeys_its_operator(
 
     shop.jobs("queue=work&state=waiting", 1).await;
     assert_eq!(shop.work().await, [0; 0], "the job is delayed");
-    shop.source("orders", |it| {
-        it["backlog"] == 0 && it["lag_seconds"] == 0.0
+    shop.source("orders", |status| {
+        status["backlog"] == 0 && status["lag_seconds"] == 0.0
     })
     .await;
     // The backlog does not include held messages. RabbitMQ takes them back at the stop, and SQS counts them apart.
@@ -98,7 +100,8 @@ pub(super) async fn delayed_jobs_have_their_own_limit(broker: &Broker) {
     assert_eq!(shop.work().await, [0]);
 
     queue.send((7..8).map(delayed)).await;
-    shop.source("later", |it| it["queue_full"] == true).await;
+    shop.source("later", |status| status["queue_full"] == true)
+        .await;
     queue.publish(1..2).await;
     hold("a full queue takes nothing", Duration::from_secs(1)).await;
     let waiting = shop.items("/v1/jobs?queue=work&state=waiting").await;
@@ -114,8 +117,8 @@ pub(super) async fn a_restored_copy_takes_nothing(mut shop: Shop, queue: &Queue)
     succeed(shop.on_copy().args(["restore", "monday"])).await;
     queue.publish(20..23).await;
     shop.server = shop.serve(shop.on_copy()).await;
-    shop.source("orders", |it| {
-        it["backlog"] == 3 && it["lag_seconds"].as_f64() > Some(1.0)
+    shop.source("orders", |status| {
+        status["backlog"] == 3 && status["lag_seconds"].as_f64() > Some(1.0)
     })
     .await;
     assert_eq!(shop.work().await, [0; 0]);
@@ -147,7 +150,7 @@ pub(super) async fn malformed_messages_become_dead_letters(broker: &Broker) {
     let find = |field: &str, body: &str| {
         let letter = dead
             .iter()
-            .find(|it| it["args"][field] == body[..body.len().min(32 << 10)]);
+            .find(|letter| letter["args"][field] == body[..body.len().min(32 << 10)]);
         letter.unwrap_or_else(|| panic!("no dead letter for {body:.40}"))
     };
     assert_eq!(find("body_base64", "/wD+")["args"]["bytes"], 3);
@@ -157,8 +160,10 @@ pub(super) async fn malformed_messages_become_dead_letters(broker: &Broker) {
         assert!(letter["message"].to_string().contains(reason), "{reason}");
     }
 
-    shop.subscription(|it| reports(it, "not routed to any queue") && it["backlog"] == 6)
-        .await;
+    shop.subscription(|status| {
+        reports(status, "not routed to any queue") && status["backlog"] == 6
+    })
+    .await;
     assert_eq!(shop.metric(r#"outcome="delivered""#, 0.0).await, 0.0);
 
     shop.server.stop().await;
@@ -189,7 +194,7 @@ pub(super) async fn a_test_event_of_s3_makes_no_job(broker: &Broker) {
 pub(super) async fn a_blocked_publisher_delays_nothing_else(broker: &Broker, shop: &Shop) {
     broker.tool(["eval", RAISE_ALARM]).await;
     shop.product("B-1").await;
-    shop.subscription(|it| reports(it, "blocks publishers"))
+    shop.subscription(|status| reports(status, "blocks publishers"))
         .await;
     hold("the next attempt begins", Duration::from_millis(500)).await;
     let meanwhile = async {
@@ -210,7 +215,7 @@ pub(super) async fn unroutable_events_are_dropped_only_on_request(broker: &Broke
     shop.product("A").await;
     let dropped = r#"subscription="drops",outcome="dropped""#;
     assert_eq!(shop.metric(dropped, 1.0).await, 1.0);
-    shop.subscription(|it| it["backlog"] == 0).await;
+    shop.subscription(|status| status["backlog"] == 0).await;
     let failed = r#"subscription="keeps",outcome="failed""#;
     shop.metric(failed, 4.0).await;
     assert_eq!(shop.get("/v1/subscriptions/keeps").await["backlog"], 1);

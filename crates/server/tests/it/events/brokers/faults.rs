@@ -26,7 +26,7 @@ pub(super) async fn run(
     own_cases: impl Future<Output = ()>,
 ) -> Shop {
     let count = std::env::var("STANCHION_BROKER_MESSAGES");
-    let count: u64 = count.map_or(200, |it| it.parse().expect("an integer"));
+    let count: u64 = count.map_or(200, |text| text.parse().expect("an integer"));
     let (input, output) = tokio::join!(Queue::create(broker, "in"), Queue::create(broker, "out"));
     let (url, mut outcome) = (&output.url, Outcome::default());
     let subscription = format!("[subscriptions.out]\nurl = '{url}'\ntypes = ['product.created']");
@@ -36,7 +36,7 @@ pub(super) async fn run(
     input.publish(0..first).await;
     outcome.create_products(&shop, count / 40).await;
     outcome.assert_jobs(&shop, first).await;
-    shop.subscription(|it| it["backlog"] == 0).await;
+    shop.subscription(|status| status["backlog"] == 0).await;
     shop.refuse_jobs(true).await;
     input.publish(first..half).await;
     tokio::join!(own_cases, commits_fail(&shop, failed_commits));
@@ -45,7 +45,8 @@ pub(super) async fn run(
     broker.proxy().drop_bytes(Direction::ToServer);
     outcome.create_products(&shop, count / 40).await;
     // The error is saved together with the cursor.
-    shop.subscription(|it| it["connection"] == "failing").await;
+    shop.subscription(|status| status["connection"] == "failing")
+        .await;
     partner.change().await;
     shop.crash().await;
     broker.proxy().heal();
@@ -56,11 +57,12 @@ pub(super) async fn run(
     broker.sigkill().await;
     shop.refuse_jobs(false).await;
     outcome.create_products(&shop, count / 40).await;
-    shop.source("in", |it| it["connection"] == "failing").await;
+    shop.source("in", |status| status["connection"] == "failing")
+        .await;
     outcome.work(&shop).await;
     broker.start_again().await;
     outcome.assert_jobs(&shop, rest).await;
-    shop.subscription(|it| it["backlog"] == 0).await;
+    shop.subscription(|status| status["backlog"] == 0).await;
 
     for (round, from) in (rest..count).step_by(ROUND as usize).enumerate() {
         let numbers = from..count.min(from + ROUND);
@@ -69,13 +71,17 @@ pub(super) async fn run(
     partner.delete(&shop, &mut outcome).await;
     outcome.assert_events(&output).await;
     shop.metric(r#"outcome="duplicate""#, 1.0).await;
-    shop.source("in", |it| it["backlog"] == 0).await;
+    shop.source("in", |status| status["backlog"] == 0).await;
     outcome.assert_jobs(&shop, count).await;
     let invalid = (0..count).filter(|number| is_invalid(*number)).count();
     shop.jobs("kind=message.invalid&state=dead", invalid).await;
     shop.metric("stanchion_jobs_publish_to_completion_seconds_count", 1.0)
         .await;
-    let copies = outcome.completions.values().filter(|it| **it > 1).count();
+    let copies = outcome
+        .completions
+        .values()
+        .filter(|completions| **completions > 1)
+        .count();
     let events = outcome.products.len();
     eprintln!(
         "{count} messages, {invalid} dead letters, {copies} repeated jobs without an id, {events} events"
@@ -119,7 +125,9 @@ impl Partner {
             missing
         };
         until("the webhook has lost events", missing, BTreeSet::is_empty).await;
-        self.second.until(Self::PATH, |it| it["backlog"] == 0).await;
+        self.second
+            .until(Self::PATH, |status| status["backlog"] == 0)
+            .await;
         shop.delete(Self::PATH).await;
         assert_eq!(
             self.second.get("/v1/subscriptions").await["items"],
@@ -134,9 +142,9 @@ impl Partner {
 
 async fn commits_fail(shop: &Shop, count: usize) {
     let mut times = BTreeSet::new();
-    shop.source("in", |it| {
-        let time = it["last_error"]["time"].to_string();
-        times.extend(reports(it, "cannot enqueue").then_some(time));
+    shop.source("in", |status| {
+        let time = status["last_error"]["time"].to_string();
+        times.extend(reports(status, "cannot enqueue").then_some(time));
         times.len() >= count
     })
     .await;
@@ -215,7 +223,7 @@ impl Outcome {
     pub(super) async fn assert_jobs(&mut self, shop: &Shop, count: u64) {
         let missing = async || {
             self.work(shop).await;
-            (0..count).find(|it| !is_invalid(*it) && !self.completions.contains_key(it))
+            (0..count).find(|number| !is_invalid(*number) && !self.completions.contains_key(number))
         };
         until("a message is lost", missing, Option::is_none).await;
     }

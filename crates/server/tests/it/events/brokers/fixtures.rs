@@ -91,7 +91,7 @@ impl Queue {
     pub(super) async fn has_backlog(&self, count: u64) {
         let mut receiver = self.receiver().await;
         let backlog = async || receiver.backlog().await.expect("a backlog");
-        until("the backlog", backlog, |it| *it == count).await;
+        until("the backlog", backlog, |backlog| *backlog == count).await;
     }
 
     /// Sends jobs whose `args` are these numbers. Even numbers have an id in the body too.
@@ -135,7 +135,8 @@ impl Shop {
     pub(super) async fn source(&self, name: &str, condition: impl FnMut(&Value) -> bool) -> Value {
         let read = async || {
             let mut all = self.items("/v1/sources").await.into_iter();
-            all.find(|it| it["name"] == name).expect("the source")
+            all.find(|source| source["name"] == name)
+                .expect("the source")
         };
         until("the source", read, condition).await
     }
@@ -152,7 +153,7 @@ impl Shop {
         until(
             &path,
             async || self.items(&path).await,
-            |it| it.len() == count,
+            |items| items.len() == count,
         )
         .await
     }
@@ -169,7 +170,7 @@ impl Shop {
             let line = lines.find(|line| line.contains(series))?;
             line.rsplit(' ').next()?.parse().ok()
         };
-        let value = until(series, read, |it| *it >= Some(least)).await;
+        let value = until(series, read, |value| *value >= Some(least)).await;
         value.expect("a value")
     }
 

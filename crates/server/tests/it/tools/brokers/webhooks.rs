@@ -169,7 +169,7 @@ async fn slow_the_mongodb_collection_follows_the_catalog() {
     mirror
         .delaying(mirror.skipping(mirror.change(&c, None)))
         .await;
-    shop.until("/v1/subscriptions", |it| it["items"][0]["backlog"] == 0)
+    shop.until("/v1/subscriptions", |page| page["items"][0]["backlog"] == 0)
         .await;
     running.sigkill();
     mirror.proxy.delay(Duration::ZERO);
