@@ -47,7 +47,10 @@ pub(super) async fn measure(bench: &Bench) -> Result<f64> {
 
 /// Enqueues the jobs with these numbers in requests of the largest size, and returns the rate.
 async fn bulk(shop: &Shop<'_>, range: Range<u64>, is_unique: bool, clients: usize) -> Result<f64> {
-    let jobs: Vec<_> = range.clone().map(|it| input(it, is_unique)).collect();
+    let jobs: Vec<_> = range
+        .clone()
+        .map(|number| input(number, is_unique))
+        .collect();
     let body = |jobs| json!({ "jobs": jobs }).to_string();
     let bodies: Vec<_> = jobs.chunks(1_000).map(body).collect();
     let calls = stream::iter(&bodies).map(|body| shop.call("POST", "/v1/jobs/bulk", body));

@@ -303,8 +303,11 @@ impl Run<'_> {
             self.results.push(Ranked {
                 set: case.set.clone(),
                 onset: name,
-                place: finding.services.iter().position(|it| *it == case.service),
-                baro_place: baro.iter().position(|it| *it == case.service),
+                place: finding
+                    .services
+                    .iter()
+                    .position(|service| *service == case.service),
+                baro_place: baro.iter().position(|service| *service == case.service),
                 service,
                 seconds,
             });

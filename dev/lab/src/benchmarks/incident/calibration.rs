@@ -84,12 +84,15 @@ pub(super) fn add_targets(report: &mut Report, name: &str, claims: &[&Claim]) {
             claim
                 .confidence
                 .as_ref()
-                .is_some_and(|it| matches(it, claim.is_right))
+                .is_some_and(|confidence| matches(confidence, claim.is_right))
         };
         claims.iter().filter(matches).count()
     };
-    let (high, right) = (count(|it, _| it.is_high()), count(|_, is_right| is_right));
-    let both = count(|it, is_right| it.is_high() && is_right);
+    let (high, right) = (
+        count(|confidence, _| confidence.is_high()),
+        count(|_, is_right| is_right),
+    );
+    let both = count(|confidence, is_right| confidence.is_high() && is_right);
     report.row(
         name,
         format!("{both} of {high} with high confidence are right"),

@@ -49,7 +49,7 @@ pub(super) async fn measure(
 ) -> anyhow::Result<()> {
     let cases: Vec<_> = cases
         .iter()
-        .filter(|case| case.draw.is_none_or(|it| it == draw))
+        .filter(|case| case.draw.is_none_or(|other| other == draw))
         .collect();
     let texts = cases
         .iter()
@@ -112,7 +112,10 @@ async fn replay(
         Some("resourceLogs") => (export.at, "/v1/logs"),
         _ => (export.at, "/v1/metrics"),
     };
-    let mut queue: Vec<_> = exports.iter().map(|it| (schedule(it), it.line)).collect();
+    let mut queue: Vec<_> = exports
+        .iter()
+        .map(|export| (schedule(export), export.line))
+        .collect();
     queue.sort_by_key(|((at, _), _)| *at);
     let now = || Clock::system().now().as_micros();
     let start = exports.first().map_or(0, |export| export.at);

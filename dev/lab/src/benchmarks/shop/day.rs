@@ -112,7 +112,7 @@ impl Day<'_> {
         let (mut is_fast, mut text) = (true, "p99 in ms:".to_owned());
         for (action, name, _) in MIX {
             let mut latencies = Latencies::new();
-            let own = times.iter().filter(|(it, _)| *it == action);
+            let own = times.iter().filter(|(other, _)| *other == action);
             own.for_each(|(_, took)| latencies.record(*took));
             is_fast &= latencies.ms(0.99) < MAX_P99_MS;
             write!(text, " {name} {:.0},", latencies.ms(0.99))?;

@@ -113,7 +113,7 @@ async fn across_locations(shop: &Shop<'_>, report: &mut Report) -> anyhow::Resul
     let (spread, plain): (Vec<_>, Vec<_>) = shop
         .on_sale
         .chunks_exact(2)
-        .map(|it| (&it[0], &it[1]))
+        .map(|pair| (&pair[0], &pair[1]))
         .unzip();
     let mut counts = String::new();
     for code in LOCATIONS {
