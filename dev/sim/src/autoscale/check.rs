@@ -131,6 +131,8 @@ fn phases(history: &History) -> impl Iterator<Item = &[Moment]> {
 }
 
 fn breach(history: &History, moment: &Moment, what: String) -> Result<(), Breach> {
-    let end = history.moments.partition_point(|it| it.at <= moment.at);
+    let end = history
+        .moments
+        .partition_point(|other| other.at <= moment.at);
     Err(Breach::after(history.seed, what, &history.moments, end))
 }

@@ -40,18 +40,22 @@ pub(super) fn decide_with(
                 },
             ],
         ) => {
-            let lines = view.reservations.iter_mut().flat_map(|it| &mut it.lines);
+            let lines = view
+                .reservations
+                .iter_mut()
+                .flat_map(|reservation| &mut reservation.lines);
             lines
                 .flat_map(|line| &mut line.allocations)
-                .for_each(|it| DEFAULT_LOCATION.clone_into(&mut it.location));
+                .for_each(|allocation| DEFAULT_LOCATION.clone_into(&mut allocation.location));
         }
         _ => {}
     }
     let (mut outcomes, mut plan) = decide(view, batch);
-    if let (Some(Wrong::ReservesAtOneLocation), [Outcome::Reserved(it)])
-    | (Some(Wrong::MovesHoldsUnchecked), [Outcome::Amended(it)]) = (wrong, &mut outcomes[..])
+    if let (Some(Wrong::ReservesAtOneLocation), [Outcome::Reserved(reservation)])
+    | (Some(Wrong::MovesHoldsUnchecked), [Outcome::Amended(reservation)]) =
+        (wrong, &mut outcomes[..])
     {
-        move_to_default(it, &mut plan);
+        move_to_default(reservation, &mut plan);
     }
     (outcomes, plan)
 }
@@ -101,6 +105,6 @@ fn move_to_default(reservation: &mut Reservation, plan: &mut Plan) {
     let planned = plan
         .made
         .iter_mut()
-        .chain(plan.updated.iter_mut().map(|(_, it)| it));
-    planned.for_each(|it| it.clone_from(reservation));
+        .chain(plan.updated.iter_mut().map(|(_, updated)| updated));
+    planned.for_each(|planned| planned.clone_from(reservation));
 }

@@ -68,7 +68,9 @@ fn effects(history: &History) -> BTreeMap<(u64, &str), BTreeSet<String>> {
         };
         for (command, outcome) in &decision.decided {
             let effect = match outcome {
-                Outcome::Reserved(it) | Outcome::Amended(it) => format!("{} {}", it.id, it.version),
+                Outcome::Reserved(reservation) | Outcome::Amended(reservation) => {
+                    format!("{} {}", reservation.id, reservation.version)
+                }
                 Outcome::Changed(row) => format!("{} {}", row.sku, row.version),
                 _ => continue,
             };

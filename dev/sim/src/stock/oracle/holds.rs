@@ -33,18 +33,20 @@ type Recipe<'a> = Vec<(&'a str, i64, bool)>;
 fn recipe(line: &HeldLine) -> Recipe<'_> {
     let parts = line.parts().iter();
     parts
-        .map(|it| (&*it.sku, it.quantity / line.quantity, it.counted))
+        .map(|part| (&*part.sku, part.quantity / line.quantity, part.counted))
         .collect()
 }
 
 impl Cart<'_> {
     /// Checks that the lines are the wanted ones, and that their units could be taken.
     pub(super) fn check_lines(&self, new: &[HeldLine]) -> Result<(), String> {
-        let found = new.iter().map(|it| (&*it.sku, it.quantity, recipe(it)));
+        let found = new
+            .iter()
+            .map(|line| (&*line.sku, line.quantity, recipe(line)));
         let wanted = self
             .wanted
             .iter()
-            .map(|it| (&*it.sku, it.quantity, self.recipe(&it.sku)));
+            .map(|line| (&*line.sku, line.quantity, self.recipe(&line.sku)));
         require_equal("the lines", &Vec::from_iter(found), &wanted.collect())?;
         let (before, after) = (placed(self.old), placed(new));
         let growth = self.growth(&[]);
@@ -71,7 +73,7 @@ impl Cart<'_> {
                 self.check_growth(sku, growth, &changes)?;
                 let sources = changes.iter().filter(|(_, change)| **change > 0);
                 parcels.extend(sources.map(|(place, _)| *place));
-            } else if old_parts.filter(|it| it.sku == sku).count() == 1 {
+            } else if old_parts.filter(|part| part.sku == sku).count() == 1 {
                 let backordered = before.get(&(sku, BACKORDER)).unwrap_or(&0);
                 require_equal(
                     "the released backorders",
@@ -86,7 +88,7 @@ impl Cart<'_> {
                 .all(|(sku, growth)| self.in_stock(sku, &[one]) >= *growth)
         };
         match self.locations.iter().find(has_all) {
-            Some(first) if self.old.is_empty() && parcels.iter().any(|it| it != first) => {
+            Some(first) if self.old.is_empty() && parcels.iter().any(|place| place != first) => {
                 Err(format!("{first} has the whole cart"))
             }
             Some(_) if parcels.len() > 1 => Err(format!("one location could replace {parcels:?}")),
@@ -131,7 +133,7 @@ impl Cart<'_> {
             let mut larger = short.to_vec();
             larger[index].available += 1;
             // A short bundle keeps all that it holds, even if another line could use it.
-            let is_exact = self.old.iter().all(|it| it.components.is_empty());
+            let is_exact = self.old.iter().all(|line| line.components.is_empty());
             if line.requested != self.wanted.quantity_of(&line.sku)
                 || line.available >= line.requested
                 || (is_exact && self.fits(&larger))
@@ -151,7 +153,7 @@ impl Cart<'_> {
             (None, Some(row)) if !row.components.is_empty() => row
                 .components
                 .iter()
-                .map(|it| part(&it.sku, it.quantity))
+                .map(|component| part(&component.sku, component.quantity))
                 .collect(),
             (None, _) => vec![part(sku, 1)],
         }
@@ -164,9 +166,9 @@ impl Cart<'_> {
             *growth.entry(sku).or_default() -= units;
         }
         for line in self.wanted.iter() {
-            let offer = reduced.iter().find(|it| it.sku == line.sku);
-            let quantity = offer.map_or(line.quantity, |it| it.available);
-            for (sku, each, _) in self.recipe(&line.sku).into_iter().filter(|it| it.2) {
+            let offer = reduced.iter().find(|offer| offer.sku == line.sku);
+            let quantity = offer.map_or(line.quantity, |offer| offer.available);
+            for (sku, each, _) in self.recipe(&line.sku).into_iter().filter(|part| part.2) {
                 *growth.entry(sku).or_default() += each * quantity;
             }
         }
@@ -205,7 +207,7 @@ fn placed(lines: &[HeldLine]) -> Placed<'_> {
         let mut add = |place, units| *placed.entry((&part.sku, place)).or_default() += units;
         part.allocations
             .iter()
-            .for_each(|it| add(&*it.location, it.quantity));
+            .for_each(|allocation| add(&*allocation.location, allocation.quantity));
         add(DEFAULT_LOCATION, -part.backordered);
         add(BACKORDER, part.backordered);
     }
@@ -220,7 +222,7 @@ pub(super) fn sell(line: &mut HeldLine, sold: i64) {
         return line
             .components
             .iter_mut()
-            .for_each(|it| sell(it, it.quantity / quantity * sold));
+            .for_each(|component| sell(component, component.quantity / quantity * sold));
     }
     let from_stock = sold.min(quantity - line.backordered);
     let mut left = from_stock;

@@ -78,9 +78,11 @@ fn ends(reservation: &Reservation, movements: &[Movement]) -> Result<(), String>
     let last: Vec<_> = last
         .map(|one| (one.kind, &one.sku, &one.location))
         .collect();
-    let places = reservation
-        .parts()
-        .flat_map(|part| part.allocations.iter().map(|it| (&part.sku, &it.location)));
+    let places = reservation.parts().flat_map(|part| {
+        part.allocations
+            .iter()
+            .map(|allocation| (&part.sku, &allocation.location))
+    });
     let expected = BTreeSet::from_iter(places)
         .into_iter()
         .map(|(sku, location)| (kind, sku, location))

@@ -108,7 +108,7 @@ impl Model {
             ] {
                 for line in lines
                     .iter()
-                    .filter(|line| others.iter().all(|it| it.sku != line.sku))
+                    .filter(|line| others.iter().all(|other| other.sku != line.sku))
                 {
                     self.note(&line.sku, &format!("{verb} the bundle {sku}"))
                         .bundle_count += delta;

@@ -61,7 +61,7 @@ impl Model {
             && bundles
                 .iter()
                 .flat_map(|row| &row.components)
-                .any(|it| !command.components.contains(&it.sku))
+                .any(|component| !command.components.contains(&component.sku))
         {
             return told.clone();
         }
@@ -327,7 +327,7 @@ fn allocations(lines: &[HeldLine]) -> impl Iterator<Item = ((&str, &str), &Alloc
     parts.flat_map(|part| {
         part.allocations
             .iter()
-            .map(|it| ((&*part.sku, &*it.location), it))
+            .map(|allocation| ((&*part.sku, &*allocation.location), allocation))
     })
 }
 

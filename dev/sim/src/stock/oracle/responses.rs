@@ -59,25 +59,23 @@ fn check_response(
                 Err("the reservation exists")
             };
         }
-        Response::Error(StockError::Refused(refusal)) => {
-            outcomes.any(|it| matches!(it, Outcome::Refused(decided) if decided == refusal))
-        }
-        Response::Reservation(response) => outcomes.any(|it| match it {
+        Response::Error(StockError::Refused(refusal)) => outcomes
+            .any(|outcome| matches!(outcome, Outcome::Refused(decided) if decided == refusal)),
+        Response::Reservation(response) => outcomes.any(|outcome| match outcome {
             Outcome::Reserved(decided) | Outcome::Amended(decided) | Outcome::Settled(decided) => {
                 decided == response
             }
             _ => false,
         }),
-        Response::Row(response) => {
-            outcomes.any(|it| matches!(it, Outcome::Changed(decided) if decided == response))
-        }
+        Response::Row(response) => outcomes
+            .any(|outcome| matches!(outcome, Outcome::Changed(decided) if decided == response)),
         Response::Counts(results) => {
             let decided: Vec<&Outcome> = outcomes.collect();
             let Change::Count(counts) = &request.change else {
                 return Err("the request has no counts");
             };
             let told: Vec<_> = counts.iter().zip(results).filter_map(counted).collect();
-            told.len() == decided.len() && told.iter().all(|it| decided.contains(&it))
+            told.len() == decided.len() && told.iter().all(|entry| decided.contains(&entry))
         }
         Response::Error(StockError::Contended { rows: response }) => meanwhile
             .iter()
@@ -217,30 +215,45 @@ fn is_action_of(action: &Action, request: &Request) -> bool {
             seen.id == *id && *end == End::Release
         }
         (Action::Count { count, reason }, Change::Count(counts)) => {
-            let values =
-                |it: &Count| (it.sku.clone(), it.location.clone(), it.on_hand, it.expected);
-            counts.iter().any(|it| values(it) == values(count))
-                && *reason == Some(request.operation.to_string())
-        }
-        (Action::Adjust(it), Change::Adjust(asked)) => {
-            let values = |it: &Adjust| {
+            let values = |count: &Count| {
                 (
-                    it.sku.clone(),
-                    it.location.clone(),
-                    it.delta,
-                    it.reason.clone(),
-                    it.if_version,
+                    count.sku.clone(),
+                    count.location.clone(),
+                    count.on_hand,
+                    count.expected,
                 )
             };
-            values(it) == values(asked)
+            counts.iter().any(|asked| values(asked) == values(count))
+                && *reason == Some(request.operation.to_string())
         }
-        (Action::Transfer(it), Change::Transfer(asked)) => {
-            let values = |it: &Transfer| [&it.sku, &it.from, &it.to].map(String::clone);
-            (values(it), it.quantity, &it.reason) == (values(asked), asked.quantity, &asked.reason)
+        (Action::Adjust(adjust), Change::Adjust(asked)) => {
+            let values = |adjust: &Adjust| {
+                (
+                    adjust.sku.clone(),
+                    adjust.location.clone(),
+                    adjust.delta,
+                    adjust.reason.clone(),
+                    adjust.if_version,
+                )
+            };
+            values(adjust) == values(asked)
         }
-        (Action::Configure(it), Change::Configure(asked)) => {
-            let values = |it: &Configure| (it.sku.clone(), it.low_stock, it.backorder_limit);
-            values(it) == values(asked)
+        (Action::Transfer(transfer), Change::Transfer(asked)) => {
+            let values = |transfer: &Transfer| {
+                [&transfer.sku, &transfer.from, &transfer.to].map(String::clone)
+            };
+            (values(transfer), transfer.quantity, &transfer.reason)
+                == (values(asked), asked.quantity, &asked.reason)
+        }
+        (Action::Configure(configure), Change::Configure(asked)) => {
+            let values = |configure: &Configure| {
+                (
+                    configure.sku.clone(),
+                    configure.low_stock,
+                    configure.backorder_limit,
+                )
+            };
+            values(configure) == values(asked)
         }
         (Action::SetComponents { sku, components }, Change::SetComponents(kit, asked)) => {
             (sku, components) == (kit, asked)

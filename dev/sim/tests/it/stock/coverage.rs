@@ -139,9 +139,9 @@ fn decided(decision: &Decision) -> Vec<&'static str> {
 
 /// Names the kinds of lines that were amended or sold.
 fn contents(outcome: &Outcome) -> Vec<&'static str> {
-    let (it, names) = match outcome {
-        Outcome::Amended(it) => (
-            it,
+    let (reservation, names) = match outcome {
+        Outcome::Amended(reservation) => (
+            reservation,
             [
                 "backorder amended",
                 "bundle amended",
@@ -149,8 +149,8 @@ fn contents(outcome: &Outcome) -> Vec<&'static str> {
                 "shared component",
             ],
         ),
-        Outcome::Settled(it) if it.state == State::Committed => (
-            it,
+        Outcome::Settled(reservation) if reservation.state == State::Committed => (
+            reservation,
             [
                 "backorder sold",
                 "bundle sold",
@@ -160,11 +160,19 @@ fn contents(outcome: &Outcome) -> Vec<&'static str> {
         ),
         _ => return Vec::new(),
     };
-    let held = Vec::from_iter(it.parts().filter(|part| part.counted).map(|part| &part.sku));
+    let held = Vec::from_iter(
+        reservation
+            .parts()
+            .filter(|part| part.counted)
+            .map(|part| &part.sku),
+    );
     let found = [
-        it.parts().any(|part| part.backordered > 0),
-        it.lines.iter().any(|line| !line.components.is_empty()),
-        it.parts().any(|part| part.allocations.len() > 1),
+        reservation.parts().any(|part| part.backordered > 0),
+        reservation
+            .lines
+            .iter()
+            .any(|line| !line.components.is_empty()),
+        reservation.parts().any(|part| part.allocations.len() > 1),
         BTreeSet::from_iter(&held).len() < held.len(),
     ];
     names
@@ -213,7 +221,7 @@ fn decision_of(action: &Action, outcome: &Outcome) -> Option<&'static str> {
         (_, Outcome::Refused(refusal)) => return refused(refusal),
         (_, Outcome::Stale) => "stale",
         (_, Outcome::Unchanged(_)) => "count unchanged",
-        (_, Outcome::Reserved(made)) if made.lines.iter().all(|it| !it.counted) => {
+        (_, Outcome::Reserved(made)) if made.lines.iter().all(|line| !line.counted) => {
             "only uncounted lines"
         }
         (Action::Count { count, .. }, _) => count.expected.map_or("count", |_| "count as expected"),

@@ -40,22 +40,22 @@ fn a_row_that_another_client_has_locked_delays_only_its_own_sku() {
 }
 
 fn locked(results: &[Counted]) -> Option<usize> {
-    results.iter().position(|it| *it == Counted::Locked)
+    results.iter().position(|result| *result == Counted::Locked)
 }
 
 /// Whether a request needs the locked row.
 fn needs(history: &History, request: &Request) -> bool {
     match &request.change {
         Change::Reserve { lines, .. } => lines.skus().any(|sku| sku == LOCKED_SKU),
-        Change::Amend { lines, .. } => lines.iter().any(|it| it.quantity_of(LOCKED_SKU) > 0),
+        Change::Amend { lines, .. } => lines.iter().any(|lines| lines.quantity_of(LOCKED_SKU) > 0),
         Change::Count(counts) => counts.iter().any(|count| count.sku == LOCKED_SKU),
         Change::Commit { id, .. } | Change::Release { id } => {
             let mut reservations = history.left.reservations.iter();
             let reservation = reservations.find(|one| one.id == *id);
             reservation.is_some_and(|one| one.lines.iter().any(|line| line.sku == LOCKED_SKU))
         }
-        Change::Adjust(it) => it.sku == LOCKED_SKU,
-        Change::Configure(it) => it.sku == LOCKED_SKU,
+        Change::Adjust(adjust) => adjust.sku == LOCKED_SKU,
+        Change::Configure(configure) => configure.sku == LOCKED_SKU,
         Change::Transfer(_) | Change::SetComponents(..) => {
             unreachable!("the shop has one location and no bundles")
         }
