@@ -64,7 +64,7 @@ fn directories() -> Vec<PathBuf> {
     let mut directories: Vec<_> = conda.into_iter().flatten().chain(path()).collect();
     if let Some(wrappers) = directories
         .iter()
-        .position(|it| it == Path::new("/usr/sbin"))
+        .position(|directory| directory == Path::new("/usr/sbin"))
     {
         directories.insert(wrappers, "/usr/lib/rabbitmq/bin".into());
     }
