@@ -25,10 +25,7 @@ pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: 
     let catalog = (host.store.clone(), products.catalog().clone());
     background.run("unreadable-products", catalog.clone(), unreadable::watch);
     background.run("popularity", catalog, popularity::maintain);
-    let interval = Duration::from_millis(settings.stock.sweep_ms);
-    background.run("stock-sweep", stock.clone(), move |stock| {
-        stock::sweep(stock, interval)
-    });
+    background.run("stock-sweep", stock.clone(), stock::sweep);
     background.run("stock-prune", stock.clone(), stock::prune);
     background.run("stock-threshold", products.clone(), stock::apply_threshold);
     if let Some(days) = settings.stock.retention_days {

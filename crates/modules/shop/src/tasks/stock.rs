@@ -7,6 +7,8 @@ use stanchion_stock::{DefaultThreshold, Removed, Retention, Stock};
 
 use crate::Products;
 
+/// Interval at which expired reservations are released.
+const SWEEP_INTERVAL: Duration = Duration::from_millis(500);
 /// Maximum number of expired reservations that one transaction releases.
 const SWEEP_BATCH: u32 = 500;
 /// Interval at which stored responses of old requests are deleted.
@@ -16,9 +18,9 @@ const RETENTION_INTERVAL: Duration = Duration::from_hours(6);
 /// Interval at which the servers look for a default threshold that has not reached all SKUs.
 const THRESHOLD_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Releases expired reservations at this interval, forever. Several servers can do so at the same time.
-pub(crate) async fn sweep(stock: Stock, interval: Duration) {
-    let mut ticks = tokio::time::interval(interval);
+/// Releases expired reservations, forever. Several servers can do so at the same time.
+pub(crate) async fn sweep(stock: Stock) {
+    let mut ticks = tokio::time::interval(SWEEP_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
