@@ -17,6 +17,9 @@ use crate::settings::ShopSettings;
 
 /// Interval at which the image store and the inbox are checked, and timeout for a check.
 const CHECK_INTERVAL: Duration = Duration::from_secs(15);
+/// Longest interval at which failed images are marked and unused objects are deleted. With a short grace period, the interval is a tenth
+/// of that period, so that objects do not outlive it by much.
+const MAX_IMAGE_SWEEP_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Starts the tasks that only servers run. They also run while the switch `read-only` is enabled, so that reservations still expire.
 pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: &ShopSettings) {
@@ -34,7 +37,7 @@ pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: 
             stock::retain(products, keep)
         });
     }
-    let interval = Duration::from_millis(settings.media.sweep_ms);
+    let interval = (images.settings().grace / 10).min(MAX_IMAGE_SWEEP_INTERVAL);
     background.run("image-sweep", images.clone(), move |images| async move {
         images.sweep(interval).await;
     });

@@ -54,7 +54,6 @@ fn process(directory: &Path, database: &str, arguments: &[&str]) -> Process {
         .migrating(database)
         .env("STANCHION_MEDIA__STORE", media)
         .env("STANCHION_MEDIA__DIRECTORY", "work")
-        .env("STANCHION_MEDIA__SWEEP_MS", "100")
         .env("STANCHION_MEDIA__COLLECT_GRACE_SECONDS", "1")
         .args(arguments)
 }

@@ -55,7 +55,6 @@ impl ImageSettings {
         let recipe = Recipe {
             jpeg_quality: section.jpeg_quality,
             webp_quality: section.webp_quality,
-            light: section.light,
             ..Recipe::default()
         };
         recipe.check().context("`[media]` is invalid")?;

@@ -5,7 +5,7 @@ use anyhow::Context as _;
 use ipnet::IpNet;
 use stanchion_kernel::section;
 use stanchion_kernel::settings::{ServerUrl, variables};
-use stanchion_media::{ImageLimits, Light, Recipe};
+use stanchion_media::{ImageLimits, Recipe};
 use stanchion_store::Store;
 use stanchion_store::objects::Objects;
 
@@ -45,15 +45,11 @@ section! {
         jpeg_quality: u8 = Recipe::default().jpeg_quality, Integer(1..=100);
         /// Quality of WebP renditions.
         webp_quality: u8 = Recipe::default().webp_quality, Integer(1..=100);
-        /// Color space in which images are resized. `linear` is more accurate and slower.
-        light: Light = Recipe::default().light, Choice(&["gamma", "linear"]);
         /// Whether unused objects are deleted. Set it to `false` on a copy of the database that a disk snapshot or a physical backup
         /// created, if the copy uses the same `media.store`.
         collect: bool = true, Boolean;
         /// How long an object is kept once nothing refers to it. Its URL works until then.
         collect_grace_seconds: u64 = 3_600, Integer(1..=31_536_000);
-        /// Interval at which each server marks images as failed if their job has failed, and deletes unused objects.
-        sweep_ms: u64 = 2_000, Integer(100..=3_600_000);
     }
 }
 

@@ -62,7 +62,6 @@ impl ImagesClient {
         process
             .env("STANCHION_MEDIA__STORE", "file:media")
             .env("STANCHION_MEDIA__DIRECTORY", "work")
-            .env("STANCHION_MEDIA__SWEEP_MS", "100")
             .env("STANCHION_MEDIA__COLLECT_GRACE_SECONDS", "1")
             .env("STANCHION_JOBS__LEASE_MS", "1000")
             .env("STANCHION_JOBS__SCAN_MS", "100")
