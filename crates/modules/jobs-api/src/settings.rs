@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use stanchion_jobs::autoscale::Rules;
-use stanchion_jobs::backend::{RescueRules, Retention};
+use stanchion_jobs::backend::Retention;
 use stanchion_jobs::fleet::FleetConfig;
 use stanchion_jobs::remote::RemoteConfig;
 use stanchion_jobs::{QueueName, Weight, Worker, WorkerConfig};
@@ -12,14 +12,14 @@ use stanchion_kernel::settings::millis;
 
 /// Time between the end of a stopping worker's grace periods and the kill of its process.
 const KILL_MARGIN: Duration = Duration::from_secs(5);
+/// Shortest time over which the autoscaler averages the arrival rate.
+const MIN_SMOOTHING: Duration = Duration::from_secs(1);
 
 stanchion_kernel::section! {
     /// `[jobs]`: the job queue, its workers and the autoscaler.
     [jobs] JobsSection {
-        /// Duration of a job's lease. The jobs of a dead worker are retried after at most `lease_ms` + `scan_ms`.
+        /// Duration of a job's lease. The jobs of a dead worker are retried at most 2 seconds after their leases expire.
         lease_ms: u64 = millis(worker().lease), Integer(1_000..=600_000);
-        /// Interval at which each server looks for expired leases.
-        scan_ms: u64 = millis(worker().scan), Integer(100..=60_000);
         /// Interval at which an idle worker or a waiting claim looks for jobs when no notification arrives. A delayed job, or one
         /// from the SQL function, starts at most this late.
         poll_ms: u64 = millis(worker().poll), Integer(10..=10_000);
@@ -31,12 +31,6 @@ stanchion_kernel::section! {
         memory_mb: u64 = worker().capacity.memory_bytes >> 20, Integer(1..=1_048_576);
         /// Time for running jobs to finish when a worker stops. Jobs that are still running then are released.
         grace_ms: u64 = millis(worker().grace), Integer(0..=600_000);
-        /// Waiting time after which a job is treated as one priority higher.
-        aging_seconds: u64 = worker().aging.as_secs(), Integer(1..=86_400);
-        /// Number of reported child process crashes after which an input is quarantined. The first crash only makes it suspected.
-        max_crashes: u32 = RescueRules::default().crashes_to_quarantine, Integer(2..=100);
-        /// How long an input stays suspected or quarantined after its last crash.
-        quarantine_seconds: u64 = Retention::default().suspected.as_secs(), Integer(60..=31_536_000);
         /// How long completed and cancelled jobs are kept.
         keep_done_seconds: u64 = Retention::default().done.as_secs(), Integer(60..=31_536_000);
         /// How long dead letters are kept.
@@ -57,10 +51,6 @@ stanchion_kernel::section! {
         drain_seconds: u64 = Rules::default().drain.as_secs(), Integer(1..=86_400);
         /// Autoscaler: time of lower load after which workers are stopped.
         scale_down_delay_seconds: u64 = Rules::default().scale_down_after.as_secs(), Integer(0..=86_400);
-        /// Autoscaler: averaging time of the arrival rate. Job durations are averaged over four times as long.
-        smoothing_seconds: u64 = Rules::default().smoothing.as_secs(), Integer(1..=3_600);
-        /// Autoscaler: interval at which the load is measured.
-        interval_ms: u64 = millis(FleetConfig::new(Vec::new()).interval), Integer(100..=60_000);
     }
 }
 
@@ -86,41 +76,47 @@ impl JobsSection {
     ) -> FleetConfig {
         // A worker that is told to stop ends by itself within this time.
         let longest = Duration::from_millis(self.grace_ms + self.lease_ms) + worker().cancel_grace;
+        let defaults = FleetConfig::new(queues);
+        // To work off a backlog in a short time, the autoscaler must also notice it sooner.
+        let drain = Duration::from_secs(self.drain_seconds);
+        let smoothing = (drain / 2).clamp(MIN_SMOOTHING, defaults.rules.smoothing);
+        let interval = (drain / 10).min(defaults.interval);
         FleetConfig {
             rules: Rules {
                 min: *workers.start(),
                 max: *workers.end(),
                 slots: self.slots,
-                drain: Duration::from_secs(self.drain_seconds),
-                smoothing: Duration::from_secs(self.smoothing_seconds),
+                drain,
+                smoothing,
                 scale_down_after: Duration::from_secs(self.scale_down_delay_seconds),
                 ..Rules::default()
             },
-            interval: Duration::from_millis(self.interval_ms),
+            interval,
             stop_timeout: longest + KILL_MARGIN,
-            ..FleetConfig::new(queues)
+            ..defaults
         }
     }
 
     pub(crate) fn worker_config(&self, name: Worker, queues: Vec<QueueName>) -> WorkerConfig {
+        let defaults = WorkerConfig::new(name, queues);
+        let lease = Duration::from_millis(self.lease_ms);
         WorkerConfig {
             concurrency: self.concurrency,
             capacity: Weight {
                 cpu_millis: self.cpu_millis,
                 memory_bytes: self.memory_mb << 20,
             },
-            lease: Duration::from_millis(self.lease_ms),
-            scan: Duration::from_millis(self.scan_ms),
+            lease,
+            // A short lease speeds up recovery only if its expiry is noticed soon.
+            scan: (lease / 4).min(defaults.scan),
             poll: Duration::from_millis(self.poll_ms),
             grace: Duration::from_millis(self.grace_ms),
-            aging: Duration::from_secs(self.aging_seconds),
-            rules: self.rescue_rules(),
             retention: Retention {
                 done: Duration::from_secs(self.keep_done_seconds),
                 dead: Duration::from_secs(self.keep_dead_seconds),
-                suspected: Duration::from_secs(self.quarantine_seconds),
+                ..Retention::default()
             },
-            ..WorkerConfig::new(name, queues)
+            ..defaults
         }
     }
 
@@ -129,16 +125,7 @@ impl JobsSection {
             lease: Duration::from_millis(self.lease_ms),
             poll: Duration::from_millis(self.poll_ms),
             longest_wait: Duration::from_millis(self.claim_wait_ms),
-            aging: Duration::from_secs(self.aging_seconds),
-            rules: self.rescue_rules(),
             ..RemoteConfig::default()
-        }
-    }
-
-    fn rescue_rules(&self) -> RescueRules {
-        RescueRules {
-            crashes_to_quarantine: self.max_crashes,
-            ..RescueRules::default()
         }
     }
 }
@@ -154,5 +141,28 @@ mod tests {
         assert_eq!(config.rules, defaults.rules);
         assert_eq!(config.interval, defaults.interval);
         assert!(config.stop_timeout > Duration::from_secs(33));
+    }
+
+    #[test]
+    fn a_short_drain_time_makes_the_autoscaler_react_sooner() {
+        let section = JobsSection {
+            drain_seconds: 4,
+            ..JobsSection::default()
+        };
+        let config = section.fleet_config(1..=8, Vec::new());
+        assert_eq!(config.rules.smoothing, Duration::from_secs(2));
+        assert_eq!(config.interval, Duration::from_millis(400));
+    }
+
+    #[test]
+    fn only_a_short_lease_changes_the_scan_interval() {
+        for (lease_ms, scan_ms) in [(1_000, 250), (8_000, 2_000), (600_000, 2_000)] {
+            let section = JobsSection {
+                lease_ms,
+                ..JobsSection::default()
+            };
+            let config = section.worker_config(worker().name, Vec::new());
+            assert_eq!(config.scan, Duration::from_millis(scan_ms));
+        }
     }
 }

@@ -166,8 +166,8 @@ fn the_error_for_an_invalid_value_contains_the_valid_values() {
     }
     for (text, expected) in [
         (
-            "[jobs]\nmax_crashes = 1",
-            "is 1 but must be an integer from 2 to 100",
+            "[database]\nmax_connections = 1",
+            "is 1 but must be an integer from 2 to 1000",
         ),
         (
             "[telemetry]\nlog = \"xml\"",

@@ -38,7 +38,7 @@ impl JobsClient {
             "jobs:enqueue,jobs:work,jobs:admin",
         )
         .await;
-        let process = serve(directory.path()).env("STANCHION_JOBS__SCAN_MS", "100");
+        let process = serve(directory.path()).env("STANCHION_JOBS__LEASE_MS", "1000");
         let mut server = Server::start(change(process)).await;
         server.key = key;
         Self { server, directory }

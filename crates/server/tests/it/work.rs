@@ -7,11 +7,11 @@ use stanchion_testkit::{Process, Running, assert_contains, assert_lacks, eventua
 use crate::process::{DEADLINE, assert_exit, stanchion, succeed, terminate};
 use crate::site::Site;
 
+/// Returns the command of a worker or a supervisor. With the short drain time, a supervisor measures the load every 100 ms.
 pub(crate) fn work(directory: &Path) -> Process {
     stanchion(directory)
         .args(["work", "--metrics-listen", "127.0.0.1:0"])
-        .env("STANCHION_JOBS__INTERVAL_MS", "100")
-        .env("STANCHION_JOBS__SCAN_MS", "100")
+        .env("STANCHION_JOBS__DRAIN_SECONDS", "1")
 }
 
 /// Reads the metrics at the URL at the end of a line of output.

@@ -64,7 +64,6 @@ impl ImagesClient {
             .env("STANCHION_MEDIA__DIRECTORY", "work")
             .env("STANCHION_MEDIA__COLLECT_GRACE_SECONDS", "1")
             .env("STANCHION_JOBS__LEASE_MS", "1000")
-            .env("STANCHION_JOBS__SCAN_MS", "100")
     }
 
     /// Returns a command that uses another database with the images of this server.

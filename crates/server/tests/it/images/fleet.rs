@@ -22,7 +22,6 @@ async fn the_number_of_workers_follows_the_images_and_no_job_is_interrupted() {
         .work()
         .args(["--min", "1", "--max", "3"])
         .env("STANCHION_JOBS__DRAIN_SECONDS", "1")
-        .env("STANCHION_JOBS__SMOOTHING_SECONDS", "1")
         .env("STANCHION_JOBS__SCALE_DOWN_DELAY_SECONDS", "2")
         .start();
     let line = supervisor.wait_for_line("metrics    http", DEADLINE).await;

@@ -27,7 +27,6 @@ async fn assert_passes_its_scenarios(language: &str) {
             command.env(name, "60000")
         })
         .env("STANCHION_GUARD__ADAPTIVE", "false")
-        .env("STANCHION_JOBS__SCAN_MS", "100")
         .env("STANCHION_SERVER__CORS_ORIGINS", r#"["*"]"#)
         .env("STANCHION_WEBHOOKS__ALLOWED_NETWORKS", r#"["127.0.0.0/8"]"#);
     let server = Server::with_key(process).await;
