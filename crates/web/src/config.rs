@@ -151,12 +151,8 @@ section! {
         issuer: Option<String> = None, Text;
         /// Required `aud` claim of a token.
         audience: Option<String> = None, Text;
-        /// Tolerated clock skew between the issuer and this server.
-        leeway_seconds: u32 = 30, Integer(0..=600);
         /// Interval at which a key set is fetched again from its URL.
         jwks_refresh_seconds: u64 = 300, Integer(10..=86_400);
-        /// Minimum time between the extra fetches that are triggered by tokens with an unknown `kid`.
-        jwks_unknown_kid_seconds: u64 = 10, Integer(1..=3_600);
         /// Maximum lifetime of an API key that is created with a token. A key that is created with another key expires no later than that
         /// key.
         key_max_days: u32 = 90, Integer(1..=3_660);

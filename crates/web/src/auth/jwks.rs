@@ -18,6 +18,11 @@ const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time after the start of a reload for which requests wait for its keys.
 const MAX_WAIT: Duration = Duration::from_secs(1);
+/// Shortest pause before an extra reload, which an unknown key id or a failed reload triggers. The pause is a thirtieth of the refresh
+/// interval, within these two bounds.
+const MIN_RELOAD_PAUSE: Duration = Duration::from_secs(1);
+/// Longest pause before an extra reload. Tokens that are signed with a new key can get 503 for this long.
+const MAX_RELOAD_PAUSE: Duration = Duration::from_secs(10);
 
 /// Maximum number of requests that wait for a reload. Further requests fail immediately.
 const MAX_WAITING: usize = 16;
@@ -105,13 +110,14 @@ impl Jwks {
             error_percent: 100,
             ..BreakerConfig::for_timeout(FETCH_TIMEOUT)
         };
+        let refresh_every = Duration::from_secs(config.jwks_refresh_seconds.max(1));
         let jwks = Self(Arc::new(Inner {
             source,
             issuer: Dependency::new("issuer"),
             breaker: breaker("issuer", settings, &clock),
             clock,
-            refresh_every: Duration::from_secs(config.jwks_refresh_seconds.max(1)),
-            unknown_every: Duration::from_secs(config.jwks_unknown_kid_seconds.max(1)),
+            refresh_every,
+            unknown_every: (refresh_every / 30).clamp(MIN_RELOAD_PAUSE, MAX_RELOAD_PAUSE),
             current: RwLock::default(),
             reload: watch::Sender::new(Reload::RunningSince(began)),
             waiting: Semaphore::new(MAX_WAITING),
@@ -173,10 +179,10 @@ impl Jwks {
                     ..
                 })
             );
-            let refresh_every = self.0.refresh_every;
-            let pause = match is_complete {
-                true => refresh_every,
-                false => refresh_every.min(self.0.unknown_every),
+            let pause = if is_complete {
+                self.0.refresh_every
+            } else {
+                self.0.unknown_every
             };
             tokio::time::sleep(pause).await;
             self.start_reload(Duration::ZERO);
@@ -344,7 +350,7 @@ mod tests {
         let opened = Jwks::open(&source, &config, clock);
         let rejected = async { drop(accept(&issuer).await) };
         let (jwks, ()) = tokio::join!(opened, rejected);
-        time.advance(Duration::from_secs(config.jwks_unknown_kid_seconds));
+        time.advance(MAX_RELOAD_PAUSE);
         (jwks.unwrap(), time, issuer)
     }
 

@@ -12,6 +12,8 @@ use crate::json::not_null;
 
 /// Maximum length of a subject in bytes. It is part of database keys.
 const MAX_SUBJECT: usize = 255;
+/// Tolerated clock skew between the issuer and this server.
+const LEEWAY_SECONDS: f64 = 30.0;
 
 /// Verifies JSON Web Tokens (RFC 7519): signature, issuer, audience and time.
 #[derive(Clone, Debug)]
@@ -19,7 +21,6 @@ pub(crate) struct Tokens {
     jwks: Jwks,
     issuer: String,
     audience: String,
-    leeway_seconds: i64,
     clock: Clock,
 }
 
@@ -106,7 +107,6 @@ impl Tokens {
             jwks: Jwks::open(source.reveal(), config, clock.clone()).await?,
             issuer: issuer.clone(),
             audience: audience.clone(),
-            leeway_seconds: i64::from(config.leeway_seconds),
             clock,
         }))
     }
@@ -149,12 +149,9 @@ impl Tokens {
     }
 
     fn is_current(&self, claims: &Claims) -> bool {
-        let (now, leeway) = (
-            (self.clock.now().as_millis() / 1000) as f64,
-            self.leeway_seconds as f64,
-        );
-        let has_begun = claims.nbf.is_none_or(|nbf| nbf <= now + leeway);
-        claims.exp > now - leeway && has_begun
+        let now = (self.clock.now().as_millis() / 1000) as f64;
+        let has_begun = claims.nbf.is_none_or(|nbf| nbf <= now + LEEWAY_SECONDS);
+        claims.exp > now - LEEWAY_SECONDS && has_begun
     }
 }
 
