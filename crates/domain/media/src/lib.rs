@@ -6,7 +6,6 @@ pub mod demo;
 mod encode;
 mod error;
 mod key;
-mod light;
 mod limits;
 mod model;
 mod pipeline;
@@ -24,4 +23,4 @@ pub use model::{
 };
 pub use pipeline::Pipeline;
 pub use probe::PREFIX_BYTES;
-pub use recipe::{Encoding, JpegCodec, Light, Recipe, Rendition};
+pub use recipe::{Encoding, JpegCodec, Recipe, Rendition};

@@ -50,7 +50,7 @@ impl Pipeline {
             .peekable();
         let mut rendered = Vec::new();
         while let Some(rendition) = renditions.next() {
-            let raster = resize::resize(&base, rendition.size(), self.recipe.light)?;
+            let raster = resize::resize(&base, rendition.size())?;
             let bytes = encode::encode(&raster, encoding, &self.recipe)?;
             rendered.push(EncodedRendition { rendition, bytes });
             // The next rendition is made from this one if it is wide enough, because resizing a smaller image is faster.

@@ -36,17 +36,6 @@ impl Encoding {
     }
 }
 
-/// Scale of the values in which pixels are averaged.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Light {
-    /// Stored values. This is fast and usual in other encoders.
-    #[default]
-    Gamma,
-    /// Linear light. It is slower, but keeps the brightness of fine lines. The decoder still scales down with stored values.
-    Linear,
-}
-
 /// Library that decodes and encodes JPEG.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -110,8 +99,6 @@ pub struct Recipe {
     pub webp_quality: u8,
     /// Red, green and blue behind transparent parts, for encodings without opacity.
     pub background: [u8; 3],
-    /// Scale of the values in which pixels are averaged.
-    pub light: Light,
     /// Smallest width of the source of a rendition, in percent of the width of the rendition, 100 to 400.
     ///
     /// A decoder scales down quickly, but with a simple filter. The last step therefore uses a better filter.
@@ -126,7 +113,6 @@ impl Default for Recipe {
             jpeg_quality: 80,
             webp_quality: 75,
             background: [255, 255, 255],
-            light: Light::Gamma,
             headroom_percent: 175,
         }
     }

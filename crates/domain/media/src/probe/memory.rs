@@ -1,6 +1,6 @@
 //! Upper bound of the memory for rendering, calculated from the known buffers.
 
-use crate::{Format, ImageInfo, Light, Recipe, scale};
+use crate::{Format, ImageInfo, Recipe, scale};
 
 /// Memory that does not depend on the size of the image: tables of decoders and encoders, and a color profile.
 const FIXED_BYTES: u64 = 12_000_000;
@@ -58,10 +58,7 @@ pub(super) fn needed(
 
     // The filter resizes one direction after the other. It multiplies colors with their opacity in a copy.
     let filtered = base.saturating_mul(rendition).isqrt() + if has_alpha { base } else { 0 };
-    let resizing = match recipe.light {
-        Light::Gamma => filtered * colors,
-        Light::Linear => (base + filtered + rendition) * 8,
-    };
+    let resizing = filtered * colors;
     let rendering = (base + rendition) * colors + resizing.max(rendition * encoder);
     FIXED_BYTES + file_bytes + decoding.max(converting).max(rendering)
 }

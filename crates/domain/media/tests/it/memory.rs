@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::path::Path;
 use std::time::Duration;
 
-use stanchion_media::{Encoding, Extent, JpegCodec, Light, MediaError, Pipeline};
+use stanchion_media::{Encoding, Extent, JpegCodec, MediaError, Pipeline};
 use stanchion_testkit::{Process, assert_matches};
 
 use crate::samples::*;
@@ -195,11 +195,8 @@ fn every_size_up_to_50_megapixels_is_accepted() {
             .into_iter()
             .flat_map(|height| headers(width, height))
         {
-            for light in [Light::Gamma, Light::Linear] {
-                pipeline.recipe.light = light;
-                let probed = pipeline.probe(&header, Extent::Prefix);
-                assert!(probed.is_ok(), "{width}, {light:?}: {probed:?}");
-            }
+            let probed = pipeline.probe(&header, Extent::Prefix);
+            assert!(probed.is_ok(), "{width}: {probed:?}");
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Content of renditions.
 
 use jpeg_encoder::{ColorType, SamplingFactor};
-use stanchion_media::{Encoding, ErrorClass, Light, MediaError, Pipeline, Recipe};
+use stanchion_media::{Encoding, ErrorClass, MediaError, Pipeline, Recipe};
 
 use crate::samples::*;
 
@@ -161,21 +161,18 @@ fn webp_keeps_transparency_and_jpeg_shows_the_background() {
     let pixels = half_invisible(400, 300);
     let png = png_of(&pixels, 400, 300, png::ColorType::Rgba, |_| {});
     for image in [png, transparent_webp(400, 300)] {
-        for light in [Light::Gamma, Light::Linear] {
-            pipeline.recipe.light = light;
-            let jpeg = pipeline.render(&image, Encoding::Jpeg).unwrap();
-            let webp = pipeline.render(&image, Encoding::Webp).unwrap();
-            let (jpeg, webp) = (DecodedImage::of(&jpeg[1]), DecodedImage::of(&webp[1]));
-            assert_near(jpeg.at(20, 75), &[0, 0, 250], 11);
-            assert_near(jpeg.at(180, 75), &[200, 0, 0], 11);
-            assert_eq!(webp.at(20, 75)[3], 0);
-            assert_near(webp.at(180, 75), &[200, 0, 0, 255], 11);
-            // The invisible green does not tint the edge.
-            assert!(
-                (90..110).all(|x| jpeg.at(x, 75)[1] < 40),
-                "green shows at the edge"
-            );
-        }
+        let jpeg = pipeline.render(&image, Encoding::Jpeg).unwrap();
+        let webp = pipeline.render(&image, Encoding::Webp).unwrap();
+        let (jpeg, webp) = (DecodedImage::of(&jpeg[1]), DecodedImage::of(&webp[1]));
+        assert_near(jpeg.at(20, 75), &[0, 0, 250], 11);
+        assert_near(jpeg.at(180, 75), &[200, 0, 0], 11);
+        assert_eq!(webp.at(20, 75)[3], 0);
+        assert_near(webp.at(180, 75), &[200, 0, 0, 255], 11);
+        // The invisible green does not tint the edge.
+        assert!(
+            (90..110).all(|x| jpeg.at(x, 75)[1] < 40),
+            "green shows at the edge"
+        );
     }
 }
 
@@ -208,24 +205,6 @@ fn the_scale_of_the_decoder_hardly_changes_the_result() {
         decoded.pixels
     };
     assert!(distance(&render(175), &render(400)) < 2.0);
-}
-
-#[test]
-fn linear_light_keeps_the_brightness_of_fine_lines() {
-    let lines: Vec<u8> = (0..300_u32)
-        .flat_map(|_| (0..400_u32).flat_map(|x| [if x % 2 == 0 { 255 } else { 0 }; 3]))
-        .collect();
-    let image = png_of(&lines, 400, 300, png::ColorType::Rgb, |_| {});
-    let brightness = |light| {
-        let mut pipeline = Pipeline::default();
-        pipeline.recipe.widths = vec![200];
-        pipeline.recipe.light = light;
-        pipeline.recipe.headroom_percent = 400;
-        let rendered = pipeline.render(&image, Encoding::Jpeg).unwrap();
-        DecodedImage::of(&rendered[0]).at(100, 75)[0]
-    };
-    assert!((120..136).contains(&brightness(Light::Gamma)));
-    assert!((180..196).contains(&brightness(Light::Linear)));
 }
 
 #[test]
