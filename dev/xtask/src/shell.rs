@@ -1,14 +1,20 @@
 //! Runs other tools: prints the command line first and checks the exit status.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::LazyLock;
 
 use anyhow::{Context as _, bail};
 
 /// Root directory of the workspace.
+///
+/// It is read at run time, because Cargo does not compile this binary again when the checkout has moved.
 pub(crate) fn root() -> &'static Path {
-    let manifest = Path::new(env!("CARGO_MANIFEST_DIR"));
-    manifest.ancestors().nth(2).unwrap_or(manifest)
+    static PACKAGE: LazyLock<PathBuf> = LazyLock::new(|| {
+        let directory = std::env::var_os("CARGO_MANIFEST_DIR");
+        directory.expect("`cargo xtask` sets this variable").into()
+    });
+    PACKAGE.ancestors().nth(2).unwrap_or(&PACKAGE)
 }
 
 /// A `cargo` command in the root directory, with the environment of a user's shell. Spaces separate the `arguments`.

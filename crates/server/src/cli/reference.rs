@@ -43,7 +43,7 @@ fn item(argument: &Arg) -> String {
 
 #[test]
 fn docs_cli_contains_the_generated_reference() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/cli.md");
+    let path = &stanchion_testkit::in_repository("docs/cli.md");
     let page = std::fs::read_to_string(path).expect("docs/cli.md");
     let (head, _) = page.split_once("\n## `stanchion ").expect("the sections");
     let fresh = format!("{head}{}", sections("stanchion", &super::Cli::command()));

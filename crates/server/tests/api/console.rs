@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use reqwest::StatusCode;
-use stanchion_testkit::{assert_contains, assert_lacks};
+use stanchion_testkit::{assert_contains, assert_lacks, in_repository};
 
 use crate::world::{Fetch as _, Options, World, header, problem};
 
@@ -18,7 +18,7 @@ fn files_in(directory: &Path) -> Vec<PathBuf> {
 #[tokio::test]
 async fn the_console_is_embedded_completely() {
     let world = World::start().await;
-    let assets = Path::new(env!("CARGO_MANIFEST_DIR")).join("../modules/console/assets");
+    let assets = in_repository("crates/modules/console/assets");
     for file in files_in(&assets) {
         let path = format!("/console/{}", file.strip_prefix(&assets).unwrap().display());
         let request = world.get(&path).header("accept-encoding", "gzip");

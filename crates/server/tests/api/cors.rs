@@ -1,6 +1,6 @@
 use reqwest::{Method, StatusCode};
 use serde_json::Value;
-use stanchion_testkit::eventually;
+use stanchion_testkit::{eventually, in_repository};
 use stanchion_web::auth::Scope;
 
 use crate::limits::half_a_post;
@@ -112,7 +112,7 @@ async fn browsers_can_send_and_read_every_documented_header() {
         &mut sent,
         &mut read,
     );
-    for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs")).unwrap() {
+    for file in std::fs::read_dir(in_repository("docs")).unwrap() {
         let text = std::fs::read_to_string(file.unwrap().path()).unwrap_or_default();
         let options = text
             .split(" -H ")

@@ -1,12 +1,11 @@
 //! OpenAPI document and pages for browsers.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use reqwest::StatusCode;
 use serde_json::Value;
 use stanchion::modules::api;
-use stanchion_testkit::{assert_contains, assert_lacks};
+use stanchion_testkit::{assert_contains, assert_lacks, in_repository};
 use stanchion_web::auth::Access;
 use stanchion_web::{MEDIA_TYPE, ProblemKind};
 
@@ -23,7 +22,7 @@ const PAGES: [&str; 5] = [
 
 #[test]
 fn the_document_is_the_one_in_the_repository() {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/openapi.json");
+    let file = in_repository("docs/openapi.json");
     if std::env::var_os("STANCHION_BLESS").is_some() {
         std::fs::write(&file, api(None).openapi()).unwrap();
     }
@@ -89,7 +88,7 @@ fn docs_http_api_contains_the_generated_reference() {
             ["x-access", "summary"].map(|field| operation[field].as_str().unwrap());
         rows.push(format!("| `{route}` | {scope} | {summary} |\n"));
     }
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/http-api.md");
+    let file = in_repository("docs/http-api.md");
     let page = std::fs::read_to_string(&file).unwrap();
     let header = "| route | scope | purpose |\n|---|---|---|\n";
     let (head, _) = page.split_once(header).unwrap();
@@ -192,7 +191,7 @@ async fn the_type_of_every_problem_is_the_url_of_its_explanation() {
 
 #[test]
 fn all_tests_in_the_security_chapter_exist() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let root = in_repository(".");
     let chapter = std::fs::read_to_string(root.join("docs/security.md")).unwrap();
     let named = chapter
         .lines()

@@ -1,11 +1,10 @@
 //! Alerts. Each alert has an owner and a runbook, and uses existing metrics.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 use serde_json::json;
-use stanchion_testkit::{TempDir, eventually};
+use stanchion_testkit::{TempDir, eventually, in_repository};
 
 use crate::dashboard::{metrics_of_dashboard, metrics_of_expressions};
 use crate::jobs::JobsClient;
@@ -48,12 +47,6 @@ struct Labels {
 struct Annotations {
     summary: String,
     runbook_url: String,
-}
-
-pub(crate) fn in_repository(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../..")
-        .join(path)
 }
 
 pub(crate) fn read(path: &str) -> String {

@@ -3,7 +3,7 @@ use stanchion::config::{self, Config, ConfigError, Draft};
 use stanchion_kernel::settings::Secret;
 use stanchion_limits_api::{BackendWord, LimitEntry};
 use stanchion_ops::telemetry::LogFormat;
-use stanchion_testkit::{assert_contains, assert_lacks};
+use stanchion_testkit::{assert_contains, assert_lacks, in_repository};
 
 fn from_file(text: &str) -> Result<Config, ConfigError> {
     config::parse(text, [])
@@ -423,7 +423,7 @@ fn every_default_is_valid() {
 
 #[test]
 fn docs_configuration_contains_the_generated_reference() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/configuration.md");
+    let path = &in_repository("docs/configuration.md");
     let page = std::fs::read_to_string(path).expect("docs/configuration.md");
     let (head, _) = page.split_once("\n## `[").expect("the sections");
     let fresh = format!("{head}{}", config::reference::markdown());

@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use stanchion::config;
+use stanchion_testkit::in_repository;
 
-use crate::alerts::{in_repository, read};
+use crate::alerts::read;
 use crate::dashboard::titles;
 
 /// First words of the commands in the runbook. All other code spans with several words are log lines.

@@ -1,13 +1,13 @@
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, StatementStatus};
 use stanchion::modules::MIGRATIONS;
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{Backend, Statement, Store, StoreConfig, StoreError};
-use stanchion_testkit::SqliteFile;
+use stanchion_testkit::{SqliteFile, in_repository};
 
 /// Placeholders of the catalog and the stock, with their texts.
 const PLACEHOLDERS: [(&str, &str); 4] = [
@@ -27,7 +27,7 @@ const RUN_ONCE: [&str; 2] = ["/src/backup/", "store/src/migrate/"];
 
 /// All statements for SQLite, with their paths.
 fn statements() -> Vec<(PathBuf, String)> {
-    let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let crates = in_repository("crates");
     let parts = PARTS.map(|(name, file)| {
         let path = crates.join("domain/catalog/src/backend/sqlite").join(file);
         (
@@ -40,11 +40,13 @@ fn statements() -> Vec<(PathBuf, String)> {
         let replace = |sql: String, (name, text): (&str, &str)| sql.replace(name, text);
         parts.chain(PLACEHOLDERS).fold(sql.to_owned(), replace)
     };
-    let (mut directories, mut statements) = (vec![crates], Vec::new());
+    let (mut directories, mut statements) = (vec![crates.clone()], Vec::new());
     while let Some(directory) = directories.pop() {
         for entry in fs::read_dir(directory).expect("a directory") {
             let path = entry.expect("an entry").path();
-            let name = path.to_string_lossy();
+            // The directories above the checkout can have any name, such as `src`.
+            let relative = path.strip_prefix(&crates).expect("a path in `crates`");
+            let name = relative.to_string_lossy();
             let is_run_once = RUN_ONCE.iter().any(|directory| name.contains(directory));
             if path.is_dir() {
                 directories.push(path);

@@ -63,7 +63,8 @@ pub fn read_secret_file(path: &str) -> Result<String, String> {
 mod tests {
     #[test]
     fn only_credentials_are_read_from_files() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml");
+        // Tests run in the directory of their package.
+        let path = "Cargo.toml";
         let names = ["AWS_SECRET_ACCESS_KEY_FILE", "AWS_WEB_IDENTITY_TOKEN_FILE"];
         let read = super::with_files(names.map(|name| (name.into(), path.into())).into());
         let secret = include_str!("../../Cargo.toml").trim();

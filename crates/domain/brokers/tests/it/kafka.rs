@@ -11,7 +11,9 @@ use krafka::Kafka;
 use krafka::admin::{AdminClient, NewTopic};
 use krafka::consumer::{OffsetAndMetadata, TopicPartition};
 use stanchion_brokers::{BrokerError, CONTENT_TYPE, Endpoint, Receiver};
-use stanchion_testkit::{Broker, BrokerKind, BrokerOptions, assert_matches, eventually, hold};
+use stanchion_testkit::{
+    Broker, BrokerKind, BrokerOptions, assert_matches, eventually, hold, in_repository,
+};
 
 use crate::conformance::{
     self, DEADLINE, Queue, bodies, events, next_batch, nonempty, take, within,
@@ -277,7 +279,8 @@ async fn fails(receiver: &mut dyn Receiver, reason: &str) {
 }
 
 async fn java(broker: &Broker, command: &str) -> String {
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/KafkaFixtures.java");
+    let source = in_repository("crates/domain/brokers/tests/it/KafkaFixtures.java");
+    let source = source.to_str().expect("a path in UTF-8");
     let server = format!("127.0.0.1:{}", broker.port());
     broker.tool([source, &server, command]).await
 }

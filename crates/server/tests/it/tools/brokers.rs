@@ -4,9 +4,7 @@
 mod messages;
 mod webhooks;
 
-use stanchion_testkit::{Process, TempDir};
-
-use crate::alerts::in_repository;
+use stanchion_testkit::{Process, TempDir, in_repository};
 
 /// Returns Node.js with a copy of an example, because a module finds its packages only in the directories above it.
 fn node(directory: &TempDir, example: &str) -> Process {

@@ -1,8 +1,7 @@
 //! The example in `docs/examples/changes`.
 
-use stanchion_testkit::Process;
+use stanchion_testkit::{Process, in_repository};
 
-use crate::alerts::in_repository;
 use crate::process::{DEADLINE, new_key, stanchion};
 use crate::server::Server;
 use crate::site::Site;

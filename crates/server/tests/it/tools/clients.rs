@@ -2,10 +2,9 @@
 
 use std::process::Command;
 
-use stanchion_testkit::TempDir;
+use stanchion_testkit::{TempDir, in_repository};
 
 use super::run;
-use crate::alerts::in_repository;
 use crate::server::{Server, serve};
 
 /// The scenarios count requests, so the server must not add refusals of its own when the machine stalls.

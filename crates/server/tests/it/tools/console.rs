@@ -7,10 +7,9 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use stanchion_testkit::{Process, Running, TempDir, free_port};
+use stanchion_testkit::{Process, Running, TempDir, free_port, in_repository};
 
 use super::run;
-use crate::alerts::in_repository;
 use crate::events::shop::{SECRET, Webhook};
 use crate::process::stanchion;
 use crate::server::{Server, serve};

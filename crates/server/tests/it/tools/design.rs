@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use serde_json::json;
 use stanchion_jobs::{Policy, autoscale};
-use stanchion_testkit::{Postgres, Process, Redis, RedisOptions};
+use stanchion_testkit::{Postgres, Process, Redis, RedisOptions, in_repository};
 
-use crate::alerts::{in_repository, read};
+use crate::alerts::read;
 use crate::process::succeed;
 
 fn script(name: &str) -> Process {

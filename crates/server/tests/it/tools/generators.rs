@@ -3,9 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use stanchion_testkit::{Process, TempDir, assert_lacks};
+use stanchion_testkit::{Process, TempDir, assert_lacks, in_repository};
 
-use crate::alerts::in_repository;
 use crate::process::{directory_with_database, new_key, stanchion};
 use crate::server::{Server, serve};
 

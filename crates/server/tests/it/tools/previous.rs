@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use reqwest::Method;
-use stanchion_testkit::{Process, TempDir};
+use stanchion_testkit::{Process, TempDir, in_repository};
 
 use crate::process::Arguments as _;
 use crate::server::{Fetch as _, Server, serve};
@@ -30,7 +30,7 @@ async fn slow_the_server_of_the_previous_tag_runs_on_the_new_schema() {
 }
 
 fn git(arguments: &[&str]) -> Option<String> {
-    let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+    let root = in_repository(".");
     let output = Command::new("git")
         .args(arguments)
         .current_dir(root)

@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
-use stanchion_testkit::Process;
+use stanchion_testkit::{Process, in_repository};
 
 use super::{p95_chapter, run};
-use crate::alerts::{Alert, FILES, alerts, in_repository, read};
+use crate::alerts::{Alert, FILES, alerts, read};
 use crate::process::succeed;
 use crate::site::Site;
 

@@ -1,8 +1,7 @@
 //! The shop in `examples/storefront`, in a browser.
 
-use stanchion_testkit::{Process, TempDir, eventually, free_port};
+use stanchion_testkit::{Process, TempDir, eventually, free_port, in_repository};
 
-use crate::alerts::in_repository;
 use crate::process::{DEADLINE, new_key, stanchion};
 use crate::server::Server;
 

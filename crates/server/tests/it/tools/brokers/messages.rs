@@ -5,10 +5,11 @@ use std::fs;
 use serde_json::{Value, json};
 use stanchion_testkit::{
     Broker, BrokerKind, BrokerOptions, Process, S3, TempDir, assert_contains, free_port,
+    in_repository,
 };
 
 use super::node;
-use crate::alerts::{in_repository, read};
+use crate::alerts::read;
 use crate::events::shop::Shop;
 use crate::process::{DEADLINE, fail, succeed};
 
