@@ -22,6 +22,7 @@ pub mod relevance;
 mod repository;
 mod server;
 mod sqlite;
+mod timeouts;
 mod waiting;
 
 pub use assertions::{assert_contains, assert_lacks};
@@ -45,4 +46,5 @@ pub use server::Server;
 pub use sqlite::SqliteFile;
 pub use stanchion_kernel::{Clock, ManualClock};
 pub use tempfile::TempDir;
+pub use timeouts::GENEROUS_TIMEOUTS;
 pub use waiting::{eventually, hold, within};

@@ -86,6 +86,13 @@ impl Process {
         self
     }
 
+    /// Removes an environment variable.
+    #[must_use]
+    pub fn env_remove(mut self, name: impl AsRef<OsStr>) -> Self {
+        self.command.env_remove(name);
+        self
+    }
+
     /// Sets the working directory.
     #[must_use]
     pub fn cwd(mut self, directory: impl AsRef<Path>) -> Self {

@@ -5,7 +5,6 @@ use reqwest::{Method, RequestBuilder, StatusCode};
 use serde_json::{Value, json};
 use stanchion_store::StoreConfig;
 use stanchion_testkit::{SqliteFile, assert_contains, eventually};
-use stanchion_web::HttpConfig;
 use stanchion_web::auth::Scope;
 
 use crate::world::{
@@ -39,9 +38,10 @@ impl Feed {
         self.request(query).fetch().ok().await
     }
 
+    /// The timeout is shorter than the default wait, so a request fails if a change does not wake it.
     fn request(&self, query: &str) -> RequestBuilder {
         let path = format!("/v1/changes?{query}");
-        self.world.get_as(&self.consumer, &path)
+        self.world.get_as(&self.consumer, &path).timeout(SOON)
     }
 
     /// Cursor at the newest change.
@@ -121,11 +121,6 @@ async fn a_key_leaves_waiting_slots_to_others_and_requests_hold_no_connection_on
     // Three quarters of all slots.
     const MAX_WAITING: usize = 192;
     let options = Options {
-        // The requests wait for up to 20 seconds, so that a busy machine has time for the test.
-        http: HttpConfig {
-            request_timeout_ms: 60_000,
-            ..HttpConfig::default()
-        },
         on_postgres: true,
         database: Some(|config| config.max_connections = 2),
         ..Options::default()

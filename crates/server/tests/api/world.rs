@@ -21,7 +21,9 @@ use stanchion_limits_api::BackendWord;
 use stanchion_shop::{CacheSection, CatalogCache};
 use stanchion_stock::Stock;
 use stanchion_store::{Store, StoreConfig};
-use stanchion_testkit::{Database, Postgres, SqliteFile, TempDir, eventually, http_builder};
+use stanchion_testkit::{
+    Database, GENEROUS_TIMEOUTS, Postgres, SqliteFile, TempDir, eventually, http_builder,
+};
 use stanchion_web::auth::{ApiKey, QueueSet, Scope};
 use stanchion_web::keys::{Keys, NewKey};
 use stanchion_web::{
@@ -32,13 +34,16 @@ use tokio_util::sync::CancellationToken;
 
 /// Timeout for expected events.
 pub(crate) const SOON: Duration = Duration::from_secs(10);
+/// Timeout for connections, locks and statements of the database.
+const STORE_TIMEOUT: Duration = Duration::from_secs(60);
+/// Timeout for a request. It is shorter than the server's timeouts, so a test fails if a request wrongly waits for one of them.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(50);
 
 /// Path of the rendition of a server with [`Options::rendition_bytes`].
 pub(crate) const RENDITION: &str =
     "/media/r-0000000000000000000000000000000000000000000000000000000000000000.jpg";
 
-/// Settings of a test server.
-#[derive(Default)]
+/// Settings of a test server. By default it has generous timeouts.
 pub(crate) struct Options {
     pub(crate) http: HttpConfig,
     pub(crate) auth: AuthConfig,
@@ -53,6 +58,23 @@ pub(crate) struct Options {
     pub(crate) route_limits: Option<(Vec<RouteLimit>, Clock)>,
     /// Size of a rendition of zeros at [`RENDITION`]; there is none without it.
     pub(crate) rendition_bytes: Option<u64>,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        let config = with_generous_timeouts("");
+        Self {
+            http: config.server,
+            auth: config.auth,
+            cache: config.cache,
+            settings: "",
+            on_postgres: false,
+            caches_keys: false,
+            database: None,
+            route_limits: None,
+            rendition_bytes: None,
+        }
+    }
 }
 
 /// Location of the database, which is deleted on drop.
@@ -343,7 +365,7 @@ impl Drop for World {
 /// HTTP client without redirects and proxies.
 pub(crate) fn client() -> reqwest::ClientBuilder {
     http_builder()
-        .timeout(SOON)
+        .timeout(CLIENT_TIMEOUT)
         .resolve("localhost", SocketAddr::from(([127, 0, 0, 1], 0)))
         .redirect(reqwest::redirect::Policy::none())
 }
@@ -393,12 +415,18 @@ async fn listen(http: &HttpConfig, draining: &Draining) -> (Listener, SocketAddr
     (listener.announce(draining.clone()), address)
 }
 
+/// Parses a configuration file, and overrides its timeouts.
+fn with_generous_timeouts(settings: &str) -> Config {
+    let variables = GENEROUS_TIMEOUTS.map(|(name, value)| (name.to_owned(), value.to_owned()));
+    stanchion::config::parse(settings, variables).unwrap()
+}
+
 fn config(options: &Options, media: &TempDir) -> Config {
     let mut config = Config {
         server: options.http.clone(),
         auth: options.auth.clone(),
         cache: options.cache.clone(),
-        ..stanchion::config::parse(options.settings, []).unwrap()
+        ..with_generous_timeouts(options.settings)
     };
     config.cache.warm_products = 0;
     config.jobs.max_waiting = 2;
@@ -448,7 +476,13 @@ pub(crate) async fn open(url: &str) -> Store {
 }
 
 pub(crate) async fn open_with(url: &str, change: Option<fn(&mut StoreConfig)>) -> Store {
-    let mut config = StoreConfig::new(url);
+    let mut config = StoreConfig {
+        acquire_timeout: STORE_TIMEOUT,
+        lock_timeout: STORE_TIMEOUT,
+        statement_timeout: STORE_TIMEOUT,
+        idle_transaction_timeout: STORE_TIMEOUT,
+        ..StoreConfig::new(url)
+    };
     if let Some(change) = change {
         change(&mut config);
     }

@@ -17,10 +17,7 @@ const COUNT: &str = "SELECT count(*) FROM pg_stat_activity \
 #[ignore = "needs PostgreSQL"]
 async fn a_busy_server_opens_as_many_connections_as_documented_on_postgres() {
     let site = Site::on_postgres().await.migrated().await;
-    let process = site
-        .serve()
-        .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
-        .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000");
+    let process = site.serve();
     let server = Server::with_key(process).await;
     let skus: Vec<_> = (0..200).map(|n| format!("BUSY-{n}")).collect();
     let created = join_all(skus.iter().map(|sku| server.create(&server.key, sku))).await;

@@ -221,8 +221,6 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
     let process = site
         .serve()
         .migrating(database.url())
-        .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
-        .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000")
         // A server with cached products stays ready.
         .env("STANCHION_CACHE__WARM_PRODUCTS", "0");
     let server = Server::with_key(process).await;

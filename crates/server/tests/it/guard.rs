@@ -59,7 +59,8 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
     let directory = home.path();
     let postgres = Postgres::start(PostgresOptions::default()).await;
     let database = postgres.empty_database().await;
-    let on_postgres = |process: Process| process.env("STANCHION_DATABASE__URL", database.url());
+    let on_postgres =
+        |process: Process| process.on_database(database.url()).with_default_timeouts();
     succeed(on_postgres(stanchion(directory)).arg("migrate")).await;
     // No server gets a request with this key before the outage.
     let key = new_key(on_postgres(stanchion(directory)), "ops").await;
@@ -124,7 +125,6 @@ async fn a_mitigation_reaches_all_servers_while_their_pools_are_exhausted() {
     let start = || {
         // One connection of each pool listens for notifications.
         let process = site.serve().env("STANCHION_DATABASE__MAX_CONNECTIONS", "3");
-        let process = process.env("STANCHION_STOCK__DEADLINE_MS", "60000");
         let process = process.env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "3600000");
         let process = process.env("STANCHION_DATABASE__STATEMENT_TIMEOUT_MS", "3600000");
         Server::with_key(process.env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "3600000"))
@@ -209,6 +209,7 @@ async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterward
     let database = Postgres::shared().await.empty_database().await;
     let process = serve(directory.path())
         .migrating(database.url())
+        .with_default_timeouts()
         .env("STANCHION_MEDIA__STORE_TIMEOUT_MS", "300");
     let process = process
         .env("STANCHION_LIMITER__ENABLED", "true")

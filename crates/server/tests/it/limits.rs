@@ -163,7 +163,6 @@ async fn a_daily_limit_starts_full_in_a_new_redis() {
     let process = || {
         limited(site.path(), limits)
             .env("STANCHION_LIMITER__BACKEND", "redis")
-            .env("STANCHION_LIMITER__REPLY_MS", "2000")
             .env("STANCHION_LIMITER__URLS", redis.url())
     };
     for path in ["/v1/products", "/v1/categories"] {

@@ -118,7 +118,7 @@ async fn a_server_starts_although_it_cannot_load_popular_products() {
     let mut other = other.expect("a session");
     let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_catalog.products");
     lock.execute(&mut other).await.expect("a lock");
-    let server = Server::start(process().serving()).await;
+    let server = Server::start(process().serving().with_default_timeouts()).await;
     assert_eq!(server.status("/healthz").await, 200);
     other.close().await.expect("the lock is free");
     server.wait_for_status("/readyz", 200).await;
@@ -170,7 +170,6 @@ async fn servers_share_products_through_redis() {
         process
             .migrating(postgres.url())
             .env("STANCHION_CACHE__REDIS_URLS", redis)
-            .env("STANCHION_CACHE__REDIS_REPLY_MS", "1000")
     };
     let first = Server::with_key(with(serve(directory.path()), redis.url())).await;
     let second = Server::start(with(serve(directory.path()), redis.url())).await;

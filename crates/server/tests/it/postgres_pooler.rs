@@ -45,8 +45,6 @@ async fn two_connections_of_a_pooler_serve_32_clients() {
         process
             .on_database(&pooled)
             .env("STANCHION_DATABASE__POOLER", "transaction")
-            .env("STANCHION_SERVER__REQUEST_TIMEOUT_MS", "180000")
-            .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "30000")
     };
     let migrate =
         on(stanchion(directory.path())).env("STANCHION_DATABASE__DIRECT_URL", database.url());

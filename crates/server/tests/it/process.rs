@@ -5,12 +5,13 @@ use std::path::Path;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use stanchion_testkit::{Process, Running, Server, TempDir};
+use stanchion_testkit::{GENEROUS_TIMEOUTS, Process, Running, Server, TempDir};
 
 /// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once on two busy cores.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(240);
 
-/// The binary with the SQLite database `shop.db` in `directory`, without rate limits and without a delay of its shutdown.
+/// The binary with the SQLite database `shop.db` in `directory`, with generous timeouts, and without rate limits or a delay of its
+/// shutdown.
 pub(crate) fn stanchion(directory: &Path) -> Process {
     configured(Process::new(env!("CARGO_BIN_EXE_stanchion")), directory)
 }
@@ -19,6 +20,7 @@ pub(crate) fn stanchion(directory: &Path) -> Process {
 pub(crate) fn configured(process: Process, directory: &Path) -> Process {
     process
         .cwd(directory)
+        .envs(GENEROUS_TIMEOUTS)
         // Nothing listens there, so every test also shows that requests for loopback bypass a proxy.
         .env("ALL_PROXY", "http://127.0.0.1:1")
         .env("STANCHION_DATABASE__URL", "sqlite:shop.db")
@@ -34,6 +36,8 @@ pub(crate) trait Arguments {
     fn on_database(self, url: impl AsRef<OsStr>) -> Self;
     /// Uses the database at `url`, and creates its tables.
     fn migrating(self, url: impl AsRef<OsStr>) -> Self;
+    /// Uses the timeouts of a new installation, for a test that waits for them or reads the configuration.
+    fn with_default_timeouts(self) -> Self;
 }
 
 impl Arguments for Process {
@@ -48,6 +52,13 @@ impl Arguments for Process {
     fn migrating(self, url: impl AsRef<OsStr>) -> Self {
         self.on_database(url)
             .env("STANCHION_DATABASE__AUTO_MIGRATE", "true")
+    }
+
+    fn with_default_timeouts(mut self) -> Self {
+        for (name, _) in GENEROUS_TIMEOUTS {
+            self = self.env_remove(name);
+        }
+        self
     }
 }
 

@@ -177,7 +177,7 @@ async fn an_expired_key_is_rejected(database: TestDatabase) {
     let task = tokio::spawn(async move { follower.follow().await });
     let key = create(&here, "short", Some(Duration::from_secs(1))).await;
     assert!(is_good(&here, &key).await);
-    eventually("it has expired", Duration::from_secs(5), || async {
+    eventually("it has expired", Duration::from_mins(1), || async {
         !is_good(&here, &key).await
     })
     .await;
@@ -238,7 +238,7 @@ async fn only_new_credentials_may_be_guesses(database: TestDatabase) {
     );
     let follower = here.clone();
     let task = tokio::spawn(async move { follower.follow().await });
-    eventually("the cache is in use", Duration::from_secs(5), || async {
+    eventually("the cache is in use", Duration::from_mins(1), || async {
         here.verify(id, &key.secret).await.unwrap();
         assert!(here.verify(unknown, &[0; 32]).await.unwrap().is_none());
         !here.may_be_guess(id, &[0; 32]) && !here.may_be_guess(unknown, &[0; 32])

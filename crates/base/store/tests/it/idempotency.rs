@@ -85,7 +85,7 @@ async fn an_expired_key_can_be_used_again(store: Store, _guard: Guard) {
         request(&store, &key("a", 1), Duration::from_micros(1)).await,
         Claim::Fresh
     );
-    eventually("the key has expired", Duration::from_secs(5), || async {
+    eventually("the key has expired", Duration::from_mins(1), || async {
         request(&store, &key("a", 2), Duration::from_micros(1)).await == Claim::Fresh
     })
     .await;

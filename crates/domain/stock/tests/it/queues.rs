@@ -26,7 +26,7 @@ fn batched() -> StockConfig {
 
 async fn waiting(stock: &Stock, count: usize) {
     let is_so = || async { stock.waiting() == count };
-    eventually("calls wait in the queue", Duration::from_secs(10), is_so).await;
+    eventually("calls wait in the queue", Duration::from_mins(1), is_so).await;
 }
 
 /// Receives ten units of `A` and starts a batch, which reserves one and waits at the gate.
@@ -37,7 +37,7 @@ async fn with_running_batch(subject: &Subject, config: StockConfig) -> (Stock, A
     let stock = over(backend, config);
     let first = call(&stock, "A", 1);
     let has_arrived = || async { gate.arrived() == 1 };
-    eventually("a batch is running", Duration::from_secs(10), has_arrived).await;
+    eventually("a batch is running", Duration::from_mins(1), has_arrived).await;
     (stock, gate, first)
 }
 
@@ -96,7 +96,7 @@ async fn busy_batches_are_committed_and_leave_no_transaction_open() {
     assert_eq!(reserved.trim(), sold.to_string());
     let open = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction'";
     let is_closed = || async { database.psql(open).await.trim() == "0" };
-    eventually("no transaction is open", Duration::from_secs(10), is_closed).await;
+    eventually("no transaction is open", Duration::from_mins(1), is_closed).await;
 }
 
 #[tokio::test]
@@ -183,7 +183,7 @@ async fn a_waiting_command_is_decided_after_its_caller_went_away() {
     second.abort();
     gate.open(2);
     first.await.unwrap().unwrap();
-    eventually("both were decided", Duration::from_secs(10), || async {
+    eventually("both were decided", Duration::from_mins(1), || async {
         subject.stock.row("A").await.unwrap().unwrap().reserved == 3
     })
     .await;

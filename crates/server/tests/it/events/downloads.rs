@@ -23,10 +23,7 @@ use crate::server::id_of;
 
 /// With the long lease, no stall repeats a download.
 pub(super) const ALLOWED: &str = "media.allowed_networks = ['127.0.0.2/31']\njobs.lease_ms = 60000";
-/// With the long timeouts, a busy machine repeats no download either.
-const NO_WORKER: &str = "\njobs.embedded_worker = false
-media.render_timeout_ms = 600000
-media.upload_timeout_ms = 600000";
+const NO_WORKER: &str = "\njobs.embedded_worker = false";
 
 /// Starts a host with the images `/0` to `/9`. Returns its URL, and a function that counts its requests.
 async fn origin(address: &str) -> (String, impl Fn() -> usize) {
@@ -69,9 +66,7 @@ async fn enqueue(shop: &Shop, url: &str) -> String {
 
 #[tokio::test]
 async fn downloads_are_bounded_and_reach_only_allowed_addresses() {
-    let config = format!(
-        "{ALLOWED}\nmedia.max_bytes = 200000\njobs.concurrency = 4\nmedia.upload_timeout_ms = 3600000"
-    );
+    let config = format!("{ALLOWED}\nmedia.max_bytes = 200000\njobs.concurrency = 4");
     let shop = Shop::on_sqlite(&config).await;
     let product = format!("/v1/products/{}", shop.product("C").await);
     let (base, requests) = origin("127.0.0.2").await;
@@ -115,7 +110,8 @@ async fn downloads_are_bounded_and_reach_only_allowed_addresses() {
 
 #[tokio::test]
 async fn a_download_that_times_out_is_retried() {
-    let shop = Shop::on_sqlite(&format!("{ALLOWED}\nmedia.upload_timeout_ms = 200")).await;
+    let timeout = ("STANCHION_MEDIA__UPLOAD_TIMEOUT_MS".into(), "200".into());
+    let shop = Shop::start(ALLOWED, None, vec![timeout]).await;
     shop.product("C").await;
     let job = enqueue(&shop, &format!("{}/hang", origin("127.0.0.2").await.0)).await;
     let job = shop.until(&job, |job| job["failures"] != 0).await;

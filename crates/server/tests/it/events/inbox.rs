@@ -17,8 +17,6 @@ use crate::server::id_of;
 const CONFIG: &str = "media.inbox = 'file:inbox'
 media.webp = false
 media.max_per_product = 5
-media.render_timeout_ms = 600000
-media.upload_timeout_ms = 600000
 media.directory = 'work'
 jobs.concurrency = 8
 jobs.lease_ms = 60000";

@@ -30,7 +30,7 @@ impl Deref for Shop {
     }
 }
 
-/// Returns the binary with this configuration file.
+/// Returns the binary with this configuration file. A timeout must be set as a variable, because the generous one overrides the file.
 pub(crate) fn configured(directory: &TempDir, config: &str) -> Process {
     std::fs::write(directory.path().join("stanchion.toml"), config).expect("a file");
     stanchion(directory.path()).env("STANCHION_CONFIG", "stanchion.toml")

@@ -7,24 +7,10 @@ use stanchion_testkit::{TempDir, in_repository};
 use super::run;
 use crate::server::{Server, serve};
 
-/// The scenarios count requests, so the server must not add refusals of its own when the machine stalls.
-const TIMEOUTS: [&str; 7] = [
-    "STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS",
-    "STANCHION_DATABASE__IDLE_TRANSACTION_TIMEOUT_MS",
-    "STANCHION_DATABASE__STATEMENT_TIMEOUT_MS",
-    "STANCHION_SERVER__BODY_READ_TIMEOUT_MS",
-    "STANCHION_SERVER__HEADER_READ_TIMEOUT_MS",
-    "STANCHION_SERVER__REQUEST_TIMEOUT_MS",
-    "STANCHION_STOCK__DEADLINE_MS",
-];
-
 async fn assert_passes_its_scenarios(language: &str) {
     let directory = TempDir::new().expect("a directory");
-    let process = TIMEOUTS
-        .into_iter()
-        .fold(serve(directory.path()), |command, name| {
-            command.env(name, "60000")
-        })
+    let process = serve(directory.path())
+        // The scenarios count requests, so the server must not add refusals of its own when the machine stalls.
         .env("STANCHION_GUARD__ADAPTIVE", "false")
         .env("STANCHION_SERVER__CORS_ORIGINS", r#"["*"]"#)
         .env("STANCHION_WEBHOOKS__ALLOWED_NETWORKS", r#"["127.0.0.0/8"]"#);
