@@ -1,10 +1,12 @@
 //! Extractors for bodies, path parameters and query parameters.
 
+mod query;
+
 use std::str::FromStr;
 use std::sync::Arc;
 
 use axum::body::Body;
-use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
+use axum::extract::{FromRequest, FromRequestParts, Path, Request};
 use axum::http::header::CONTENT_TYPE;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method};
@@ -16,6 +18,8 @@ use crate::body::{self, BodyLimits};
 use crate::json;
 use crate::module::Module;
 use crate::problem::{Problem, ProblemKind};
+
+pub use query::{PageSize, Query, QueryParameters};
 
 /// JSON body, parsed strictly, with its original bytes.
 pub struct Strict<T> {
@@ -171,7 +175,7 @@ pub async fn named<S: Send + Sync, T>(
         .ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))
 }
 
-/// Query parameters in their original order.
+/// Query parameters as text, in their original order. Prefer [`Query`], which parses them into a struct.
 pub struct Parameters(Vec<(String, String)>);
 
 impl<S: Send + Sync> FromRequestParts<S> for Parameters {
@@ -179,8 +183,9 @@ impl<S: Send + Sync> FromRequestParts<S> for Parameters {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
         let bad = |why: &str| Problem::new(ProblemKind::BAD_REQUEST).detail(why);
-        let Query(pairs) = Query::<Vec<(String, String)>>::try_from_uri(&parts.uri)
-            .map_err(|_| bad("the query string is invalid"))?;
+        let axum::extract::Query(pairs) =
+            axum::extract::Query::<Vec<(String, String)>>::try_from_uri(&parts.uri)
+                .map_err(|_| bad("the query string is invalid"))?;
         // PostgreSQL cannot store NUL characters. It gets only the words of a search text.
         if pairs
             .iter()
@@ -259,10 +264,7 @@ impl IntoIterator for Parameters {
 pub fn once<T>(place: &mut Option<T>, name: &str, value: T) -> Result<(), Problem> {
     match place.replace(value) {
         None => Ok(()),
-        Some(_) => {
-            Err(Problem::new(ProblemKind::BAD_REQUEST)
-                .detail(format!("duplicate parameter `{name}`")))
-        }
+        Some(_) => Err(duplicate(name)),
     }
 }
 
@@ -279,6 +281,10 @@ pub fn boolean(name: &str, value: &str) -> Result<bool, Problem> {
     value.parse().map_err(|_| {
         Problem::new(ProblemKind::BAD_REQUEST).detail(format!("`{name}` must be `true` or `false`"))
     })
+}
+
+fn duplicate(name: &str) -> Problem {
+    Problem::new(ProblemKind::BAD_REQUEST).detail(format!("duplicate parameter `{name}`"))
 }
 
 /// Error for an unknown parameter.
