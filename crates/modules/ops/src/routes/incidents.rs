@@ -6,12 +6,12 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE};
 use axum::response::{IntoResponse as _, Response};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_incident::{BurnRate, Incident, IncidentCause, IncidentStatus, report};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_web::extract::{Id, PageRequest, Parameters, once, unknown};
+use stanchion_web::extract::{Id, PageSize, Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind, ProblemSchema};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::Ops;
 
@@ -47,23 +47,32 @@ pub(crate) struct IncidentSummary {
     cause: Option<IncidentCause>,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct IncidentsQuery {
+    /// Maximum number of incidents; default 50
+    #[serde(default)]
+    #[param(inline)]
+    limit: PageSize,
+    /// `next_cursor` of the previous page
+    cursor: Option<Uuid>,
+}
+
+impl QueryParameters for IncidentsQuery {}
+
 /// List incidents
 ///
 /// The database keeps the newest 1,000 incidents of all servers.
 #[utoipa::path(get, path = "/v1/incidents", tag = "incidents",
-    params(
-        ("limit" = Option<u32>, Query, description = "Maximum number of incidents; default 50", minimum = 1, maximum = 200),
-        ("cursor" = Option<Uuid>, Query, description = "`next_cursor` of the previous page"),
-    ),
+    params(IncidentsQuery),
     responses((status = 200, description = "Page of results", body = IncidentPage)))]
 pub(crate) async fn list_incidents(
     State(ops): State<Arc<Ops>>,
-    parameters: Parameters,
+    Query(query): Query<IncidentsQuery>,
 ) -> Result<Json<IncidentPage>, Problem> {
-    let PageRequest { limit, cursor } = parameters.page()?;
     let list = ops
         .incidents
-        .list(cursor.unwrap_or(Uuid::max()), limit)
+        .list(query.cursor.unwrap_or(Uuid::max()), query.limit.get())
         .await;
     let summary = |incident: Incident| IncidentSummary {
         id: incident.id,
@@ -95,11 +104,34 @@ pub(crate) async fn get_incident(
     Ok(Json(ops.incidents.get(id).await?.ok_or_else(missing)?))
 }
 
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum ReportFormat {
+    #[default]
+    Markdown,
+    Html,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ReportQuery {
+    /// `markdown` (default), or `html` with charts
+    #[serde(default)]
+    #[param(value_type = Option<String>, pattern = "^(markdown|html)$")]
+    format: ReportFormat,
+}
+
+impl QueryParameters for ReportQuery {
+    fn error_detail(name: &str) -> Option<String> {
+        (name == "format").then(|| "format must be `markdown` or `html`".to_owned())
+    }
+}
+
 /// Get an incident's report
 #[utoipa::path(get, path = "/v1/incidents/{id}/report", tag = "incidents",
     params(
         ("id" = Uuid, Path, description = "Id of the incident"),
-        ("format" = Option<String>, Query, description = "`markdown` (default), or `html` with charts", pattern = "^(markdown|html)$"),
+        ReportQuery,
     ),
     responses(
         (status = 200, description = "The report", content((String = "text/markdown"), (String = "text/html"))),
@@ -108,22 +140,11 @@ pub(crate) async fn get_incident(
 pub(crate) async fn get_incident_report(
     ops: State<Arc<Ops>>,
     id: Id,
-    parameters: Parameters,
+    Query(query): Query<ReportQuery>,
 ) -> Result<Response, Problem> {
-    let mut format = None;
-    for (name, value) in parameters {
-        match name.as_str() {
-            "format" => once(&mut format, &name, value)?,
-            _ => return Err(unknown(&name)),
-        }
-    }
-    let (media_type, render): (_, fn(&Incident) -> String) = match format.as_deref() {
-        None | Some("markdown") => ("text/markdown; charset=utf-8", report::markdown),
-        Some("html") => ("text/html; charset=utf-8", report::html),
-        Some(_) => {
-            return Err(Problem::new(ProblemKind::BAD_REQUEST)
-                .detail("format must be `markdown` or `html`"));
-        }
+    let (media_type, render): (_, fn(&Incident) -> String) = match query.format {
+        ReportFormat::Markdown => ("text/markdown; charset=utf-8", report::markdown),
+        ReportFormat::Html => ("text/html; charset=utf-8", report::html),
     };
     let Json(incident) = get_incident(ops, id).await?;
     Ok((

@@ -2,11 +2,11 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
-use stanchion_web::extract::{PageRequest, Parameters};
+use stanchion_web::extract::{PageSize, Query, QueryParameters};
 use stanchion_web::problem::Problem;
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use super::view::KeyView;
 use crate::Ops;
@@ -20,24 +20,31 @@ pub(crate) struct KeyPage {
     next_cursor: Option<Uuid>,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct KeysQuery {
+    /// Maximum number of keys; default 50
+    #[serde(default)]
+    #[param(inline)]
+    limit: PageSize,
+    /// `next_cursor` of the previous page
+    cursor: Option<Uuid>,
+}
+
+impl QueryParameters for KeysQuery {}
+
 /// List API keys
 ///
 /// Revoked and expired keys are included.
 #[utoipa::path(get, path = "/v1/keys", tag = "keys",
-    params(
-        ("limit" = Option<u32>, Query, description = "Maximum number of keys; default 50", minimum = 1, maximum = 200),
-        ("cursor" = Option<Uuid>, Query, description = "`next_cursor` of the previous page"),
-    ),
+    params(KeysQuery),
     responses((status = 200, description = "Page of results", body = KeyPage)))]
 pub(crate) async fn list_keys(
     State(ops): State<Arc<Ops>>,
-    parameters: Parameters,
+    Query(query): Query<KeysQuery>,
 ) -> Result<Json<KeyPage>, Problem> {
-    let PageRequest {
-        limit,
-        cursor: before,
-    } = parameters.page()?;
-    let mut records = ops.auth.keys().list(before, limit + 1).await?;
+    let limit = query.limit.get();
+    let mut records = ops.auth.keys().list(query.cursor, limit + 1).await?;
     let more = records.len() > limit as usize;
     records.truncate(limit as usize);
     let next_cursor = records.last().filter(|_| more).map(|record| record.id);

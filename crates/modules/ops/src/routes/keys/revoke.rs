@@ -4,11 +4,11 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{Id, Parameters, once, unknown};
+use stanchion_web::extract::{Id, Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use super::view::KeyView;
 use crate::Ops;
@@ -20,6 +20,20 @@ pub(crate) struct ValidDescendants {
     valid_descendants: Vec<KeyView>,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct RevokeQuery {
+    /// Whether to revoke the keys that this key has created
+    #[serde(default)]
+    descendants: bool,
+}
+
+impl QueryParameters for RevokeQuery {
+    fn error_detail(name: &str) -> Option<String> {
+        (name == "descendants").then(|| "descendants must be true or false".to_owned())
+    }
+}
+
 /// Revoke an API key
 ///
 /// This server rejects the key immediately, and all other servers do so within a second. Any keys that it created stay valid, and the
@@ -27,7 +41,7 @@ pub(crate) struct ValidDescendants {
 #[utoipa::path(delete, path = "/v1/keys/{id}", tag = "keys",
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the key"),
-        ("descendants" = Option<bool>, Query, description = "Whether to revoke the keys that this key has created"),
+        RevokeQuery,
     ),
     responses(
         (status = 200, description = "Revoked; some keys that it created are still valid", body = ValidDescendants),
@@ -39,10 +53,10 @@ pub(crate) async fn revoke_key(
     State(ops): State<Arc<Ops>>,
     caller: Caller,
     Id(id): Id,
-    parameters: Parameters,
+    Query(query): Query<RevokeQuery>,
 ) -> Result<Response, Problem> {
     let keys = ops.auth.keys();
-    let (revoked, descendants) = if includes_descendants(parameters)? {
+    let (revoked, descendants) = if query.descendants {
         (keys.revoke_with_descendants(id).await?, Vec::new())
     } else {
         let revoked = keys.revoke(id).await?;
@@ -57,19 +71,4 @@ pub(crate) async fn revoke_key(
     }
     let valid_descendants = descendants.into_iter().map(KeyView::from).collect();
     Ok(Json(ValidDescendants { valid_descendants }).into_response())
-}
-
-fn includes_descendants(parameters: Parameters) -> Result<bool, Problem> {
-    let mut included = None;
-    for (name, value) in parameters {
-        match (name.as_str(), value.parse()) {
-            ("descendants", Ok(value)) => once(&mut included, &name, value)?,
-            ("descendants", Err(_)) => {
-                let problem = Problem::new(ProblemKind::BAD_REQUEST);
-                return Err(problem.detail("descendants must be true or false"));
-            }
-            _ => return Err(unknown(&name)),
-        }
-    }
-    Ok(included.unwrap_or(false))
 }

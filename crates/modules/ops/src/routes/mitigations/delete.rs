@@ -2,13 +2,28 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use serde::Deserialize;
 use stanchion_guard::{Action, Origin};
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{Named, Parameters, once, unknown};
+use stanchion_web::extract::{Named, Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind, ProblemSchema};
+use utoipa::IntoParams;
 
 use super::representation::{GuardResult, apply, in_path};
 use crate::Ops;
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct EndQuery {
+    /// Reason for the audit trail
+    #[param(max_length = 500)]
+    reason: Option<String>,
+    /// Name of the operator for the audit trail
+    #[param(max_length = 500)]
+    author: Option<String>,
+}
+
+impl QueryParameters for EndQuery {}
 
 /// End a mitigation early
 ///
@@ -16,8 +31,7 @@ use crate::Ops;
 #[utoipa::path(delete, path = "/v1/mitigations/{name}", tag = "overload",
     params(
         ("name" = String, Path, description = "Name of the mitigation", pattern = "^[a-z][a-z0-9._-]{0,63}$"),
-        ("reason" = Option<String>, Query, description = "Reason for the audit trail", max_length = 500),
-        ("author" = Option<String>, Query, description = "Name of the operator for the audit trail", max_length = 500),
+        EndQuery,
     ),
     responses(
         (status = 200, description = "Ended", body = GuardResult),
@@ -28,20 +42,13 @@ pub(crate) async fn end_mitigation(
     State(ops): State<Arc<Ops>>,
     caller: Caller,
     Named(name): Named<String>,
-    parameters: Parameters,
+    Query(query): Query<EndQuery>,
 ) -> Result<Json<GuardResult>, Problem> {
-    let mut origin = Origin {
+    let origin = Origin {
         credential: caller.key(),
-        author: None,
-        reason: None,
+        author: query.author,
+        reason: query.reason,
     };
-    for (name, value) in parameters {
-        match name.as_str() {
-            "author" => once(&mut origin.author, &name, value)?,
-            "reason" => once(&mut origin.reason, &name, value)?,
-            _ => return Err(unknown(&name)),
-        }
-    }
     let checked = origin.check(false);
     checked.map_err(|error| Problem::new(ProblemKind::BAD_REQUEST).detail(error.to_string()))?;
     apply(&ops, &caller, Action::End(in_path(&name)?), origin)

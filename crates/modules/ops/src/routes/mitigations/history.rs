@@ -2,11 +2,11 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
-use stanchion_web::extract::{PageRequest, Parameters};
+use stanchion_web::extract::{PageSize, Query, QueryParameters};
 use stanchion_web::problem::Problem;
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use super::representation::GuardChange;
 use crate::Ops;
@@ -20,26 +20,33 @@ pub(crate) struct GuardChangePage {
     next_cursor: Option<Uuid>,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct HistoryQuery {
+    /// Maximum number of changes; default 50
+    #[serde(default)]
+    #[param(inline)]
+    limit: PageSize,
+    /// `next_cursor` of the previous page
+    cursor: Option<Uuid>,
+}
+
+impl QueryParameters for HistoryQuery {}
+
 /// List the history of mitigations and switches
 #[utoipa::path(get, path = "/v1/mitigation-history", tag = "overload",
-    params(
-        ("limit" = Option<u32>, Query, description = "Maximum number of changes; default 50", minimum = 1, maximum = 200),
-        ("cursor" = Option<Uuid>, Query, description = "`next_cursor` of the previous page"),
-    ),
+    params(HistoryQuery),
     responses((status = 200, description = "Page of results", body = GuardChangePage)))]
 pub(crate) async fn list_audit_trail(
     State(ops): State<Arc<Ops>>,
-    parameters: Parameters,
+    Query(query): Query<HistoryQuery>,
 ) -> Result<Json<GuardChangePage>, Problem> {
-    let PageRequest {
-        limit,
-        cursor: before,
-    } = parameters.page()?;
+    let limit = query.limit.get();
     let mut entries = ops
         .host
         .guard
         .mitigations
-        .history(before, limit + 1)
+        .history(query.cursor, limit + 1)
         .await?;
     let has_more = entries.len() > limit as usize;
     entries.truncate(limit as usize);

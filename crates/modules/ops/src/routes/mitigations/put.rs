@@ -5,9 +5,9 @@ use axum::extract::State;
 use serde::Deserialize;
 use stanchion_guard::{Action, Effect, Mitigation, Origin};
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{Named, Parameters, Strict, boolean, once, unknown};
+use stanchion_web::extract::{Named, Query, QueryParameters, Strict};
 use stanchion_web::problem::Problem;
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use super::representation::{GuardResult, apply, in_path};
 use crate::Ops;
@@ -37,6 +37,16 @@ pub(crate) struct MitigationInput {
     author: Option<String>,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct StartQuery {
+    /// Only check the mitigation and count the affected requests
+    #[serde(default)]
+    dry_run: bool,
+}
+
+impl QueryParameters for StartQuery {}
+
 /// Start or replace a mitigation
 ///
 /// The mitigation takes effect on this server immediately, even if the database is unavailable. If the database is available, all other
@@ -44,14 +54,14 @@ pub(crate) struct MitigationInput {
 #[utoipa::path(put, path = "/v1/mitigations/{name}", tag = "overload", request_body = MitigationInput,
     params(
         ("name" = String, Path, description = "Name of the mitigation", pattern = "^[a-z][a-z0-9._-]{0,63}$"),
-        ("dry_run" = Option<bool>, Query, description = "Only check the mitigation and count the affected requests"),
+        StartQuery,
     ),
     responses((status = 200, description = "Started, or checked in a dry run", body = GuardResult), MitigationProblems))]
 pub(crate) async fn start_mitigation(
     State(ops): State<Arc<Ops>>,
     caller: Caller,
     Named(name): Named<String>,
-    parameters: Parameters,
+    Query(query): Query<StartQuery>,
     Strict { value: input, .. }: Strict<MitigationInput>,
 ) -> Result<Json<GuardResult>, Problem> {
     let mitigation = Mitigation {
@@ -71,12 +81,13 @@ pub(crate) async fn start_mitigation(
             .dry_run(&mitigation, &origin)
             .map_err(to_problem)?,
     );
-    let result = match is_dry_run(parameters)? {
-        true => GuardResult {
+    let result = if query.dry_run {
+        GuardResult {
             server: ops.host.guard.mitigations.server().to_owned(),
             ..GuardResult::default()
-        },
-        false => apply(&ops, &caller, Action::Start(mitigation), origin).await?,
+        }
+    } else {
+        apply(&ops, &caller, Action::Start(mitigation), origin).await?
     };
     Ok(Json(GuardResult {
         affected_requests,
@@ -108,15 +119,4 @@ fn effect(input: &MitigationInput) -> Result<Effect, Problem> {
             "must have either `switch` and `enabled`, or `scope` and `requests_per_second`",
         )),
     }
-}
-
-fn is_dry_run(parameters: Parameters) -> Result<bool, Problem> {
-    let mut dry_run = None;
-    for (name, value) in parameters {
-        match name.as_str() {
-            "dry_run" => once(&mut dry_run, &name, boolean(&name, &value)?)?,
-            _ => return Err(unknown(&name)),
-        }
-    }
-    Ok(dry_run.unwrap_or_default())
 }
