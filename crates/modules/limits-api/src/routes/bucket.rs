@@ -11,7 +11,7 @@ use stanchion_limiter::client::network;
 use stanchion_limiter::{Check, Limit, LimitName, MAX_KEY, MAX_NAME};
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IdempotencyKey;
-use stanchion_web::extract::{Named, Parameters, Strict, unknown};
+use stanchion_web::extract::{Named, Query, QueryParameters, Strict};
 use stanchion_web::limits::Per;
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::openapi::path::{Parameter, ParameterBuilder, ParameterIn};
@@ -24,6 +24,24 @@ use super::representation::RateView;
 use crate::LimitsApi;
 use crate::problems::{KeyProblems, RefundProblems};
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct KeyQuery {
+    /// Key of the bucket
+    #[param(min_length = 1, max_length = 256)]
+    key: String,
+}
+
+impl QueryParameters for KeyQuery {
+    fn error_detail(name: &str) -> Option<String> {
+        (name == "key").then(invalid_key_detail)
+    }
+}
+
+fn invalid_key_detail() -> String {
+    format!("`key` must have 1 to {MAX_KEY} bytes")
+}
+
 /// One key of a limit. The key is a query parameter, because proxies rewrite the slashes and dots of a path.
 pub(crate) struct LimitKey {
     pub(super) name: LimitName,
@@ -32,17 +50,19 @@ pub(crate) struct LimitKey {
 
 impl IntoParams for LimitKey {
     fn into_params(_: impl Fn() -> Option<ParameterIn>) -> Vec<Parameter> {
-        let string = |name, place, description, longest| {
-            let schema = ObjectBuilder::new().schema_type(Type::String);
-            let schema = schema.min_length(Some(1)).max_length(Some(longest));
-            let parameter = ParameterBuilder::new().name(name).parameter_in(place);
-            let parameter = parameter.required(Required::True).schema(Some(schema));
-            parameter.description(Some(description)).build()
-        };
-        vec![
-            string("name", ParameterIn::Path, "Name of the limit", MAX_NAME),
-            string("key", ParameterIn::Query, "Key of the bucket", MAX_KEY),
-        ]
+        let schema = ObjectBuilder::new()
+            .schema_type(Type::String)
+            .min_length(Some(1))
+            .max_length(Some(MAX_NAME));
+        let name = ParameterBuilder::new()
+            .name("name")
+            .parameter_in(ParameterIn::Path)
+            .required(Required::True)
+            .schema(Some(schema))
+            .description(Some("Name of the limit"));
+        let mut parameters = vec![name.build()];
+        parameters.extend(KeyQuery::into_params(|| None));
+        parameters
     }
 }
 
@@ -51,14 +71,9 @@ impl FromRequestParts<Arc<LimitsApi>> for LimitKey {
 
     async fn from_request_parts(parts: &mut Parts, api: &Arc<LimitsApi>) -> Result<Self, Problem> {
         let Named(name) = Named::from_request_parts(parts, api).await?;
-        let mut parameters = Parameters::from_request_parts(parts, api).await?;
-        let key = parameters.take::<String>("key")?.unwrap_or_default();
-        if let Some((other, _)) = parameters.into_iter().next() {
-            return Err(unknown(&other));
-        }
+        let Query(KeyQuery { key }) = Query::<KeyQuery>::from_request_parts(parts, api).await?;
         if !(1..=MAX_KEY).contains(&key.len()) {
-            let detail = format!("`key` must have 1 to {MAX_KEY} bytes");
-            return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(detail));
+            return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(invalid_key_detail()));
         }
         let key = client_key(api, &name, &key).unwrap_or(key);
         Ok(Self { name, key })

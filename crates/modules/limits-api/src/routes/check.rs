@@ -10,11 +10,11 @@ use stanchion_limiter::backend::MAX_CHECKS;
 use stanchion_limiter::{Decision, Limit, MAX_KEY, OwnedCheck};
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IdempotencyKey;
-use stanchion_web::extract::{Parameters, Strict, once, unknown};
+use stanchion_web::extract::{Query, QueryParameters, Strict};
 use stanchion_web::idempotency;
 use stanchion_web::limits::LimitHeaders;
 use stanchion_web::problem::{Problem, ProblemKind};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::LimitsApi;
 use crate::problems::CheckProblems;
@@ -99,6 +99,27 @@ pub(crate) enum CheckResponse {
     },
 }
 
+/// Value of a parameter that is either present or absent, as in `?enforce` or `?enforce=true`.
+#[derive(Deserialize)]
+enum Flag {
+    #[serde(rename = "true", alias = "")]
+    Present,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct CheckQuery {
+    /// Return 429 for a denied request
+    #[param(value_type = Option<String>, pattern = "^(true)?$")]
+    enforce: Option<Flag>,
+}
+
+impl QueryParameters for CheckQuery {
+    fn error_detail(name: &str) -> Option<String> {
+        (name == "enforce").then(|| "`enforce` must be empty or `true`".to_owned())
+    }
+}
+
 /// Check rate limits
 ///
 /// Takes tokens for all checks in the request, or for none. The status is 200 whether the request is allowed or denied. With `?enforce`, a
@@ -107,7 +128,7 @@ pub(crate) enum CheckResponse {
 /// If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other costs are
 /// charged each time.
 #[utoipa::path(post, path = "/v1/limits/check", tag = "limits", request_body = CheckInput,
-    params(IdempotencyKey, ("enforce" = Option<String>, Query, description = "Return 429 for a denied request", pattern = "^(true)?$")),
+    params(IdempotencyKey, CheckQuery),
     responses(
         (status = 200, description = "The decisions", body = CheckResponse),
         CheckProblems,
@@ -116,10 +137,10 @@ pub(crate) async fn check_limits(
     State(api): State<Arc<LimitsApi>>,
     caller: Caller,
     headers: HeaderMap,
-    parameters: Parameters,
+    Query(query): Query<CheckQuery>,
     input: Strict<CheckInput>,
 ) -> Result<Response, Problem> {
-    let enforce = enforced(parameters)?;
+    let enforce = query.enforce.is_some();
     let (mut owned_checks, is_single) = owned_checks(&api, input.value)?;
     let postpaid = owned_checks.iter_mut().filter(|check| check.is_postpaid);
     for (n, check) in postpaid.enumerate() {
@@ -161,21 +182,6 @@ pub(super) fn cost_id(
         hasher.update(format!("{} {}", key.key, key.caller).as_bytes());
         hasher.finalize().to_hex()[..32].to_owned()
     }))
-}
-
-fn enforced(parameters: Parameters) -> Result<bool, Problem> {
-    let mut enforce = None;
-    for (name, value) in parameters {
-        match (name.as_str(), value.as_str()) {
-            ("enforce", "" | "true") => once(&mut enforce, &name, ())?,
-            ("enforce", _) => {
-                return Err(Problem::new(ProblemKind::BAD_REQUEST)
-                    .detail("`enforce` must be empty or `true`"));
-            }
-            _ => return Err(unknown(&name)),
-        }
-    }
-    Ok(enforce.is_some())
 }
 
 /// Converts the input. The flag is set for a single check.
