@@ -2,14 +2,14 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_jobs::backend::Filter;
-use stanchion_jobs::{JobId, JobRow, Reason};
+use stanchion_jobs::{JobId, JobRow, Kind, QueueName, Reason};
 use stanchion_kernel::Uuid;
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::Parameters;
-use stanchion_web::problem::{Problem, ProblemKind};
-use utoipa::ToSchema;
+use stanchion_web::extract::{PageSize, Query, QueryParameters};
+use stanchion_web::problem::Problem;
+use utoipa::{IntoParams, ToSchema};
 
 use super::representation::{JobView, ReasonName, StateName};
 use crate::api::{JobsApi, only_queues};
@@ -29,37 +29,60 @@ pub(crate) struct JobPage {
     next_cursor: Option<Uuid>,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct JobsQuery {
+    /// Only jobs in this state
+    #[param(value_type = Option<StateName>, inline)]
+    state: Option<stanchion_jobs::State>,
+    /// Only jobs in this queue
+    #[param(value_type = Option<String>, pattern = "^[a-z][a-z0-9._-]{0,63}$")]
+    queue: Option<QueueName>,
+    /// Only jobs of this kind
+    #[param(value_type = Option<String>, pattern = "^[a-z][a-z0-9._-]{0,63}$")]
+    kind: Option<Kind>,
+    /// Only jobs that ended for this reason
+    #[param(value_type = Option<ReasonName>, inline)]
+    reason: Option<Reason>,
+    /// Maximum number of jobs; default 50
+    #[serde(default)]
+    #[param(inline)]
+    limit: PageSize,
+    /// `next_cursor` of the previous page
+    #[param(value_type = Option<Uuid>)]
+    cursor: Option<JobId>,
+}
+
+impl QueryParameters for JobsQuery {
+    fn error_detail(name: &str) -> Option<String> {
+        matches!(name, "state" | "queue" | "kind" | "reason").then(|| format!("invalid {name}"))
+    }
+}
+
 /// List jobs
 ///
 /// Sorted by creation time, newest first. Finished jobs are included. A page ends early after about 1 MB.
 #[utoipa::path(get, path = "/v1/jobs", tag = "jobs",
-    params(
-        ("state" = inline(Option<StateName>), Query, description = "Only jobs in this state"),
-        ("queue" = Option<String>, Query, description = "Only jobs in this queue", pattern = "^[a-z][a-z0-9._-]{0,63}$"),
-        ("kind" = Option<String>, Query, description = "Only jobs of this kind", pattern = "^[a-z][a-z0-9._-]{0,63}$"),
-        ("reason" = inline(Option<ReasonName>), Query, description = "Only jobs that ended for this reason"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of jobs; default 50", minimum = 1, maximum = 200),
-        ("cursor" = Option<Uuid>, Query, description = "`next_cursor` of the previous page"),
-    ),
+    params(JobsQuery),
     responses((status = 200, description = "Page of results", body = JobPage)))]
 pub(crate) async fn list_jobs(
     State(api): State<Arc<JobsApi>>,
     caller: Caller,
-    mut parameters: Parameters,
+    Query(query): Query<JobsQuery>,
 ) -> Result<Json<JobPage>, Problem> {
     let filter = Filter {
-        state: take(&mut parameters, "state", stanchion_jobs::State::parse)?,
-        reason: take(&mut parameters, "reason", Reason::parse)?,
-        queue: take(&mut parameters, "queue", |text| text.parse().ok())?,
-        kind: take(&mut parameters, "kind", |text| text.parse().ok())?,
+        state: query.state,
+        reason: query.reason,
+        queue: query.queue,
+        kind: query.kind,
         input: None,
         within: only_queues(&caller),
     };
     if let Some(queue) = &filter.queue {
         caller.require_queue(queue.as_str())?;
     }
-    let request = parameters.page::<JobId>()?;
-    let (mut next, mut limit) = (request.cursor, request.limit);
+    let mut next = query.cursor;
+    let mut limit = query.limit.get();
     let (mut items, mut bytes) = (Vec::new(), 0);
     loop {
         let wanted = limit.min(CHUNK);
@@ -97,17 +120,4 @@ fn size(job: &JobRow) -> usize {
         .as_ref()
         .map_or(0, |result| result.as_str().len());
     job.args.as_str().len() + result + messages.sum::<usize>()
-}
-
-/// Removes a filter from the parameters, and parses it.
-fn take<T>(
-    parameters: &mut Parameters,
-    name: &str,
-    parse: fn(&str) -> Option<T>,
-) -> Result<Option<T>, Problem> {
-    let invalid = || Problem::new(ProblemKind::BAD_REQUEST).detail(format!("invalid {name}"));
-    let value: Option<String> = parameters.take(name)?;
-    value
-        .map(|text| parse(&text).ok_or_else(invalid))
-        .transpose()
 }

@@ -3,13 +3,13 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_jobs::queue_stats::{Quantiles, QueueStats};
 use stanchion_jobs::{Priority, QueueName};
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{Parameters, number, once, unknown};
+use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::api::{JobsApi, only_queues};
 use crate::problems::to_problem;
@@ -73,25 +73,44 @@ pub(crate) struct QuantilesView {
     p99: f64,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct QueuesQuery {
+    /// Return only this queue
+    #[param(value_type = Option<String>, pattern = "^[a-z][a-z0-9._-]{0,63}$")]
+    queue: Option<QueueName>,
+    /// Time in which a backlog should be processed; default 60
+    #[param(minimum = 1, maximum = 86400)]
+    drain_seconds: Option<u32>,
+    /// Number of jobs that a worker runs at the same time; default 1
+    #[param(minimum = 1, maximum = 10000)]
+    slots: Option<u32>,
+}
+
+impl QueryParameters for QueuesQuery {}
+
 /// List queues
 ///
 /// Returns the number of jobs by priority, and the number of workers that an autoscaler should start. Every server reports on the whole
 /// database. Credentials that are limited to specific queues see only those queues.
 #[utoipa::path(get, path = "/v1/queues", tag = "jobs",
-    params(
-        ("queue" = Option<String>, Query, description = "Return only this queue", pattern = "^[a-z][a-z0-9._-]{0,63}$"),
-        ("drain_seconds" = Option<u32>, Query, description = "Time in which a backlog should be processed; default 60",
-            minimum = 1, maximum = 86400),
-        ("slots" = Option<u32>, Query, description = "Number of jobs that a worker runs at the same time; default 1",
-            minimum = 1, maximum = 10000),
-    ),
+    params(QueuesQuery),
     responses((status = 200, description = "State of the queues", body = QueueList)))]
 pub(crate) async fn list_queues(
     State(api): State<Arc<JobsApi>>,
     caller: Caller,
-    parameters: Parameters,
+    Query(query): Query<QueuesQuery>,
 ) -> Result<Json<QueueList>, Problem> {
-    let (target, slots) = target(&caller, parameters)?;
+    if let Some(queue) = &query.queue {
+        caller.require_queue(queue.as_str())?;
+    }
+    let drain_seconds = in_range("drain_seconds", query.drain_seconds.unwrap_or(60), 86_400)?;
+    let slots = in_range("slots", query.slots.unwrap_or(1), 10_000)?;
+    let requested = query.queue.map(|queue| vec![queue]);
+    let target = Target {
+        queues: requested.or_else(|| only_queues(&caller)),
+        drain: Duration::from_secs(drain_seconds.into()),
+    };
     let mut queues = api
         .jobs
         .queue_stats(COUNT_TO, SAMPLES)
@@ -109,33 +128,12 @@ pub(crate) async fn list_queues(
     }))
 }
 
-fn target(caller: &Caller, parameters: Parameters) -> Result<(Target, u32), Problem> {
-    let (mut queue, mut drain_seconds, mut slots) = (None, None, None);
-    for (name, value) in parameters {
-        match name.as_str() {
-            "queue" => {
-                let given = QueueName::new(&value).map_err(|error| {
-                    Problem::new(ProblemKind::BAD_REQUEST).detail(error.to_string())
-                })?;
-                caller.require_queue(given.as_str())?;
-                once(&mut queue, &name, vec![given])?;
-            }
-            "drain_seconds" => once(&mut drain_seconds, &name, positive(&name, &value, 86_400)?)?,
-            "slots" => once(&mut slots, &name, positive(&name, &value, 10_000)?)?,
-            _ => return Err(unknown(&name)),
-        }
+fn in_range(name: &str, value: u32, max: u32) -> Result<u32, Problem> {
+    if !(1..=max).contains(&value) {
+        let detail = format!("`{name}` must be from 1 to {max}");
+        return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(detail));
     }
-    let drain = Duration::from_secs(drain_seconds.unwrap_or(60).into());
-    let queues = queue.or_else(|| only_queues(caller));
-    Ok((Target { queues, drain }, slots.unwrap_or(1)))
-}
-
-fn positive(name: &str, value: &str, max: u32) -> Result<u32, Problem> {
-    match number(name, value)? {
-        number if (1..=max).contains(&number) => Ok(number),
-        _ => Err(Problem::new(ProblemKind::BAD_REQUEST)
-            .detail(format!("`{name}` must be from 1 to {max}"))),
-    }
+    Ok(value)
 }
 
 fn view(stats: &QueueStats) -> QueueView {
