@@ -4,13 +4,13 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse as _, Response};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_catalog::{Price, Product, normalize_sku};
 use stanchion_stock::Line;
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{Parameters, boolean, once, unknown};
+use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::availability::Supply;
 use crate::problems::to_problem;
@@ -20,6 +20,8 @@ use crate::{Availability, Shop};
 
 /// Largest number of SKUs in a request.
 const MAX_SKUS: usize = 100;
+/// Error for a request with no SKU or with too many.
+const INVALID_SKU_COUNT: &str = "`sku` must occur 1 to 100 times";
 
 /// Prices and availability of products.
 #[derive(Serialize, ToSchema)]
@@ -46,21 +48,39 @@ struct Offer {
     variant: Option<SearchVariant>,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct AvailabilityQuery {
+    /// One to 100 SKUs
+    #[param(min_items = 1, max_items = 100)]
+    sku: Vec<String>,
+    /// Whether to include each item's `variant`, for a cart page
+    #[serde(default)]
+    details: bool,
+}
+
+impl QueryParameters for AvailabilityQuery {
+    fn error_detail(name: &str) -> Option<String> {
+        (name == "sku").then(|| INVALID_SKU_COUNT.to_owned())
+    }
+}
+
 /// Get prices and availability, for example for a cart
 ///
 /// The response comes from the database, not from a cache. Callers without `catalog:write` see only active products.
 #[utoipa::path(get, path = "/v1/availability", tag = "catalog",
-    params(
-        ("sku" = Vec<String>, Query, description = "One to 100 SKUs", min_items = 1, max_items = 100),
-        ("details" = Option<bool>, Query, description = "Whether to include each item's `variant`, for a cart page"),
-    ),
+    params(AvailabilityQuery),
     responses((status = 200, description = "Prices and availability", body = OfferList)))]
 pub(crate) async fn get_availability(
     State(shop): State<Arc<Shop>>,
     caller: Caller,
-    parameters: Parameters,
+    Query(query): Query<AvailabilityQuery>,
 ) -> Result<Response, Problem> {
-    let (skus, has_details) = read(parameters)?;
+    if query.sku.len() > MAX_SKUS {
+        return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(INVALID_SKU_COUNT));
+    }
+    let has_details = query.details;
+    let skus: Vec<String> = query.sku.into_iter().map(normalize_sku).collect();
     let skus: Vec<&str> = skus.iter().map(String::as_str).collect();
     let found = shop
         .products
@@ -109,22 +129,4 @@ pub(crate) async fn get_availability(
         items: items.collect(),
     };
     Ok(([(CACHE_CONTROL, "private, no-cache")], Json(list)).into_response())
-}
-
-/// Returns the SKUs, and whether their details are requested.
-fn read(parameters: Parameters) -> Result<(Vec<String>, bool), Problem> {
-    let (mut skus, mut details) = (Vec::new(), None);
-    for (name, value) in parameters {
-        match name.as_str() {
-            "sku" => skus.push(normalize_sku(value)),
-            "details" => once(&mut details, &name, boolean(&name, &value)?)?,
-            _ => return Err(unknown(&name)),
-        }
-    }
-    if !(1..=MAX_SKUS).contains(&skus.len()) {
-        return Err(
-            Problem::new(ProblemKind::BAD_REQUEST).detail("`sku` must occur 1 to 100 times")
-        );
-    }
-    Ok((skus, details == Some(true)))
 }

@@ -3,13 +3,13 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{ClientPosition, Entry, Kind};
 use stanchion_web::auth::{Caller, Scope, forbidden};
-use stanchion_web::extract::{Parameters, number, once, unknown};
+use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::problems::{ChangeFeedProblems, ShopProblem};
 use crate::{Shop, Written};
@@ -25,7 +25,7 @@ const POLL: Duration = Duration::from_secs(1);
 const READ_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Kind of the changed resource.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Topic {
     /// Product; the key is its id.
@@ -106,25 +106,46 @@ pub(crate) struct ChangePage {
     next_cursor: String,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ChangesQuery {
+    /// `next_cursor` of the previous response, or `now` for a cursor at the newest change
+    after: String,
+    /// One or more topics; by default, all that the caller may read. `stock` also requires the scope `stock:read`, `category` requires
+    /// `catalog:write`, and `job` requires credentials for all queues.
+    #[serde(default)]
+    topic: Vec<Topic>,
+    /// Maximum time to wait for a change; default 20. The response can be empty even before this time is over.
+    #[param(minimum = 0, maximum = 20)]
+    wait_seconds: Option<u32>,
+}
+
+impl QueryParameters for ChangesQuery {
+    fn error_detail(name: &str) -> Option<String> {
+        match name {
+            "after" => Some("`after` is required: a `next_cursor`, or `now`".to_owned()),
+            "topic" => {
+                let names = Topic::ALL.map(|(name, _)| name).join(", ");
+                Some(format!("`topic` must be one of: {names}"))
+            }
+            _ => None,
+        }
+    }
+}
+
 /// Get changes
 ///
 /// Waits until there is a change or the wait time is over. A client that keeps following `next_cursor` gets every committed change at least
 /// once. To copy the data, get a cursor with `after=now`, read the export, then read the changes since the cursor.
 #[utoipa::path(get, path = "/v1/changes", tag = "changes",
-    params(
-        ("after" = String, Query, description = "`next_cursor` of the previous response, or `now` for a cursor at the newest change"),
-        ("topic" = Option<Vec<Topic>>, Query, description = "One or more topics; by default, all that the caller may read. `stock` also \
-            requires the scope `stock:read`, `category` requires `catalog:write`, and `job` requires credentials for all queues."),
-        ("wait_seconds" = Option<u32>, Query, description = "Maximum time to wait for a change; default 20. The response can be \
-            empty even before this time is over.", minimum = 0, maximum = 20),
-    ),
+    params(ChangesQuery),
     responses((status = 200, description = "Changes after the cursor", body = ChangePage), ChangeFeedProblems))]
 pub(crate) async fn list_changes(
     State(shop): State<Arc<Shop>>,
     caller: Caller,
-    parameters: Parameters,
+    Query(query): Query<ChangesQuery>,
 ) -> Result<Json<ChangePage>, Problem> {
-    let mut request = Request::read(&shop, parameters)?;
+    let mut request = Request::new(&shop, query)?;
     request.restrict(&caller)?;
     let (items, position) = match request.after.take() {
         Some(after) => wait(&shop, &caller, &request, after).await?,
@@ -200,37 +221,22 @@ struct Request {
 }
 
 impl Request {
-    fn read(shop: &Shop, parameters: Parameters) -> Result<Self, Problem> {
-        let bad = |why: &str| Problem::new(ProblemKind::BAD_REQUEST).detail(why);
-        let (mut after, mut topics, mut wait) = (None, Vec::new(), None);
-        for (name, value) in parameters {
-            match name.as_str() {
-                "after" => once(&mut after, &name, value)?,
-                "topic" => topics.push(Topic::named(&value).ok_or_else(|| {
-                    let names = Topic::ALL.map(|(name, _)| name).join(", ");
-                    bad(&format!("`topic` must be one of: {names}"))
-                })?),
-                "wait_seconds" => once(&mut wait, &name, number(&name, &value)?)?,
-                _ => return Err(unknown(&name)),
-            }
-        }
-        let after = after.ok_or_else(|| bad("`after` is required: a `next_cursor`, or `now`"))?;
-        let after = match after.as_str() {
+    fn new(shop: &Shop, query: ChangesQuery) -> Result<Self, Problem> {
+        let after = match query.after.as_str() {
             "now" => None,
             cursor => {
                 let position = shop.host.store.read_change_cursor(cursor);
                 Some(position.ok_or_else(|| Problem::new(ProblemKind::INVALID_CURSOR))?)
             }
         };
-        let wait = wait.unwrap_or(LONGEST_WAIT_SECONDS);
+        let wait = query.wait_seconds.unwrap_or(LONGEST_WAIT_SECONDS);
         if wait > LONGEST_WAIT_SECONDS {
-            return Err(bad(&format!(
-                "`wait_seconds` must be at most {LONGEST_WAIT_SECONDS}"
-            )));
+            let detail = format!("`wait_seconds` must be at most {LONGEST_WAIT_SECONDS}");
+            return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(detail));
         }
         Ok(Self {
             after,
-            topics,
+            topics: query.topic,
             wait: Duration::from_secs(wait.into()).min(shop.host.http.max_wait()),
         })
     }

@@ -18,11 +18,11 @@ use stanchion_jobs::Traceparent;
 use stanchion_kernel::Uuid;
 use stanchion_web::auth::Caller;
 use stanchion_web::body::{self, BodyError, Drainable};
-use stanchion_web::extract::{Id, Parameters, media_type, number, once, unknown};
+use stanchion_web::extract::{Id, Query, QueryParameters, media_type};
 use stanchion_web::problem::{Problem, ProblemKind};
 use stanchion_web::trace_context::TraceText;
 use tokio::time::timeout;
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::images::Upload;
 use crate::problems::{ImageProblems, ShopProblem, to_problem};
@@ -70,6 +70,18 @@ pub(crate) struct AcceptedImage {
     image_ids: Vec<Uuid>,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct UploadQuery {
+    /// Alternative text, for all images of a form
+    #[param(max_length = 1_000)]
+    alt: Option<String>,
+    /// Position of the first image; by default it follows the existing ones
+    position: Option<u32>,
+}
+
+impl QueryParameters for UploadQuery {}
+
 /// Upload a product image
 ///
 /// Accepts JPEG, PNG, WebP and GIF, either as the request body or as the `file` parts of a form. The format is detected from the content;
@@ -81,8 +93,7 @@ pub(crate) struct AcceptedImage {
 #[utoipa::path(post, path = "/v1/products/{id}/images", tag = "images",
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),
-        ("alt" = Option<String>, Query, description = "Alternative text, for all images of a form", max_length = 1_000),
-        ("position" = Option<u32>, Query, description = "Position of the first image; by default it follows the existing ones"),
+        UploadQuery,
     ),
     request_body(
         content(
@@ -102,7 +113,7 @@ pub(crate) async fn create_image(
     Id(product): Id,
     caller: Caller,
     trace: Option<Extension<TraceText>>,
-    parameters: Parameters,
+    query: Result<Query<UploadQuery>, Problem>,
     request: Request,
 ) -> Result<Response, Problem> {
     let settings = shop.images.settings();
@@ -111,7 +122,9 @@ pub(crate) async fn create_image(
     let body = Drainable::new(body, shop.host.http.body_limits().read_timeout);
     let mut sender = Sender::new(&shop, &caller);
     let upload = async {
-        let ImagePatch { alt, position } = fields(parameters)?;
+        // An invalid query fails here, so that the upload is counted and its body is drained.
+        let Query(UploadQuery { alt, position }) = query?;
+        let position = position.map(i64::from);
         let mut uploads = receive(&shop, &mut sender, product, &parts.headers, &body).await?;
         for (upload, index) in uploads.iter_mut().zip(0..) {
             let (alt, position) = (alt.clone(), position.map(|first| first + index));
@@ -137,18 +150,6 @@ pub(crate) async fn create_image(
         image_ids,
     };
     Ok((StatusCode::ACCEPTED, [(LOCATION, location)], Json(view)).into_response())
-}
-
-fn fields(parameters: Parameters) -> Result<ImagePatch, Problem> {
-    let mut fields = ImagePatch::default();
-    for (name, value) in parameters {
-        match name.as_str() {
-            "alt" => once(&mut fields.alt, &name, value)?,
-            "position" => once(&mut fields.position, &name, number(&name, &value)?.into())?,
-            _ => return Err(unknown(&name)),
-        }
-    }
-    Ok(fields)
 }
 
 fn count(uploaded: &Result<Vec<Uuid>, Problem>) {

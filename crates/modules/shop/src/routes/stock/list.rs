@@ -2,14 +2,14 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_catalog::Status;
 use stanchion_stock::StockRow;
 use stanchion_store::Cursors;
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{PageRequest, Parameters};
+use stanchion_web::extract::{PageSize, Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use super::representation::StockView;
 use crate::problems::to_problem;
@@ -31,41 +31,60 @@ pub(crate) struct StockPage {
     next_cursor: Option<String>,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct StockListQuery {
+    /// Only SKUs with this availability
+    state: Option<Availability>,
+    /// Only products with this status
+    status: Option<Status>,
+    /// Search words; each must occur in the name, the SKU or the barcode
+    #[param(max_length = 200)]
+    q: Option<String>,
+    /// A whole SKU, or a barcode with or without leading zeros
+    #[param(max_length = 200)]
+    code: Option<String>,
+    /// Only SKUs that this location carries. `state`, `sort` and `availability` then refer to its units.
+    location: Option<String>,
+    /// Order; default `sku`
+    #[serde(default)]
+    #[param(inline)]
+    sort: StockSort,
+    /// Maximum number of stock levels; default 50
+    #[serde(default)]
+    #[param(inline)]
+    limit: PageSize,
+    /// `next_cursor` of the previous page
+    cursor: Option<String>,
+}
+
+impl QueryParameters for StockListQuery {}
+
 /// List stock levels
 ///
 /// A product that has never received stock is sold out, and one that does not track its stock is always in stock. Callers without
 /// `catalog:write` see only active products. If you sort by units, a SKU whose stock changes between two pages can be skipped or repeated.
 #[utoipa::path(get, path = "/v1/stock", tag = "stock",
-    params(
-        ("state" = Option<Availability>, Query, description = "Only SKUs with this availability"),
-        ("status" = Option<Status>, Query, description = "Only products with this status"),
-        ("q" = Option<String>, Query, description = "Search words; each must occur in the name, the SKU or the barcode", max_length = 200),
-        ("code" = Option<String>, Query, description = "A whole SKU, or a barcode with or without leading zeros", max_length = 200),
-        ("location" = Option<String>, Query,
-            description = "Only SKUs that this location carries. `state`, `sort` and `availability` then refer to its units."),
-        ("sort" = inline(Option<StockSort>), Query, description = "Order; default `sku`"),
-        ("limit" = Option<u32>, Query, description = "Maximum number of stock levels; default 50", minimum = 1, maximum = 200),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
-    ),
+    params(StockListQuery),
     responses((status = 200, description = "Page of results", body = StockPage)))]
 pub(crate) async fn list_stock(
     State(shop): State<Arc<Shop>>,
     caller: Caller,
-    mut parameters: Parameters,
+    Query(parameters): Query<StockListQuery>,
 ) -> Result<Json<StockPage>, Problem> {
     let mut query = StockQuery {
-        state: parameters.take("state")?,
-        status: parameters.take("status")?,
-        text: text(&mut parameters, "q")?.unwrap_or_default(),
-        code: text(&mut parameters, "code")?,
-        location: parameters.take("location")?,
-        sort: parameters.take("sort")?.unwrap_or_default(),
+        state: parameters.state,
+        status: parameters.status,
+        text: check_text("q", parameters.q)?.unwrap_or_default(),
+        code: check_text("code", parameters.code)?,
+        location: parameters.location,
+        sort: parameters.sort,
     };
-    let PageRequest::<String> { limit, cursor } = parameters.page()?;
+    let limit = parameters.limit.get();
     let store = &shop.host.store;
     let cursors = Cursors::new(store.instance().derive_key(CURSOR_CONTEXT));
     let order = [query.sort as u8; 16];
-    let after = cursor.map(|text| {
+    let after = parameters.cursor.map(|text| {
         cursors
             .read(&order, &text)
             .ok_or(ProblemKind::INVALID_CURSOR)
@@ -123,8 +142,7 @@ fn damaged(sku: String) -> Option<StockView> {
     })
 }
 
-fn text(parameters: &mut Parameters, name: &str) -> Result<Option<String>, Problem> {
-    let text: Option<String> = parameters.take(name)?;
+fn check_text(name: &str, text: Option<String>) -> Result<Option<String>, Problem> {
     if text
         .as_ref()
         .is_some_and(|text| text.chars().count() > MAX_TEXT || text.contains('\0'))

@@ -2,11 +2,11 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stanchion_stock::{LedgerEntry, OpeningBalance, Retention};
-use stanchion_web::extract::{PageRequest, Parameters};
+use stanchion_web::extract::{PageSize, Query, QueryParameters};
 use stanchion_web::problem::Problem;
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::Shop;
 use crate::problems::to_problem;
@@ -24,14 +24,27 @@ pub(crate) struct MovementPage {
     next_cursor: Option<String>,
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct MovementsQuery {
+    /// Maximum number of movements; default 50
+    #[serde(default)]
+    #[param(inline)]
+    limit: PageSize,
+    /// `next_cursor` of the previous page
+    #[param(value_type = Option<String>)]
+    cursor: Option<i64>,
+}
+
+impl QueryParameters for MovementsQuery {}
+
 /// List a SKU's stock movements
 ///
 /// The movements and the opening balances add up to the stock level. They remain after the product is deleted, and an unknown SKU has none.
 #[utoipa::path(get, path = "/v1/stock/{sku}/movements", tag = "stock",
     params(
         ("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64),
-        ("limit" = Option<u32>, Query, description = "Maximum number of movements; default 50", minimum = 1, maximum = 200),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page"),
+        MovementsQuery,
     ),
     responses(
         (status = 200, description = "Page of results", body = MovementPage),
@@ -41,10 +54,10 @@ pub(crate) struct MovementPage {
 pub(crate) async fn list_movements(
     State(shop): State<Arc<Shop>>,
     Sku(sku): Sku,
-    parameters: Parameters,
+    Query(query): Query<MovementsQuery>,
 ) -> Result<Json<MovementPage>, Problem> {
-    let PageRequest { limit, cursor } = parameters.page()?;
-    let page = shop.products.stock().movements(&sku, cursor, limit).await;
+    let stock = shop.products.stock();
+    let page = stock.movements(&sku, query.cursor, query.limit.get()).await;
     let page = page.map_err(to_problem)?;
     let (mut items, mut opening_balances) = (page.items, Vec::new());
     if page.next.is_none() && items.last().is_none_or(|oldest| oldest.version > 1) {
