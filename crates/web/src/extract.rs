@@ -200,57 +200,6 @@ impl<S: Send + Sync> FromRequestParts<S> for Parameters {
 /// Largest `limit` of a list.
 pub(crate) const MAX_LIMIT: u32 = 200;
 
-/// Position and size of a page of a list with keyset pagination.
-pub struct PageRequest<C> {
-    /// `limit`: 1 to 200, by default 50.
-    pub limit: u32,
-    /// `cursor`; `None` for the first page.
-    pub cursor: Option<C>,
-}
-
-impl Parameters {
-    /// Removes a parameter that is a string or the name of an enum variant, and returns its value.
-    ///
-    /// # Errors
-    /// `bad-request` for an invalid value or a duplicate.
-    pub fn take<T: DeserializeOwned>(&mut self, name: &str) -> Result<Option<T>, Problem> {
-        let mut found = None;
-        for (_, value) in self.0.extract_if(.., |(other, _)| other == name) {
-            let value = serde_json::from_value(value.into()).map_err(|error| {
-                // The error repeats the value, which can be long.
-                let error = error.to_string();
-                let expected = error.rsplit_once(", expected ").map_or("", |parts| parts.1);
-                Problem::new(ProblemKind::BAD_REQUEST)
-                    .detail(format!("`{name}` must be {expected}"))
-            })?;
-            once(&mut found, name, value)?;
-        }
-        Ok(found)
-    }
-
-    /// Reads `limit` and `cursor`. Call [`Parameters::take`] for the filters first.
-    ///
-    /// # Errors
-    /// `invalid-cursor`, and `bad-request` for an invalid limit or any other parameter.
-    pub fn page<C: FromStr>(mut self) -> Result<PageRequest<C>, Problem> {
-        let limit = self.take::<String>("limit")?;
-        let limit = limit.map_or(Ok(50), |limit| number("limit", &limit))?;
-        if !(1..=MAX_LIMIT).contains(&limit) {
-            return Err(
-                Problem::new(ProblemKind::BAD_REQUEST).detail("limit must be from 1 to 200")
-            );
-        }
-        let cursor = self.take::<String>("cursor")?.map(|cursor| cursor.parse());
-        let cursor = cursor
-            .transpose()
-            .map_err(|_| ProblemKind::INVALID_CURSOR)?;
-        match self.0.first() {
-            Some((name, _)) => Err(unknown(name)),
-            None => Ok(PageRequest { limit, cursor }),
-        }
-    }
-}
-
 impl IntoIterator for Parameters {
     type Item = (String, String);
     type IntoIter = std::vec::IntoIter<Self::Item>;
