@@ -372,7 +372,8 @@ async fn snapshot(
 ) -> Result<Connection, ArchiveError> {
     match store.backend() {
         Backend::Sqlite(sqlite) => {
-            let (source, schema) = (sqlite.name().to_owned(), *schema);
+            let source = sqlite.name().to_owned();
+            let schema = *schema;
             let copy = move || copy_sqlite::back_up(database, &source, &schema);
             Ok(sqlite.timed("backup", blocking(copy)).await?)
         }

@@ -59,7 +59,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(15);
 
 impl Session {
     pub(crate) fn new(config: Config, config_file: Option<PathBuf>) -> Self {
-        let (clock, entropy) = (Clock::system(), Entropy::system());
+        let clock = Clock::system();
+        let entropy = Entropy::system();
         let ids = Ids::new(clock.clone(), entropy.clone());
         Self {
             config,
@@ -78,7 +79,9 @@ impl Session {
     }
 
     pub(crate) fn stock(&self, store: &Store) -> Stock {
-        let (ids, clock, entropy) = (self.ids.clone(), self.clock.clone(), self.entropy.clone());
+        let ids = self.ids.clone();
+        let clock = self.clock.clone();
+        let entropy = self.entropy.clone();
         Stock::new(store, ids, clock, entropy, self.config.stock.config())
     }
 

@@ -113,7 +113,8 @@ async fn prepare(session: &Session, store: Store) -> anyhow::Result<Store> {
 }
 
 pub(crate) fn store_config(config: &Config, if_missing: IfMissing) -> StoreConfig {
-    let (database, feed) = (&config.database, &config.feed);
+    let database = &config.database;
+    let feed = &config.feed;
     let acquire_timeout = Duration::from_millis(database.acquire_timeout_ms);
     StoreConfig {
         create: if_missing == IfMissing::Create,

@@ -28,7 +28,8 @@ pub fn products(seed: u64, count: usize) -> impl Iterator<Item = Product> {
     let categories = VOCABULARY.categories.as_slice();
     let mut groups: Vec<Option<Product>> = vec![None; categories.len()];
     (0..count).map(move |index| {
-        let (at, number) = (index % categories.len(), index / categories.len());
+        let at = index % categories.len();
+        let number = index / categories.len();
         let mut product = compose(&dice, &categories[at], number + 1);
         if index.is_multiple_of(7) {
             product.compare_at_amount = Some((product.price.amount / 80 + 1) * 100);
@@ -89,7 +90,8 @@ pub(crate) fn catalog() -> impl Iterator<Item = Product> {
 /// Derives the product with this number in its category from the first one of its group.
 fn variant(first: &Product, words: &'static Category<'static>, number: usize) -> Product {
     // The first position is written last, because a search shows a group with the age of this variant.
-    let (group, position) = (number / VARIANTS, VARIANTS - 1 - number % VARIANTS);
+    let group = number / VARIANTS;
+    let position = VARIANTS - 1 - number % VARIANTS;
     let color = words.colors[(group + position / SIZES) % words.colors.len()];
     let size = words.sizes[group % (words.sizes.len() - SIZES + 1) + position % SIZES];
     let mut product = first.clone();
@@ -220,7 +222,8 @@ fn description(
         "A"
     };
     let article = if is_plural(noun.name) { "Our" } else { article };
-    let (thing, purpose) = (noun.name, dice.word(&words.uses));
+    let thing = noun.name;
+    let purpose = dice.word(&words.uses);
     let color = if words.has_variants {
         "two colors"
     } else {

@@ -40,7 +40,9 @@ pub(crate) struct Listening {
 impl Listening {
     /// Binds all listeners. This happens first, so that an address in use is reported before the database is opened.
     pub(crate) async fn bind(config: &Config, draining: &Draining) -> anyhow::Result<Self> {
-        let (http, limiter, telemetry) = (&config.server, &config.limiter, &config.telemetry);
+        let http = &config.server;
+        let limiter = &config.limiter;
+        let telemetry = &config.telemetry;
         let api = Listener::bind(http.listen, http).await?;
         let api = api.announce(draining.clone());
         let plain = HttpConfig {
@@ -105,8 +107,10 @@ impl Listening {
         routers: Routers,
         draining: &Draining,
     ) -> Drained {
-        let (ops, limiter) = (&modules.ops, modules.limits.registry.limiter().clone());
-        let (stop, clock) = (&ops.host().stop, ops.host().clock.clone());
+        let ops = &modules.ops;
+        let limiter = modules.limits.registry.limiter().clone();
+        let stop = &ops.host().stop;
+        let clock = ops.host().clock.clone();
         let otlp = OtlpReceiver::router(
             ops.incidents.clone(),
             ops.auth.clone(),

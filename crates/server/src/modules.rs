@@ -146,8 +146,10 @@ impl Modules {
         let events = Events::open(host, &jobs, startup.events).await?;
         let queues = shop.work()?.queues;
         let queues = queues.iter().flat_map(|queue| queue.as_str().parse());
-        let (queues, named) = (Vec::from_iter(queues.map(Switch::Queue)), events.clone());
-        let (cache, search) = (shop.products.cache().clone(), shop.search.clone());
+        let queues = Vec::from_iter(queues.map(Switch::Queue));
+        let named = events.clone();
+        let cache = shop.products.cache().clone();
+        let search = shop.search.clone();
         let ops = OpsConfig {
             incident: config.incident.clone(),
             service_name: config.telemetry.service_name.clone(),

@@ -117,7 +117,8 @@ struct Monitoring {
 
 impl Monitoring {
     async fn start(demo: &Demo, rules: &[Value]) -> Self {
-        let (address, alerts) = (free_address().to_string(), free_address().to_string());
+        let address = free_address().to_string();
+        let alerts = free_address().to_string();
         let authorization = json!({"credentials": demo.key});
         let webhook = json!({"url": format!("http://{}/v1/alerts", demo.listen), "http_config": {"authorization": authorization}});
         let route = json!({"receiver": "a", "group_wait": "0s", "group_interval": "5s"});

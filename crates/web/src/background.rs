@@ -50,7 +50,8 @@ impl Background {
     }
 
     fn supervise(&self, name: &'static str, task: Box<dyn Fn() -> BoxFuture<'static, ()> + Send>) {
-        let (clock, stop) = (self.clock.clone(), self.stop.clone());
+        let clock = self.clock.clone();
+        let stop = self.stop.clone();
         let restarts = metrics::counter!("stanchion_task_restarts_total", "task" => name);
         restarts.increment(0);
         let supervise = async move {

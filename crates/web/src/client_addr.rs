@@ -192,10 +192,8 @@ mod tests {
             ("192.0.2.1", "x-forwarded-for", true),
             ("192.0.2.1", "accept", false),
         ] {
-            let (proxies, headers) = (
-                proxies(ForwardedHeader::XForwardedFor),
-                headers(name, &["x"]),
-            );
+            let proxies = proxies(ForwardedHeader::XForwardedFor);
+            let headers = headers(name, &["x"]);
             assert_eq!(
                 proxies.ignores(peer.parse().unwrap(), &headers),
                 is_ignored,

@@ -152,7 +152,8 @@ pub fn versioned(
     let Ok(body) = serde_json::to_vec(view) else {
         return Problem::new(ProblemKind::INTERNAL).into_response();
     };
-    let (origin, hash) = (origin(host, resource), body_hash(&body));
+    let origin = origin(host, resource);
+    let hash = body_hash(&body);
     let tag = version.map(|version| ETag::new(format_args!("{origin:x}.{version:x}.{hash:x}")));
     let headers = [
         (CONTENT_TYPE, HeaderValue::from_static("application/json")),

@@ -83,7 +83,8 @@ impl Threads {
 
     /// Compresses the chunks of a body as they arrive.
     fn compress_chunks(&self, body: Body) -> impl Stream<Item = Result<Bytes, BoxError>> + use<> {
-        let (threads, chunks) = (self.clone(), body.into_data_stream());
+        let threads = self.clone();
+        let chunks = body.into_data_stream();
         stream::try_unfold(Some((chunks, encoder())), move |state| {
             let threads = threads.clone();
             async move {
@@ -193,9 +194,11 @@ mod tests {
 
     #[tokio::test]
     async fn a_cached_body_is_compressed_once() {
-        let (threads, once) = (Threads::new(), CompressOnce::default());
+        let threads = Threads::new();
+        let once = CompressOnce::default();
         let compress = || threads.compress_once(Body::from("body"), Some(once.clone()));
-        let (first, second) = (compress().await.unwrap(), compress().await.unwrap());
+        let first = compress().await.unwrap();
+        let second = compress().await.unwrap();
         assert_eq!(first.as_ptr(), second.as_ptr());
     }
 

@@ -51,7 +51,8 @@ impl Host {
         config: HostConfig,
         stop: CancellationToken,
     ) -> Result<Self, StoreError> {
-        let (clock, entropy) = (store.clock().clone(), Entropy::system());
+        let clock = store.clock().clone();
+        let entropy = Entropy::system();
         let ids = Ids::new(clock.clone(), entropy.clone());
         let machine = std::fs::read_to_string("/proc/sys/kernel/hostname");
         let machine = machine.as_deref().map_or("localhost", str::trim);

@@ -126,9 +126,11 @@ impl Listener {
                 () = ending.stop.cancelled() => break,
                 accepted = self.accept() => accepted,
             };
-            let (settings, router) = (Arc::clone(&self.settings), router.clone());
+            let settings = Arc::clone(&self.settings);
+            let router = router.clone();
             let tls = self.certificate.as_ref().map(Certificate::acceptor);
-            let (ending, cut) = (ending.clone(), cut.clone());
+            let ending = ending.clone();
+            let cut = cut.clone();
             tasks.spawn(async move {
                 tokio::select! {
                     () = connection::serve(&settings, tls, client, router, &open, ending) => {}

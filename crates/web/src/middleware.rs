@@ -83,7 +83,8 @@ async fn within_deadline(
         if let Some(response) = poll_immediate(&mut response).await {
             return response.map_err(|panic| route.panicked(panic.as_ref()));
         }
-        let (shared, class) = (&route.shared, route.route.info.class);
+        let shared = &route.shared;
+        let class = route.route.info.class;
         let permit = shared.permits.excess.try_acquire();
         Some(permit.map_err(|_| shared.guard.shedder.reject(class))?)
     } else {

@@ -104,7 +104,8 @@ where
     let client = |seed: usize| tokio::spawn(client(Arc::clone(&shared), seed, call.clone()));
     let clients: Vec<_> = (0..clients).map(client).collect();
     tokio::time::sleep(window.warm_up).await;
-    let (began, before) = (shared.enter(COUNTED), count());
+    let began = shared.enter(COUNTED);
+    let before = count();
     tokio::time::sleep(Duration::from_secs(window.seconds.into())).await;
     let took = (shared.enter(ENDED) - began).as_secs_f64();
     let grown = count() - before;

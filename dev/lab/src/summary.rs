@@ -46,7 +46,8 @@ mod tests {
 
     #[test]
     fn the_ratio_compares_the_rates_of_each_round() {
-        let (ours, theirs) = ([20.0, 300.0, 40.0], [10.0, 100.0, 10.0]);
+        let ours = [20.0, 300.0, 40.0];
+        let theirs = [10.0, 100.0, 10.0];
         assert!((ratio(&ours, &theirs) - 3.0).abs() < f64::EPSILON);
     }
 

@@ -130,9 +130,12 @@ impl Backend {
 /// If the goodput is below 90 % of the capacity, the p95 is more than twice the value without load, or the limit oscillates. Also if
 /// the limit grows without load, or does not fall during timeouts.
 pub fn run(case: Case, seed: u64, wrong: Option<Wrong>) -> Result<Figures, Breach> {
-    let (mut limit, mut backend) = (wrong::limit(wrong), Backend::new(seed));
-    let (mut now_us, mut judged_from_us) = (0, 0);
-    let (mut latencies, mut limits) = (Vec::new(), Vec::new());
+    let mut limit = wrong::limit(wrong);
+    let mut backend = Backend::new(seed);
+    let mut now_us = 0;
+    let mut judged_from_us = 0;
+    let mut latencies = Vec::new();
+    let mut limits = Vec::new();
     for done in 0..END {
         let clients = match case {
             Case::LowTraffic if done < ADAPTING => 1,
@@ -153,10 +156,8 @@ pub fn run(case: Case, seed: u64, wrong: Option<Wrong>) -> Result<Figures, Breac
         let running = backend.running.len();
         let Reverse((end_us, latency_us)) = backend.running.pop().unwrap_or_default();
         now_us = end_us;
-        let (at, latency) = (
-            Duration::from_micros(now_us),
-            latency_us.map(Duration::from_micros),
-        );
+        let at = Duration::from_micros(now_us);
+        let latency = latency_us.map(Duration::from_micros);
         limit.record(Sample {
             at,
             latency,

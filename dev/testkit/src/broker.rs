@@ -208,7 +208,8 @@ impl Broker {
         };
         let tool = process.args(arguments).start();
         let status = tool.wait(DEADLINE).await;
-        let (stdout, stderr) = (tool.stdout(), tool.stderr());
+        let stdout = tool.stdout();
+        let stderr = tool.stderr();
         assert!(status.success(), "the tool has failed:\n{stdout}{stderr}");
         stdout
     }

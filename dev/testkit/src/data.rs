@@ -49,10 +49,8 @@ pub fn variant_products() -> Vec<u8> {
         return std::fs::read(path).expect("STANCHION_DATA contains the variants");
     }
     let line = |n: usize| {
-        let (size, color) = (
-            ["XS", "S", "M", "L", "XL"][n / 3 % 5],
-            ["Black", "Gray", "Red"][n % 3],
-        );
+        let size = ["XS", "S", "M", "L", "XL"][n / 3 % 5];
+        let color = ["Black", "Gray", "Red"][n % 3];
         let variant = json!({"sku": format!("MH{n}"), "slug": format!("hoodie-{}", n / 15), "name": format!("Hoodie {}", n / 15),
             "category": "Men/Tops/Hoodies & Sweatshirts", "collections": ["Collections/Eco Friendly"], "options": ["size", "color"],
             "position": n % 15 + 1, "price": {"amount": 5200, "currency": "USD"}, "status": "active",
@@ -76,7 +74,8 @@ pub fn generated_products() -> Vec<u8> {
 fn product(entropy: &Entropy, index: usize) -> Value {
     let (category, nouns) = pick(entropy, CATEGORIES);
     let noun = pick(entropy, nouns);
-    let (quality, material) = (pick(entropy, QUALITIES), pick(entropy, MATERIALS));
+    let quality = pick(entropy, QUALITIES);
+    let material = pick(entropy, MATERIALS);
     let mut attributes = Map::new();
     attributes.insert("style".into(), json!(noun));
     attributes.insert(

@@ -50,7 +50,8 @@ impl Envoy {
             _directory: directory,
         };
         eventually("Envoy is ready", START, || async {
-            let (ended, log) = (envoy.running.has_ended(), envoy.log());
+            let ended = envoy.running.has_ended();
+            let log = envoy.log();
             assert!(!ended, "Envoy has ended\n{log}");
             envoy.admin("/ready").await.contains("LIVE")
         })

@@ -71,7 +71,8 @@ async fn relay(network: Network, front: Arc<UdpSocket>, node: SocketAddr) {
                 let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await;
                 let socket = Arc::new(socket.expect("a socket"));
                 socket.connect(node).await.expect("an address");
-                let (network, front) = (network.clone(), Arc::clone(&front));
+                let network = network.clone();
+                let front = Arc::clone(&front);
                 tokio::spawn(responds(network, Arc::clone(&socket), front, (node, from)));
                 behind.insert(from, Arc::clone(&socket));
                 socket

@@ -37,7 +37,8 @@ impl PgBouncer {
     pub async fn start(server: &Postgres, connections: u32) -> Self {
         let directory = TempDir::new().expect("a temporary directory can be made");
         let file = directory.path().join("pgbouncer.ini");
-        let (port, server_port) = (free_port(), server.port());
+        let port = free_port();
+        let server_port = server.port();
         let mut settings = format!(
             "[databases]\n* = host=127.0.0.1 port={server_port} user=postgres\n[pgbouncer]\n\
              listen_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\nauth_type = any\n\
@@ -61,7 +62,8 @@ impl PgBouncer {
             _directory: directory,
         };
         eventually("PgBouncer accepts connections", START, || async {
-            let (ended, log) = (pooler.running.has_ended(), pooler.running.stderr());
+            let ended = pooler.running.has_ended();
+            let log = pooler.running.stderr();
             assert!(!ended, "PgBouncer has ended\n{log}");
             TcpStream::connect(("127.0.0.1", port)).await.is_ok()
         })
@@ -71,7 +73,8 @@ impl PgBouncer {
 
     /// Replaces the address of the server in a URL by the address of the pooler.
     pub fn url(&self, direct: &str) -> String {
-        let (server, pooler) = (self.server_port, self.port);
+        let server = self.server_port;
+        let pooler = self.port;
         direct.replacen(&format!(":{server}/"), &format!(":{pooler}/"), 1)
     }
 }

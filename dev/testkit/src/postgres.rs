@@ -232,7 +232,8 @@ impl Postgres {
     }
 
     async fn command(&self, command: &str) {
-        let (server, command) = (Arc::clone(&self.server), command.to_owned());
+        let server = Arc::clone(&self.server);
+        let command = command.to_owned();
         if let Err(error) = tokio::task::spawn_blocking(move || server.must(&command)).await {
             std::panic::resume_unwind(error.into_panic());
         }

@@ -94,10 +94,8 @@ mod tests {
         #[ignore = "needs cargo-deny"]
         fn an_advisory_for_a_dependency_is_an_error() {
             let directory = tempfile::tempdir().unwrap();
-            let (origin, copy) = (
-                directory.path().join("origin"),
-                directory.path().join("copy"),
-            );
+            let origin = directory.path().join("origin");
+            let copy = directory.path().join("copy");
             database(&origin);
             // The address of the database stays the same, and git reads the local one instead.
             let name = format!("url.file://{}.insteadOf", origin.display());

@@ -62,7 +62,8 @@ fn git(arguments: &str) -> anyhow::Result<String> {
 
 pub(crate) fn run() -> anyhow::Result<()> {
     let metadata = Metadata::load()?;
-    let (release, target) = (Release::of(&metadata)?, &metadata.target_directory);
+    let release = Release::of(&metadata)?;
+    let target = &metadata.target_directory;
     // Files of an earlier build must not be published with this one.
     if release.directory.exists() {
         fs::remove_dir_all(&release.directory)?;
@@ -92,7 +93,8 @@ fn pack(metadata: &Metadata, release: &Release, binary: &Path) -> anyhow::Result
     fs::write(release.archive(), archive::pack(&release.name, &entries)?)?;
     let bill = release.directory.join(format!("{}.cdx.json", release.name));
     fs::write(&bill, sbom)?;
-    let (archive, count) = (release.archive(), packages.len() - 1);
+    let archive = release.archive();
+    let count = packages.len() - 1;
     eprintln!("{}: {count} third-party packages", archive.display());
     Ok(())
 }
@@ -126,7 +128,8 @@ mod tests {
     #[test]
     #[ignore = "needs git"]
     fn an_archive_has_the_deployment_files_and_lists_the_packages_of_all_features() {
-        let (metadata, directory) = (Metadata::load().unwrap(), tempfile::tempdir().unwrap());
+        let metadata = Metadata::load().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let mut release = Release::of(&metadata).unwrap();
         release.directory = directory.path().to_owned();
         pack(&metadata, &release, &shell::root().join(".ci/run")).unwrap();

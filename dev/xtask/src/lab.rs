@@ -15,8 +15,10 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
-    let (root, lab) = (shell::root(), shell::root().join("dev/lab"));
-    let (ours, its) = (root.join("Cargo.lock"), lab.join("Cargo.lock"));
+    let root = shell::root();
+    let lab = shell::root().join("dev/lab");
+    let ours = root.join("Cargo.lock");
+    let its = lab.join("Cargo.lock");
     let modified = |path| fs::metadata(path).and_then(|file| file.modified()).ok();
     // Cargo keeps the versions of the copy, and adds the packages that only the lab needs.
     if modified(&its) < modified(&ours) {

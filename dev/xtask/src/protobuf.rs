@@ -18,7 +18,8 @@ pub(crate) fn run() -> anyhow::Result<()> {
     ));
     shell::run(install.arg(&tools).arg(PLUGIN))?;
 
-    let (directory, output) = (directory(), tempfile::tempdir()?);
+    let directory = directory();
+    let output = tempfile::tempdir()?;
     let mut protoc = Command::new("protoc");
     protoc
         .arg(format!(

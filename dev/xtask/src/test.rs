@@ -112,10 +112,8 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         )
     };
 
-    let (done, ignored) = (
-        list(&default_build, "default")?,
-        list(&default_build, "only")?,
-    );
+    let done = list(&default_build, "default")?;
+    let ignored = list(&default_build, "only")?;
     let is_plain = |test: &&String| !WITH_FEATURES.contains(&package_of(test));
     let plain = run(&default_build, ignored.iter().filter(is_plain).collect());
     let featured = packages

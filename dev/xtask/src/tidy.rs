@@ -81,7 +81,8 @@ fn files() -> anyhow::Result<Vec<File>> {
 
 #[cfg(test)]
 fn file(path: &str, text: &str) -> File {
-    let (path, text) = (path.to_owned(), text.to_owned());
+    let path = path.to_owned();
+    let text = text.to_owned();
     File { path, text }
 }
 

@@ -106,7 +106,8 @@ impl Walk {
         let text = text.replace(SECOND_PORT, &port).replace(ADDRESS, &address);
         let blocks = blocks::marked(&text).context(page.to_owned())?;
         if blocks.is_empty() {
-            let (mark, is_optional) = (blocks::MARK, !["README.md", TUTORIAL].contains(&page));
+            let mark = blocks::MARK;
+            let is_optional = !["README.md", TUTORIAL].contains(&page);
             ensure!(is_optional, "{page} has no block marked with {mark}");
             return Ok(());
         }

@@ -87,7 +87,8 @@ impl JsonError {
         if error.classify() != Category::Data {
             return Self::syntax(error);
         }
-        let (mut pointer, text) = (pointer(path), message(error));
+        let mut pointer = pointer(path);
+        let text = message(error);
         let message = match text.rsplit_once(", expected ") {
             Some((found, expected)) if found.starts_with("invalid ") => {
                 format!("must be {}", json_type(expected))

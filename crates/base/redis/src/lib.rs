@@ -205,7 +205,8 @@ mod tests {
     #[test]
     fn url_parameters_are_rejected_because_the_client_would_ignore_them() {
         let url = "redis://h?ssl=true".to_owned();
-        let (connect, reply) = (Duration::ZERO, Duration::ZERO);
+        let connect = Duration::ZERO;
+        let reply = Duration::ZERO;
         let timeouts = Timeouts { connect, reply };
         assert!(Connector::new(&RedisAddress::Single(url.clone()), timeouts).is_err());
         assert!(cluster_client(&[url], timeouts, 0).is_err());

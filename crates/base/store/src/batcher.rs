@@ -122,11 +122,10 @@ mod tests {
 
     /// Doubles numbers, and records the sizes of the batches. Each batch needs a permit.
     fn doubling(max_batch_size: usize) -> (Batcher<u32, u32>, Arc<Semaphore>, Sizes) {
-        let (permits, sizes) = (
-            Arc::new(Semaphore::new(0)),
-            Arc::<Mutex<Vec<usize>>>::default(),
-        );
-        let (wait, record) = (Arc::clone(&permits), Arc::clone(&sizes));
+        let permits = Arc::new(Semaphore::new(0));
+        let sizes = Arc::<Mutex<Vec<usize>>>::default();
+        let wait = Arc::clone(&permits);
+        let record = Arc::clone(&sizes);
         let batcher = Batcher::new(max_batch_size, move |items: Vec<u32>| {
             record.lock().unwrap().push(items.len());
             let wait = Arc::clone(&wait);

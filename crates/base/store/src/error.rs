@@ -244,7 +244,8 @@ impl From<sqlx::Error> for StoreError {
 impl StoreError {
     /// Maps the error codes of PostgreSQL (appendix A of its manual).
     fn from_postgres(error: &PgDatabaseError) -> Self {
-        let (code, message) = (error.code(), error.message());
+        let code = error.code();
+        let message = error.message();
         match code {
             "40001" | "40P01" => Self::Conflict(message.to_owned()),
             "23505" => Self::Duplicate(message.to_owned()),

@@ -64,7 +64,8 @@ impl IdempotencyKey {
         let keep_us = micros(keep);
         match tx.kind() {
             TxKind::Sqlite(tx, clock) => {
-                let (key, now) = (self.clone(), clock.now().as_micros());
+                let key = self.clone();
+                let now = clock.now().as_micros();
                 tx.run(move |connection| key.claim_sqlite(connection, now, keep_us))
                     .await
             }
@@ -153,7 +154,8 @@ impl IdempotencyKey {
     pub async fn respond(&self, tx: &mut Tx, response: &StoredResponse) -> Result<(), StoreError> {
         match tx.kind() {
             TxKind::Sqlite(tx, _) => {
-                let (key, response) = (self.clone(), response.clone());
+                let key = self.clone();
+                let response = response.clone();
                 tx.run(move |connection| key.respond_sqlite(connection, &response))
                     .await
             }
@@ -202,7 +204,8 @@ pub async fn store_responses(
     if responses.is_empty() {
         return Ok(());
     }
-    let (store, keep_us) = (tx.store().clone(), micros(keep));
+    let store = tx.store().clone();
+    let keep_us = micros(keep);
     let known = || StoreError::Duplicate("an idempotency key is known".to_owned());
     match (tx.kind(), store.backend()) {
         (TxKind::Sqlite(tx, clock), _) => {

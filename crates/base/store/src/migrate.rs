@@ -129,7 +129,9 @@ impl Store {
         let mut newer = Vec::new();
         for set in sets {
             let (steps, applied) = self.steps(*set).await?;
-            let (component, known, found) = (set.component, steps.len(), applied.len());
+            let component = set.component;
+            let known = steps.len();
+            let found = applied.len();
             if found > known {
                 newer.push(format!(
                     "`{component}` has version {found} instead of {known}"

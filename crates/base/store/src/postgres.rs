@@ -73,7 +73,9 @@ impl Postgres {
         let reserve = |_| (pool_of(1), Arc::new(Semaphore::new(1)));
         let reserves: Arc<[_; Reserved::COUNT]> = Arc::new(std::array::from_fn(reserve));
         let connections = pool_of(config.max_connections.max(2));
-        let (pool, others, checks) = (connections.clone(), Arc::clone(&reserves), timeouts.clone());
+        let pool = connections.clone();
+        let others = Arc::clone(&reserves);
+        let checks = timeouts.clone();
         let reachability = Reachability::watch(hosts, breaker, move |options| {
             tracing::warn!(
                 host = hosts::name(&options),
@@ -316,8 +318,10 @@ fn connections(
     timeouts: &Timeouts,
     tracks: bool,
 ) -> PgPool {
-    let (lent, returned) = (timeouts.clone(), timeouts.clone());
-    let (needs_writable, is_direct) = (hosts.needs_writable, !config.pooler);
+    let lent = timeouts.clone();
+    let returned = timeouts.clone();
+    let needs_writable = hosts.needs_writable;
+    let is_direct = !config.pooler;
     PgPoolOptions::new()
         .max_connections(size)
         .acquire_timeout(config.acquire_timeout)

@@ -161,7 +161,8 @@ impl Query {
         tx: &mut Tx,
         convert: Convert<T>,
     ) -> Result<Vec<T>, StoreError> {
-        let (name, store) = (self.name, tx.store().clone());
+        let name = self.name;
+        let store = tx.store().clone();
         match (tx.kind(), store.backend()) {
             (TxKind::Sqlite(tx, _), Backend::Sqlite(sqlite)) => {
                 let step = tx.run(self.on_sqlite(&store, convert));
@@ -186,7 +187,8 @@ impl Query {
         store: &Store,
         convert: Convert<T>,
     ) -> impl FnOnce(&Connection) -> Result<Vec<T>, StoreError> + use<T> {
-        let (sql, now) = (for_sqlite(self.sql), store.clock().now().as_micros());
+        let sql = for_sqlite(self.sql);
+        let now = store.clock().now().as_micros();
         let numbered = (1..).map(|number| format!("${number}"));
         let mut values = Vec::from_iter(numbered.zip(self.sqlite_values));
         values.push(("$now".to_owned(), now.into()));

@@ -359,7 +359,8 @@ mod tests {
         server().execute_batch(create).unwrap();
         let file = File::options().write(true).open(&path).unwrap();
         file.set_modified(UNIX_EPOCH).unwrap();
-        let (source, config) = (Source::unlocked(&path).unwrap(), StoreConfig::new(""));
+        let source = Source::unlocked(&path).unwrap();
+        let config = StoreConfig::new("");
         let file = Sqlite::start(&path, source, &config, &Clock::system(), Hint::local()).unwrap();
         for read in reads(&file).await {
             assert_eq!(read.unwrap(), 0);

@@ -85,7 +85,8 @@ impl Address {
         &self,
         settings: &Settings,
     ) -> Result<Box<dyn Receiver>, BrokerError> {
-        let (group, start) = (self.group.clone(), self.start()?);
+        let group = self.group.clone();
+        let start = self.start()?;
         let group = group.unwrap_or_else(|| format!("stanchion-{}", settings.name));
         let connect = async {
             let (kafka, topic) = self.connect(settings).await?;
@@ -118,7 +119,8 @@ impl Address {
             .connections_max_idle(None)
             .connect()
             .await?;
-        let (admin, options) = (kafka.admin(), DescribeTopicsOptions::default());
+        let admin = kafka.admin();
+        let options = DescribeTopicsOptions::default();
         let mut topics = admin.describe_topics([&self.topic], options).await?;
         match topics.remove(&self.topic) {
             Some(Err(KrafkaError::Broker {
@@ -138,7 +140,8 @@ fn security(login: &str, parameters: &HashMap<String, String>) -> Result<AuthCon
         decoded.map_err(|_| invalid("encode the user and the password in UTF-8"))
     };
     let (user, password) = login.split_once(':').unwrap_or((login, ""));
-    let (user, password) = (decode(user)?, decode(password)?);
+    let user = decode(user)?;
+    let password = decode(password)?;
     let has_login = !user.is_empty() && !password.is_empty();
     let sasl = match parameter("sasl") {
         None if login.is_empty() => AuthConfig::plaintext(),

@@ -97,7 +97,8 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
             .weight_capacity(max_bytes)
             .build()
             .expect("all required options are set");
-        let (hasher, lifecycle) = (DefaultHashBuilder::default(), DefaultLifecycle::default());
+        let hasher = DefaultHashBuilder::default();
+        let lifecycle = DefaultLifecycle::default();
         Self {
             entries: Cache::with_options(options, Weigh(bytes), hasher, lifecycle),
             loads: Mutex::new(Loads {

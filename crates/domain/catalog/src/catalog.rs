@@ -192,7 +192,9 @@ impl Catalog {
         skus: &[&str],
         pick: impl Fn(Product) -> Option<T>,
     ) -> Result<HashMap<String, T>, CatalogError> {
-        let (mut picked, mut rest, mut step) = (HashMap::new(), skus, skus.len());
+        let mut picked = HashMap::new();
+        let mut rest = skus;
+        let mut step = skus.len();
         while !rest.is_empty() {
             let next = &rest[..step.min(rest.len())];
             let found = self.products_by_sku(next, MAX_BYTES).await?;

@@ -65,9 +65,11 @@ impl Catalog {
         &self,
         statuses: &[Status],
     ) -> impl Stream<Item = Result<Vec<Product>, CatalogError>> + Send + 'static + use<> {
-        let (catalog, statuses) = (self.clone(), statuses.to_vec());
+        let catalog = self.clone();
+        let statuses = statuses.to_vec();
         try_unfold((None, PAGE), move |(after, limit)| {
-            let (catalog, statuses) = (catalog.clone(), statuses.clone());
+            let catalog = catalog.clone();
+            let statuses = statuses.clone();
             async move {
                 let products = catalog.backend().export(after, &statuses, limit).await?;
                 let Some(last) = products.last() else {

@@ -44,13 +44,15 @@ impl Catalog {
         for slugs in Vec::from_iter(present.values().map(String::as_str)).chunks(GROUPS) {
             let variants = self.variants(slugs).await?;
             for group in variants.chunk_by(|one, next| one.slug == next.slug) {
-                let (first, last) = (&group[0], &group[group.len() - 1]);
+                let first = &group[0];
+                let last = &group[group.len() - 1];
                 let slug = first.slug.clone().unwrap_or_default();
                 let entry = format!("{slug} {} {}", first.id, last.id);
                 entries.insert(slug, entry);
             }
         }
-        let (mut errors, mut seen) = (Vec::new(), HashSet::new());
+        let mut errors = Vec::new();
+        let mut seen = HashSet::new();
         for (at, item) in items.iter_mut().enumerate() {
             let pointer = format!("/featured/{at}");
             match item
@@ -93,7 +95,8 @@ impl Catalog {
             present.retain(|_, slug| active.get(slug) == Some(slug));
         }
         for category in categories {
-            let (entries, mut seen) = (category.featured.iter(), HashSet::new());
+            let entries = category.featured.iter();
+            let mut seen = HashSet::new();
             let found = entries.filter_map(|entry| present.get(follow(entry, &slugs)));
             category.featured = found.filter(|slug| seen.insert(*slug)).cloned().collect();
         }

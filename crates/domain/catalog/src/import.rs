@@ -227,10 +227,8 @@ impl Catalog {
         events: mpsc::Sender<ImportEvent>,
     ) -> Result<ImportReport, ImportError> {
         let (sender, parsed) = mpsc::channel(QUEUE);
-        let (content, seen) = (
-            Content::Sheet(Arc::clone(&target)),
-            SeenSkus::new(self.import_skus()),
-        );
+        let content = Content::Sheet(Arc::clone(&target));
+        let seen = SeenSkus::new(self.import_skus());
         let parser =
             tokio::task::spawn_blocking(move || sheet::parse(file, (&*target, &seen), &sender));
         with_file(

@@ -12,7 +12,8 @@ pub(crate) fn apply(current: Option<&Product>, patch: &Value) -> Result<NewProdu
         let reason = "the patch must be a JSON object";
         return Err(CatalogError::InvalidPatch(reason.to_owned()));
     }
-    let (mut document, mut kept_html) = (Value::Object(Map::new()), None);
+    let mut document = Value::Object(Map::new());
+    let mut kept_html = None;
     if let Some(current) = current {
         // The text and the HTML are two forms of one description, so writing one of them discards the other.
         let mut input = current.input();

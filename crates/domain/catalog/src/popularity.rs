@@ -21,7 +21,8 @@ pub(crate) type ViewBatcher = Batcher<View, Result<bool, StoreError>>;
 
 pub(crate) fn view_batcher(backend: Arc<dyn CatalogStore>, clock: Clock) -> ViewBatcher {
     Batcher::new(FULL_BATCH, move |views: Vec<View>| {
-        let (backend, today) = (Arc::clone(&backend), day(clock.now()));
+        let backend = Arc::clone(&backend);
+        let today = day(clock.now());
         async move {
             match backend.count_views(today, &views).await {
                 Ok(counted) => counted.into_iter().map(Ok).collect(),
@@ -50,7 +51,8 @@ impl Catalog {
     /// products whose popularity has changed.
     pub async fn update_popularity(&self) -> Result<u64, CatalogError> {
         let since = day(self.clock.now()) - DAYS + 1;
-        let (mut after, mut changed) = (Uuid::nil(), 0);
+        let mut after = Uuid::nil();
+        let mut changed = 0;
         loop {
             let mut products = self.recent_views(since, after, PRODUCTS).await?;
             let Some((last, _)) = products.last() else {

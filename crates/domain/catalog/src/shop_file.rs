@@ -254,7 +254,8 @@ impl<R: Read + Seek> Reader<R> {
         if !currency::is_known(&currency) {
             return Err(ShopFileError::Currency(options.currency.clone()));
         }
-        let (mut table, mut warnings) = (Table::open(input)?, Warnings::default());
+        let mut table = Table::open(input)?;
+        let mut warnings = Warnings::default();
         let other = match table.columns.format {
             Format::Shopify | Format::WooCommerce => None,
             Format::ShopifyInventory => {
@@ -364,7 +365,8 @@ impl<R: Read + Seek> Reader<R> {
         let slug = mapper.slug(&head);
         let is_shared = head.is("variable") && variants.iter().any(|variant| !variant.has_quantity);
         let pool = is_shared.then(|| mapper.pool(&head, &slug.text)).flatten();
-        let (mut patch, mut cells) = (json!({}), Cells::default());
+        let mut patch = json!({});
+        let mut cells = Cells::default();
         if !is_orphan {
             mapper.shared(&head, &mut patch, &mut cells);
         }

@@ -223,7 +223,8 @@ impl Tree {
             "" => "category",
             stem => stem,
         };
-        let (mut slug, mut number) = (stem.to_owned(), 1);
+        let mut slug = stem.to_owned();
+        let mut number = 1;
         while self.slugs.get(&slug).is_some_and(|owner| owner != name) {
             number += 1;
             slug = format!("{stem}-{number}");
@@ -266,10 +267,8 @@ impl Catalog {
     pub async fn list_categories(&self, any_status: bool) -> Result<Vec<Category>, CatalogError> {
         let mut all = self.categories().await?;
         if !any_status {
-            let (active, tree) = (
-                self.active_categories().await?,
-                Tree::new(all.clone(), self.clock.now()),
-            );
+            let active = self.active_categories().await?;
+            let tree = Tree::new(all.clone(), self.clock.now());
             let visible = active.iter().flat_map(|name| tree.lineage(name));
             let visible: HashSet<&str> = visible.map(|category| category.name.as_str()).collect();
             all.retain(|category| visible.contains(&*category.name));
@@ -317,7 +316,8 @@ mod tests {
     #[test]
     fn any_name_gives_a_valid_category_with_its_own_slug() {
         let mut tree = Tree::new(Vec::new(), Timestamp::from_micros(0));
-        let (long, deep) = ("İ ".repeat(99) + "x", "a/".repeat(99) + "a");
+        let long = "İ ".repeat(99) + "x";
+        let deep = "a/".repeat(99) + "a";
         for name in ["C", "C++", "c 2", "+", "/", "เสื้อ", &long, &deep] {
             tree.add(name).unwrap();
         }

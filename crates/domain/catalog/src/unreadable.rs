@@ -30,7 +30,9 @@ pub struct Unreadable {
 
 impl fmt::Display for Unreadable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (sku, id, fields) = (&self.sku, self.id, self.fields.join(", "));
+        let sku = &self.sku;
+        let id = self.id;
+        let fields = self.fields.join(", ");
         write!(
             f,
             "the product {sku:?} ({id}) has unreadable values in {fields}"

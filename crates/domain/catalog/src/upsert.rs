@@ -54,7 +54,8 @@ impl Catalog {
             surprises: vec![Vec::new(); skus.len()],
         };
         let result = edits.write_all(self).await;
-        let (outcomes, mut surprises) = (edits.outcomes, edits.surprises);
+        let outcomes = edits.outcomes;
+        let mut surprises = edits.surprises;
         for (outcome, found) in outcomes.iter().zip(&mut surprises) {
             if !matches!(outcome, Some(Ok(Upserted::Created | Upserted::Updated))) {
                 found.clear();
@@ -188,7 +189,9 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
         let next = self.open.iter().take(self.batch_size);
         let skus: Vec<&str> = next.map(|at| self.skus[*at]).collect();
         let stored = catalog.backend().products_by_sku(&skus, MAX_BYTES).await?;
-        let (mut written, mut batch, mut finished) = (Vec::new(), Vec::new(), Vec::new());
+        let mut written = Vec::new();
+        let mut batch = Vec::new();
+        let mut finished = Vec::new();
         for (n, current) in stored.iter().enumerate() {
             let at = self.open[n];
             match self.prepare(catalog, at, current.as_ref()) {

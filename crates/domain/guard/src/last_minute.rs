@@ -29,7 +29,8 @@ impl LastMinute {
     pub(crate) fn sum<'a>(parts: impl Iterator<Item = &'a Self>, now_us: u64) -> Self {
         let mut sum = Self::default();
         for (place, value) in parts.flat_map(|part| part.0.iter().enumerate()) {
-            let (total, value) = (sum.0[place].get_mut(), value.load(Ordering::Relaxed));
+            let total = sum.0[place].get_mut();
+            let value = value.load(Ordering::Relaxed);
             if (value >> 32) + SECONDS as u64 > now_us / 1_000_000 {
                 *total = value + u64::from(*total as u32);
             }

@@ -173,7 +173,8 @@ impl Mitigations {
 
     /// Lists the mitigations in effect.
     pub fn active(&self) -> Vec<Active> {
-        let (state, now_us) = (self.state(), self.now_us());
+        let state = self.state();
+        let now_us = self.now_us();
         let active = state.active(now_us).map(|(mitigation, held)| Active {
             mitigation: mitigation.clone(),
             entry: held.entry.clone(),
@@ -187,10 +188,12 @@ impl Mitigations {
     /// changed. For an address, a key or a queue the number can be too high, because they share 1,024 counters.
     pub fn dry_run(&self, mitigation: &Mitigation, origin: &Origin) -> Result<u64, GuardError> {
         origin.check(true)?;
-        let (traffic, now_us) = (&self.0.traffic, self.now_us());
+        let traffic = &self.0.traffic;
+        let now_us = self.now_us();
         let max_seconds = self.0.config.max_ttl.as_secs();
         if !(1..=max_seconds).contains(&mitigation.ttl_seconds.into()) {
-            let (field, why) = ("ttl_seconds", format!("must be from 1 to {max_seconds}"));
+            let field = "ttl_seconds";
+            let why = format!("must be from 1 to {max_seconds}");
             return Err(GuardError::Invalid { field, why });
         }
         self.state()

@@ -231,7 +231,8 @@ impl Shedder {
 
     /// Counts a rejection, and marks the class as overloaded. Call it for requests that exceed the upper bound of the server.
     pub fn reject(&self, class: Class) -> Overloaded {
-        let (state, now_us) = (&self.classes[class as usize], self.clock.coarse_us());
+        let state = &self.classes[class as usize];
+        let now_us = self.clock.coarse_us();
         state.rejected.add(now_us);
         state.rejected_total.increment(1);
         let until_us = &state.overloaded_until_us;

@@ -42,7 +42,8 @@ impl Window {
         let point = |start| {
             let period = start..start + STEP;
             let requests = self.requests(service, &period);
-            let (admitted, rate) = (requests.admitted(), |count: f64| per_second(count, &period));
+            let admitted = requests.admitted();
+            let rate = |count: f64| per_second(count, &period);
             let routes = self.routes(service);
             let p95s = routes.map(|(route, _)| self.latency(route, &period).p95());
             let misses = self.highest(service, "cache_miss_share", &period);

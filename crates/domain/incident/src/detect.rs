@@ -185,7 +185,9 @@ fn rise(
     let all = slots.len();
     let splits = (1..all).map(|split| (split, between(split, all).exceeds(sums[split])));
     let (split, likelihood) = splits.max_by(|one, other| one.1.total_cmp(&other.1))?;
-    let (old, new, onset) = (sums[split], between(split, all), *slots[split].0);
+    let old = sums[split];
+    let new = between(split, all);
+    let onset = *slots[split].0;
     let limit = (MIN_FACTOR * old.value()).max(old.value() + min_rise);
     let bound = |third: usize| split + (third * (all - split)).div_ceil(3);
     let is_bad = |share: Share| share.value() >= limit.max(new.value() / 4.0);
@@ -207,7 +209,8 @@ fn rise(
 
 /// Merges the newest slots into samples with at least this number of requests. The oldest sample is first.
 fn samples(endpoint: &Endpoint, period: &Period, requests: f64) -> Vec<Sample> {
-    let (mut samples, mut sketch) = (Vec::new(), Sketch::default());
+    let mut samples = Vec::new();
+    let mut sketch = Sketch::default();
     for (start, slot) in within(&endpoint.slots, period).rev() {
         sketch.merge(slot);
         // Slow jobs start rarely, so that each slot of a queue is a sample.

@@ -175,7 +175,8 @@ impl Investigator {
                 self.dropped += 1;
             }
         }
-        let (config, mut commands) = (&self.config, Vec::new());
+        let config = &self.config;
+        let mut commands = Vec::new();
         for case in self.cases.iter_mut().filter(|case| case.is_open()) {
             let evidence = window.select(case.is_trusted);
             let end = case.watermark(evidence, now);
@@ -240,7 +241,8 @@ impl Investigator {
 
     /// Examines each service up to its own watermark, and updates its burn rates.
     fn detect(&mut self, window: &Window, now: Micros) -> Vec<Question> {
-        let (config, mut shifts) = (&self.config, Vec::new());
+        let config = &self.config;
+        let mut shifts = Vec::new();
         let mut services = window.services();
         services.insert(&config.service);
         self.services.retain(|name, _| services.contains(name));
@@ -249,7 +251,8 @@ impl Investigator {
             let watch = self.services.entry(service.clone()).or_default();
             // The clock can move backwards.
             watch.normal_since = watch.normal_since.min(now);
-            let (start, end) = (watch.normal_since, window.watermark(service, now));
+            let start = watch.normal_since;
+            let end = window.watermark(service, now);
             let from = watch.examined.unwrap_or(end).min(end);
             let skipped = (from..end).step_by(CATCH_UP as usize).skip(1);
             for end in skipped.chain([end]) {

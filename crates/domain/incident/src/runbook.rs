@@ -151,11 +151,10 @@ impl<'a> Context<'a> {
     /// Compares the requests of all services that share traces with the endpoint, because its callers and its neighbors can show
     /// the cause. The jobs of Stanchion and its requests do not share traces, so only one of the two is compared.
     fn budget(&self) -> Budget<'a> {
-        let (window, endpoint) = (self.window, self.question.endpoint.as_ref());
-        let (related, mut traces) = (
-            self.related_services(),
-            window.traces.within(&(Micros::MIN..Micros::MAX)),
-        );
+        let window = self.window;
+        let endpoint = self.question.endpoint.as_ref();
+        let related = self.related_services();
+        let mut traces = window.traces.within(&(Micros::MIN..Micros::MAX));
         let is_related =
             |span: &Span| related.is_empty() || related.contains(&span.operation.service);
         traces.retain(|trace| trace.spans.iter().any(is_related));
@@ -310,7 +309,9 @@ fn analyze<'a>(context: &Context<'_>, budget: &'a Budget<'a>) -> Analysis<'a> {
 
 /// Also returns the quantities that show the end of the cause, the most specific first.
 pub(crate) fn run(context: &Context<'_>, slo: Slo) -> (Incident, Vec<Measure>) {
-    let (window, question, budget) = (context.window, context.question, context.budget());
+    let window = context.window;
+    let question = context.question;
+    let budget = context.budget();
     let analysis = analyze(context, &budget);
     let causes = Vec::from_iter(analysis.findings.iter().map(Finding::cause));
     let measures =
@@ -349,7 +350,8 @@ fn impact(context: &Context<'_>, slo: Slo) -> Option<IncidentImpact> {
 
 /// Lists the missing signals and the defects of the telemetry.
 fn limitations(context: &Context<'_>, budget: &Budget<'_>) -> Vec<String> {
-    let (window, incident) = (context.window, &context.question.incident);
+    let window = context.window;
+    let incident = &context.question.incident;
     let has_metrics = (window.series.values()).any(|series| !series.within(incident).is_empty());
     let lacks = |has: bool, what| (!has).then(|| format!("There are {what}."));
     let defect =
@@ -390,10 +392,8 @@ fn steps(
         });
         let mut texts = BTreeSet::new();
         all.retain(|observation| texts.insert(&observation.evidence.text));
-        let (count, changed) = (
-            all.len(),
-            all.partition_point(|observation| observation.evidence.is_change),
-        );
+        let count = all.len();
+        let changed = all.partition_point(|observation| observation.evidence.is_change);
         let shown = if changed == 0 { 2 } else { changed.min(5) };
         let mut evidence = Vec::from_iter(
             all.iter()

@@ -28,7 +28,8 @@ const LONG_NUMBER: usize = 11;
 /// Returns the text without the values of credentials, without quoted values that are no identifiers, and without email addresses,
 /// tokens and long numbers. URLs keep only their host and path.
 pub(crate) fn without_secrets(text: &str) -> Name {
-    let (mut kept, mut rest) = (String::new(), &text[..text.floor_char_boundary(MAX_BYTES)]);
+    let mut kept = String::new();
+    let mut rest = &text[..text.floor_char_boundary(MAX_BYTES)];
     while let Some(next) = rest.chars().next().filter(|_| kept.len() < MAX_KEPT) {
         let is_credential = follows_credential(&kept);
         let tail = &rest[next.len_utf8()..];

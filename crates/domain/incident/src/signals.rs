@@ -131,7 +131,8 @@ impl Signal {
 
     pub(crate) fn promql(&self) -> String {
         let (metric, _) = self.parts();
-        let (source, selector) = (self.source, &self.source[metric.len()..]);
+        let source = self.source;
+        let selector = &self.source[metric.len()..];
         let by = if self.by.is_empty() {
             String::new()
         } else {
@@ -145,7 +146,8 @@ impl Signal {
             Formula::Mean => format!("{} / {}", rate("_sum"), rate("_count")),
             // A counter of failures has no series before the first failure.
             Formula::Share(part) => {
-                let (part, whole) = (rate(&format!("{{{part}}}")), rate(""));
+                let part = rate(&format!("{{{part}}}"));
+                let whole = rate("");
                 format!("({part} or 0 * {whole}) / {whole}")
             }
             Formula::Per(whole) => format!("{source} / {whole}"),

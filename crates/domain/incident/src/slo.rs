@@ -34,10 +34,8 @@ impl Default for Slo {
 
 impl Slo {
     fn bad(self, requests: &Sketch) -> Share {
-        let (all, good) = (
-            requests.total(),
-            requests.successes_within(self.latency as f64),
-        );
+        let all = requests.total();
+        let good = requests.successes_within(self.latency as f64);
         Share::new(all - good, all)
     }
 
@@ -90,7 +88,8 @@ impl SloHistory {
             shares.fold(Share::default(), Share::plus).value() / slo.budget
         };
         let alert = |(long, short, threshold)| {
-            let (long_rate, short_rate) = (rate(long), rate(short));
+            let long_rate = rate(long);
+            let short_rate = rate(short);
             BurnRate {
                 service: service.to_string(),
                 window_minutes: long,

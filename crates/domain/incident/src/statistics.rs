@@ -89,7 +89,8 @@ pub(crate) fn change_point(values: &[f64], splits: Range<usize>) -> Option<(usiz
     }
     let all = values.len();
     let statistic = |split: usize| {
-        let (before, after) = (split as f64, (all - split) as f64);
+        let before = split as f64;
+        let after = (all - split) as f64;
         let step = (sums[all] - sums[split]) / after - sums[split] / before;
         (split, step * (before * after / all as f64).sqrt())
     };

@@ -241,7 +241,8 @@ mod tests {
             .zip(rates)
         {
             let route = Operation::new("shop", &format!("GET /{name}"));
-            let (name, routes) = (name.to_owned(), vec![route.name.to_string()]);
+            let name = name.to_owned();
+            let routes = vec![route.name.to_string()];
             classes.push(TrafficClass { name, routes });
             let trace = |n| (classes.len() * 10_000) as u128 + n as u128;
             let span = |n| Span::request(trace(n), route.clone(), n * SECOND / rate, 900);

@@ -34,7 +34,8 @@ impl Limits {
         let [old, new] = window.latencies(endpoint, shift);
         let symptom = Symptom::of(window, shift);
         let [usual, during] = [&old, &new].map(|requests| error_ratio(symptom, requests));
-        let (mut p95, mut errors) = (p95, (1.5 * usual).max(usual + MIN_ERRORS / 2.0));
+        let mut p95 = p95;
+        let mut errors = (1.5 * usual).max(usual + MIN_ERRORS / 2.0);
         if symptom.outcome().is_some() {
             errors = errors.min(usual.midpoint(during));
         } else if symptom == Symptom::Latency && new.p95() >= MIN_RISE * old.p95() {
@@ -102,7 +103,9 @@ impl Baseline {
         cause: Option<&Measure>,
         min_shift: f64,
     ) -> Self {
-        let (window, question, usual) = (context.window, context.question, context.rate_baseline());
+        let window = context.window;
+        let question = context.question;
+        let usual = context.rate_baseline();
         // The median ignores earlier spikes.
         let mut levels = levels(window, endpoint, &question.baseline);
         levels.retain(|level| *level > 0.0);
@@ -134,7 +137,8 @@ impl Baseline {
 
     /// Checks the period of a verification before `end`.
     pub(crate) fn verify(&self, window: &Window, end: Micros) -> Health {
-        let (period, service) = (end - VERIFICATION..end, &self.endpoint.service);
+        let period = end - VERIFICATION..end;
+        let service = &self.endpoint.service;
         let levels = levels(window, &self.endpoint, &period);
         let p95 = levels.iter().copied().fold(0.0, f64::max);
         let goodput = window.goodput(service, &period);

@@ -275,7 +275,8 @@ impl Window {
 
     /// Returns the duration of a request without the idle time of a consumer, and its outcome with the failures that it hides.
     fn as_served(&self, key: u128, request: &Span, is_own: bool) -> (Micros, Outcome) {
-        let (mut duration, mut outcome) = (request.duration, request.outcome);
+        let mut duration = request.duration;
+        let mut outcome = request.outcome;
         if is_own || request.kind != SpanKind::Request {
             return (duration, outcome);
         }

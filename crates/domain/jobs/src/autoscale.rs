@@ -182,7 +182,8 @@ impl Autoscaler {
             self.arrivals.add(load.arrived, over, smoothing);
         }
         self.service.add(load, over, smoothing * SERVICE_SMOOTHING);
-        let (per_s, service_s) = (self.arrivals.per_s, self.service.mean_s());
+        let per_s = self.arrivals.per_s;
+        let service_s = self.service.mean_s();
         self.need = need(per_s, service_s, load.backlog, self.rules.drain);
         let bound = self.workers_for(self.need * (1.0 + self.rules.headroom));
         let bound = self.highest_lower_bound(at, bound);

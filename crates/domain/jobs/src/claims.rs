@@ -39,7 +39,8 @@ impl Claims<'_> {
         holder: impl Fn() -> Holder,
         mut take: impl FnMut(Claimed),
     ) -> Result<bool, StoreError> {
-        let (job_store, queues) = (self.job_store, || self.queues.to_vec());
+        let job_store = self.job_store;
+        let queues = || self.queues.to_vec();
         let mut has_taken = false;
         for _ in 0..MAX_SUSPECTS {
             if max_jobs == 0 || !job_store.has_suspected(queues(), self.aging).await? {

@@ -147,7 +147,8 @@ impl Jobs {
         selection: &Selection,
         limit: u32,
     ) -> Result<Plan, StoreError> {
-        let (filter, limit) = (&selection.filter, limit.clamp(1, MAX_PAGE) as usize);
+        let filter = &selection.filter;
+        let limit = limit.clamp(1, MAX_PAGE) as usize;
         let dead = action.selects_dead(filter.state);
         let needs_failure = !dead && *action != Action::Cancel;
         let mut plan = Plan {
@@ -185,7 +186,8 @@ impl Jobs {
         jobs: &[Summary],
         per_second: u32,
     ) -> Result<Changed, JobsError> {
-        let (job_store, mut changed) = (self.job_store(), Changed::default());
+        let job_store = self.job_store();
+        let mut changed = Changed::default();
         let ids: Vec<JobId> = jobs.iter().map(|job| job.id).collect();
         match action {
             Action::Cancel => changed.jobs = job_store.cancel_all(ids.clone()).await?,

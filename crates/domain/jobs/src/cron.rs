@@ -44,7 +44,8 @@ impl Cron {
             .build();
         let cron = parser.parse(text);
         let cron = cron.map_err(|error| Invalid::Cron(error.to_string()))?;
-        let (text, zone) = (text.to_owned(), TimeZone::UTC);
+        let text = text.to_owned();
+        let zone = TimeZone::UTC;
         Self { text, cron, zone }.if_it_matches()
     }
 

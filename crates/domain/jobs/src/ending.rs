@@ -117,7 +117,8 @@ impl Decision<'_> {
     }
 
     fn failed(&self, reason: Reason, message: String) -> Outcome {
-        let (backoff, failures) = (&self.policy.backoff, self.failures);
+        let backoff = &self.policy.backoff;
+        let failures = self.failures;
         self.retry(reason, message, backoff.pause(failures, self.random))
     }
 

@@ -94,7 +94,8 @@ impl Jobs {
 
 /// Creates a job with the settings of its kind.
 pub(crate) fn new_job<J: Job>(id: JobId, args: &J::Args) -> Result<NewJob, Invalid> {
-    let (kind, queue) = (Kind::new(J::KIND)?, QueueName::new(J::queue())?);
+    let kind = Kind::new(J::KIND)?;
+    let queue = QueueName::new(J::queue())?;
     let unique = J::unique(args).map(|(key, scope)| Unique {
         key: Unique::key(&queue, &kind, &key),
         scope,

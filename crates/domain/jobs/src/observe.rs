@@ -179,7 +179,8 @@ static LABELS: LazyLock<Arc<QueueLabels>> = LazyLock::new(Arc::default);
 impl QueueLabels {
     fn label(&self, queue: &QueueName) -> String {
         let known = self.0.read().unwrap_or_else(PoisonError::into_inner);
-        let (mut is_known, is_full) = (known.contains(queue), known.len() >= MAX_LABELS);
+        let mut is_known = known.contains(queue);
+        let is_full = known.len() >= MAX_LABELS;
         drop(known);
         if !is_known && !is_full {
             let mut known = self.0.write().unwrap_or_else(PoisonError::into_inner);
@@ -305,7 +306,8 @@ mod tests {
 
     #[test]
     fn the_gauges_of_an_empty_queue_return_to_zero() {
-        let (recorder, mut gauges) = (PrometheusBuilder::new().build_recorder(), gauges());
+        let recorder = PrometheusBuilder::new().build_recorder();
+        let mut gauges = gauges();
         let first = [
             r#"stanchion_jobs_backlog{queue="a",priority="4"} 3"#,
             r#"stanchion_jobs_oldest_age_seconds{queue="b",priority="4"} 7"#,

@@ -272,7 +272,8 @@ impl RemoteWorkers {
 
     /// Returns parked jobs to the queue that the worker may know.
     async fn unpark(&self, request: &ClaimRequest) -> Result<(), JobsError> {
-        let (job_store, queue) = (&self.0.job_store, &request.queue);
+        let job_store = &self.0.job_store;
+        let queue = &request.queue;
         if !request.kinds.is_empty() {
             job_store
                 .unpark(vec![queue.clone()], request.kinds.clone(), MAX_UNPARKED)
@@ -297,7 +298,8 @@ impl RemoteWorkers {
         &self,
         request: &ClaimRequest,
     ) -> Result<(Vec<Claimed>, Duration), JobsError> {
-        let (config, state) = (&self.0.config, self.state(&request.queue));
+        let config = &self.0.config;
+        let state = self.state(&request.queue);
         let claims = Claims {
             job_store: &*self.0.job_store,
             clock: &self.0.clock,
@@ -306,7 +308,8 @@ impl RemoteWorkers {
             aging: config.aging,
             rules: config.rules,
         };
-        let (max_jobs, mut claimed) = (request.max_jobs.min(MAX_CLAIM), Vec::new());
+        let max_jobs = request.max_jobs.min(MAX_CLAIM);
+        let mut claimed = Vec::new();
         let holder = || self.holder(request);
         let has_suspects = claims
             .claim_suspects(max_jobs, holder, |job| claimed.push(job))

@@ -74,7 +74,8 @@ impl Schedule {
         let Some(tick) = self.cron.due(self.row.fired, now) else {
             return Ok(());
         };
-        let (name, job) = (self.name(), self.job.with_id(jobs.next_id()));
+        let name = self.name();
+        let job = self.job.with_id(jobs.next_id());
         if jobs.job_store().fire(name, tick, job).await?.is_some() {
             observe::fired();
             tracing::debug!(schedule = name, %tick, "enqueued a scheduled job");

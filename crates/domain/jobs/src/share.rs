@@ -90,7 +90,8 @@ impl Shares {
     /// have jobs were empty.
     pub fn record(&mut self, request: &Request, jobs: &[Claimed], now: Duration) -> u32 {
         let of = |quota: &Quota| {
-            let (queue, priority) = (quota.queue.clone(), quota.priority);
+            let queue = quota.queue.clone();
+            let priority = quota.priority;
             let is_its = move |job: &&Claimed| job.priority == priority && job.queue == queue;
             jobs.iter().filter(is_its)
         };

@@ -170,7 +170,9 @@ mod tests {
         let table = sorted(table.collect());
         assert_eq!(sorted(drawn(README)), table);
         let rows = TRANSITIONS.iter().map(|(from, event, to)| {
-            let (from, event, to) = (from.as_str(), event.as_str(), to.as_str());
+            let from = from.as_str();
+            let event = event.as_str();
+            let to = to.as_str();
             format!("| `{from}` | {event} | `{to}` |\n")
         });
         let rows = rows.collect::<Vec<_>>().concat();

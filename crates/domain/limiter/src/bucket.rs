@@ -227,7 +227,8 @@ impl Bucket {
             return self;
         }
         self.fill(from, now_us);
-        let (old, new) = (from.units_per_token.into(), u128::from(to.units_per_token));
+        let old = from.units_per_token.into();
+        let new = u128::from(to.units_per_token);
         let at_most = |units, most| u64::try_from(units).map_or(most, |units: u64| units.min(most));
         Self {
             debt: at_most((u128::from(self.debt) * new).div_ceil(old), to.deepest()),

@@ -158,7 +158,8 @@ impl Limiter {
             .iter()
             .chain(&checked)
             .all(|decision| decision.allowed);
-        let (mut charged, mut checked) = (charged.into_iter(), checked.into_iter());
+        let mut charged = charged.into_iter();
+        let mut checked = checked.into_iter();
         let decide = |check: &Check<'_>| {
             let decision = if check.is_postpaid() {
                 charged.next()

@@ -108,7 +108,8 @@ impl Operation {
         drift: f64,
     ) -> Result<Self, LimiterError> {
         request.check()?;
-        let (cost, burst) = (request.tokens, bucket.shape.burst());
+        let cost = request.tokens;
+        let burst = bucket.shape.burst();
         if cost > burst {
             return Err(LimiterError::CostAboveBurst { cost, burst });
         }

@@ -57,7 +57,8 @@ impl LimitHistory {
     /// Adds a version; `None` if the latest version is newer or has the same shape.
     #[must_use]
     pub fn changed(&self, at: Timestamp, shape: Shape) -> Option<Self> {
-        let (at_us, &(since_us, old)) = (unix_us(at), self.versions.last()?);
+        let at_us = unix_us(at);
+        let &(since_us, old) = self.versions.last()?;
         if old == shape || at_us < since_us {
             return None;
         }
@@ -112,7 +113,8 @@ impl fmt::Display for LimitHistory {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.created_us, self.refilled_us)?;
         self.versions.iter().try_for_each(|(since_us, shape)| {
-            let (per_token, per_micro) = (shape.units_per_token(), shape.units_per_micro());
+            let per_token = shape.units_per_token();
+            let per_micro = shape.units_per_micro();
             write!(f, " {since_us} {per_token} {per_micro} {}", shape.burst())
         })
     }

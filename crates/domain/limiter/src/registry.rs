@@ -252,7 +252,8 @@ impl Registry {
     /// Those of the database. The limiter keeps its limits then.
     pub async fn reload(&self) -> Result<(), StoreError> {
         let _one_at_a_time = self.0.reloading.lock().await;
-        let (mut limits, mut placements) = (Vec::new(), Vec::new());
+        let mut limits = Vec::new();
+        let mut placements = Vec::new();
         let stored = self.list().await?.into_iter();
         for stored in stored.filter(|stored| !self.is_fixed(stored.limit.name())) {
             let mut limit = stored.limit;

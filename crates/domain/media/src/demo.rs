@@ -128,7 +128,8 @@ impl Coverage {
 
     /// Returns the share of a pixel of the image, from 0 to 1.
     fn at(&self, x: i32, y: i32) -> f32 {
-        let (column, row) = ((x - self.bounds.left) as u32, (y - self.bounds.top) as u32);
+        let column = (x - self.bounds.left) as u32;
+        let row = (y - self.bounds.top) as u32;
         match column < self.bounds.width && row < self.bounds.height {
             true => f32::from(self.shares[(row * self.bounds.width + column) as usize]) / 255.0,
             false => 0.0,

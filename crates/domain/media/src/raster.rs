@@ -35,7 +35,8 @@ impl Raster {
     }
 
     fn turned<const N: usize>(self, orientation: Orientation) -> Self {
-        let (columns, rows) = (self.size.width as usize, self.size.height as usize);
+        let columns = self.size.width as usize;
+        let rows = self.size.height as usize;
         let (source, _) = self.pixels.as_chunks::<N>();
         let index = |at, length, is_reversed| if is_reversed { length - 1 - at } else { at };
         let column = |x: usize| index(x, columns, orientation.reads_leftwards());
@@ -71,7 +72,9 @@ impl Raster {
         let (flat, _) = pixels.as_chunks_mut::<3>();
         for (flat, &[red, green, blue, alpha]) in flat.iter_mut().zip(source) {
             let over = |front: u8, back: u8| {
-                let (front, back, alpha) = (u32::from(front), u32::from(back), u32::from(alpha));
+                let front = u32::from(front);
+                let back = u32::from(back);
+                let alpha = u32::from(alpha);
                 u8::try_from((front * alpha + back * (255 - alpha) + 127) / 255).unwrap_or(u8::MAX)
             };
             *flat = [

@@ -53,7 +53,8 @@ pub(crate) fn scaled(size: Size, divisor: u32) -> Size {
 
 /// Returns the height that keeps the proportions at this width, at least 1.
 pub(crate) fn proportional(size: Size, width: u32) -> u32 {
-    let (width, full) = (u64::from(width), u64::from(size.width.max(1)));
+    let width = u64::from(width);
+    let full = u64::from(size.width.max(1));
     let height = (u64::from(size.height) * width + full / 2) / full;
     u32::try_from(height).unwrap_or(u32::MAX).max(1)
 }

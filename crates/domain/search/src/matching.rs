@@ -41,7 +41,9 @@ impl Word {
         (mode, is_last): (Mode, bool),
         visible: &Docs,
     ) -> Result<Self, SearchError> {
-        let (name, body, is_shopper) = (FIELDS.name, FIELDS.body, mode == Mode::Storefront);
+        let name = FIELDS.name;
+        let body = FIELDS.body;
+        let is_shopper = mode == Mode::Storefront;
         let prefix = wanted
             .prefix
             .as_ref()
@@ -66,7 +68,8 @@ impl Word {
             tiers[4].union_with(&in_name);
         }
         for phrase in &wanted.phrases {
-            let (mut in_name, mut in_text) = (visible.clone(), visible.clone());
+            let mut in_name = visible.clone();
+            let mut in_text = visible.clone();
             for terms in phrase {
                 let found = index.with_any(name, terms)?;
                 in_text.intersect_with(&(&found | &index.with_any(body, terms)?));
@@ -145,7 +148,8 @@ impl Matches {
         } = index.analyzer.parse(&query.text, &plan.corrected);
         let tagged = |tag: Tag| index.with_any(FIELDS.tags, &[tag.text(&whole)]);
         let code = &tagged(Tag::Code)? & visible;
-        let (count, words) = (words.len(), words.into_iter().zip(1..));
+        let count = words.len();
+        let words = words.into_iter().zip(1..);
         let words = words.map(|(wanted, number)| {
             Word::find(index, wanted, (query.mode, number == count), visible)
         });
@@ -199,9 +203,12 @@ impl Matches {
             return 0;
         };
         // Each round removes all documents with the same words, and few combinations occur.
-        let (mut rest, mut choices, rarities) = (best.clone(), Vec::new(), self.rarities(index));
+        let mut rest = best.clone();
+        let mut choices = Vec::new();
+        let rarities = self.rarities(index);
         while let Some(doc) = rest.minimum() {
-            let (mut same, mut dropped) = (rest.clone(), 0);
+            let mut same = rest.clone();
+            let mut dropped = 0;
             for (at, word) in self.words.iter().enumerate() {
                 match word.docs().contains(doc) {
                     true => same.intersect_with(word.docs()),
@@ -253,9 +260,11 @@ impl Matches {
     ) -> Option<(Vec<Docs>, impl Fn(Doc<'_>) -> i64)> {
         let kept =
             Some(self.words(false).count()).filter(|_| self.is_tolerant && self.words.len() > 1)?;
-        let (mut sets, rarities) = (self.at_least(index, visible), self.rarities(index));
+        let mut sets = self.at_least(index, visible);
+        let rarities = self.rarities(index);
         // Most products have only one of the words, and the rarest word is often enough.
-        let (with_one, mut docs) = (sets[1].clone(), sets[2].clone());
+        let with_one = sets[1].clone();
+        let mut docs = sets[2].clone();
         sets = sets.into_iter().take(kept + 1).skip(2).rev().collect();
         let mut by_rarity = Vec::from_iter(self.words.iter().zip(&rarities));
         by_rarity.sort_by_key(|(word, rarity)| (word.wanted.is_stop_word, Reverse(**rarity)));

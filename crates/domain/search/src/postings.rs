@@ -60,7 +60,8 @@ impl Postings {
     ) -> Result<(), SearchError> {
         self.add_cached((field, prefix.to_owned(), true), bits, |bits| {
             let index = self.reader.inverted_index(field)?;
-            let (mut terms, mut cost) = (index.terms().range().ge(prefix).into_stream()?, 0);
+            let mut terms = index.terms().range().ge(prefix).into_stream()?;
+            let mut cost = 0;
             while terms.advance() && terms.key().starts_with(prefix.as_bytes()) {
                 cost += unpack(&index, terms.value(), bits)?;
             }
@@ -70,7 +71,8 @@ impl Postings {
 
     /// Lists the terms that start with `prefix`, without it.
     pub(crate) fn terms(&self, field: Field, prefix: &str) -> Result<Vec<String>, SearchError> {
-        let (index, mut found) = (self.reader.inverted_index(field)?, Vec::new());
+        let index = self.reader.inverted_index(field)?;
+        let mut found = Vec::new();
         let mut terms = index.terms().range().ge(prefix).into_stream()?;
         while terms.advance()
             && let Some(rest) = terms.key().strip_prefix(prefix.as_bytes())

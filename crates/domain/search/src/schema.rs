@@ -160,7 +160,8 @@ pub(crate) fn documents(
 }
 
 fn document(analyzer: &Analyzer, slug: Option<&str>, variant: &Variant) -> TantivyDocument {
-    let (fields, id) = (&*FIELDS, id_text(variant.id));
+    let fields = &*FIELDS;
+    let id = id_text(variant.id);
     let mut document = TantivyDocument::new();
     let mut tag = |tag: Tag, value: &str| document.add_text(fields.tags, tag.text(value));
     let codes = || variant.barcode.iter().chain([&variant.sku]);

@@ -95,10 +95,8 @@ impl Snapshot {
         selection: &Selection,
         page: &[(Key<&str>, Doc<'_>)],
     ) -> Result<Vec<Hit>, SearchError> {
-        let (limit, is_first) = (
-            query.limit - page.len(),
-            query.after.is_none() && query.offset == 0,
-        );
+        let limit = query.limit - page.len();
+        let is_first = query.after.is_none() && query.offset == 0;
         let partial = (is_first && limit > 0).then(|| matches.partial(self, &selection.visible));
         let Some((sets, rank)) = partial.flatten() else {
             return Ok(Vec::new());
@@ -215,7 +213,8 @@ impl Snapshot {
     /// the blocks of documents that cannot widen the range.
     fn prices(&self, docs: &Docs) -> Option<PriceRange> {
         let first = self.docs(docs).next()?.row;
-        let (mut min, mut max) = (first.price, first.price);
+        let mut min = first.price;
+        let mut max = first.price;
         for segment in self.segments.iter() {
             for (block, rows) in segment.blocks(docs) {
                 let known = segment.columns.block_prices[block];
@@ -253,7 +252,8 @@ impl Snapshot {
             .as_ref()
             .map(|cursor| cursor.last.with_name(cursor.last.name.as_str()));
         let wanted = query.offset + query.limit + 1;
-        let (mut page, mut worst) = (Vec::new(), None);
+        let mut page = Vec::new();
+        let mut worst = None;
         let mut docs = self
             .docs(docs)
             .map(|doc| (self.key(query, doc, &relevance), doc))

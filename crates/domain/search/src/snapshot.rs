@@ -145,7 +145,8 @@ impl Snapshot {
 
     /// Moves to another commit, and unpacks the columns of its new segments.
     pub(crate) fn load(&mut self, searcher: Searcher) -> Result<(), SearchError> {
-        let (mut segments, mut base) = (Vec::new(), 0);
+        let mut segments = Vec::new();
+        let mut base = 0;
         for reader in searcher.segment_readers() {
             let mut known = self.segments.iter();
             let (columns, postings) =
@@ -156,7 +157,8 @@ impl Snapshot {
                         Arc::new(Postings::new(reader.clone())),
                     ),
                 };
-            let (reader, end) = (reader.clone(), base + columns.rows.len());
+            let reader = reader.clone();
+            let end = base + columns.rows.len();
             segments.push(Segment {
                 base,
                 columns,
@@ -286,7 +288,8 @@ impl Snapshot {
     /// The bits of a group of four variants are like a binary number. Adding `0111` to its lower three bits carries into the fourth if any
     /// of them is set. So one long addition moves a bit to the last variant of each group that has a match, and these bits are counted.
     pub(crate) fn groups(&self, docs: &Docs) -> usize {
-        let (mut count, mut carry) = (0, false);
+        let mut count = 0;
+        let mut carry = false;
         let ends = self
             .segments
             .iter()
@@ -376,7 +379,8 @@ impl Columns {
         let numbers = NUMBERS.iter().map(|name| fields.u64(name));
         let numbers = numbers.collect::<Result<Vec<_>, _>>()?;
         let strings = |name| fields.str(name);
-        let (name_keys, values) = (strings(NAME_KEY)?, strings(VALUES)?);
+        let name_keys = strings(NAME_KEY)?;
+        let values = strings(VALUES)?;
         let mut columns = Self {
             rows: Vec::with_capacity(reader.max_doc() as usize),
             name_keys: dictionary(name_keys.as_ref())?,
@@ -391,7 +395,8 @@ impl Columns {
         };
         let mut implied = columns.add_unions();
         implied.extend(columns.add_ancestors(parents));
-        let (mut first, mut last_group) = (0, None);
+        let mut first = 0;
+        let mut last_group = None;
         for doc in 0..reader.max_doc() {
             let [
                 id_high,

@@ -194,7 +194,8 @@ impl Collector {
 
     /// Adds the joined form of two neighbors. All pairs of the body would double the size of the index.
     fn add_pair(&mut self, pair: &[Word]) {
-        let (word, next) = (&pair[0], &pair[1]);
+        let word = &pair[0];
+        let next = &pair[1];
         if are_characters(pair) {
             self.add(&join(pair));
         } else if word.can_join(next) && next.gap < Gap::Space {

@@ -67,10 +67,8 @@ impl Writer {
             return Ok(None);
         };
         // tantivy validates only the files that it has listed as its own.
-        let (files, listed) = (
-            metas.list_segment_files(),
-            index.directory().list_managed_files(),
-        );
+        let files = metas.list_segment_files();
+        let listed = index.directory().list_managed_files();
         let is_unlisted = |file: &PathBuf| {
             !listed.contains(file) && index.directory().exists(file).unwrap_or(true)
         };

@@ -84,7 +84,8 @@ impl<T> BatchQueue<T> {
             self.busy = false;
             return None;
         }
-        let (mut batch, mut late) = (Vec::new(), Vec::new());
+        let mut batch = Vec::new();
+        let mut late = Vec::new();
         let mut room = self.bounds.batch_lines;
         while let Some(first) = self.waiting.pop_front() {
             if first.until <= now {

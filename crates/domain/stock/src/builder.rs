@@ -50,7 +50,8 @@ impl StockBuilder {
     /// [`StoreError::SchemaTooOld`] if migrations are missing and may not be applied; other errors of the database.
     pub async fn open(self, store: &Store) -> Result<Stock, StoreError> {
         store.prepare(MIGRATIONS, self.migrate).await?;
-        let (clock, entropy) = (store.clock().clone(), Entropy::system());
+        let clock = store.clock().clone();
+        let entropy = Entropy::system();
         let ids = Ids::new(clock.clone(), entropy.clone());
         Ok(Stock::new(store, ids, clock, entropy, self.config))
     }

@@ -185,7 +185,8 @@ impl Subject {
     /// Creates locations, or reorders them. They follow the default one.
     async fn open(&self, codes: &[&str]) {
         for (code, priority) in codes.iter().zip(1..) {
-            let (code, name) = ((*code).to_owned(), code.to_uppercase());
+            let name = code.to_uppercase();
+            let code = (*code).to_owned();
             let location = Location {
                 code,
                 name,
@@ -301,7 +302,8 @@ impl Subject {
 
 /// The stock on any backend, with the system's clock and entropy.
 pub fn over(backend: Arc<dyn StockStore>, config: StockConfig) -> Stock {
-    let (clock, entropy) = (Clock::system(), Entropy::system());
+    let clock = Clock::system();
+    let entropy = Entropy::system();
     let ids = Ids::new(clock.clone(), entropy.clone());
     Stock::over(backend, ids, clock, entropy, config)
 }

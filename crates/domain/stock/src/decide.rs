@@ -306,7 +306,8 @@ impl Decider {
 
     /// Adds a movement and changes the row. The caller has checked the bounds.
     fn change(&mut self, sku: &str, entry: Entry<'_>) -> &mut StockRow {
-        let (location, (on_hand_delta, reserved_delta)) = (entry.location, entry.deltas);
+        let location = entry.location;
+        let (on_hand_delta, reserved_delta) = entry.deltas;
         let slot = self.rows.entry(sku.to_owned()).or_default();
         let row = slot
             .now
@@ -355,7 +356,8 @@ impl Decider {
     }
 
     fn into_plan(self, keep: Duration) -> Plan {
-        let (now, keep_until) = (self.now, self.now.saturating_add(keep));
+        let now = self.now;
+        let keep_until = self.now.saturating_add(keep);
         let mut plan = self.plan;
         plan.is_detailed |= plan.made.iter().any(|made| !made.locations.is_empty());
         for entry in self.rows.into_values() {

@@ -203,7 +203,8 @@ pub(crate) fn check_key(key: Option<&IdempotencyKey>) -> Result<(), Invalid> {
 }
 
 pub(crate) fn check_ttl(ttl: Option<Duration>, config: &StockConfig) -> Result<(), Invalid> {
-    let (shortest, longest) = (config.shortest_ttl, config.longest_ttl);
+    let shortest = config.shortest_ttl;
+    let longest = config.longest_ttl;
     let is_right = ttl.is_none_or(|ttl| (shortest..=longest).contains(&ttl));
     is_right
         .then_some(())

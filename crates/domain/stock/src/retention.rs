@@ -116,7 +116,8 @@ impl Retention {
     }
 
     async fn fold_all(&self, cutoff: Timestamp) -> Result<usize, StoreError> {
-        let (mut after, mut total) = (String::new(), 0);
+        let mut after = String::new();
+        let mut total = 0;
         loop {
             let page = Query::new("stock_first_movements", FIRST_MOVEMENTS)
                 .bind(after)
@@ -187,7 +188,8 @@ impl Retention {
         let named = self.named_by_keys().await?;
         let unchecked = named.last().filter(|_| named.len() == MAX_NAMED);
         let is_named = |id: &Uuid| named.contains(id) || unchecked.is_some_and(|last| id > last);
-        let (mut after, mut total) = (Uuid::nil(), 0);
+        let mut after = Uuid::nil();
+        let mut total = 0;
         loop {
             let page = Query::new("stock_oldest_reservations", RESERVATIONS)
                 .bind(after)
@@ -222,7 +224,8 @@ impl Retention {
 
     /// Finds the oldest [`MAX_NAMED`] reservations that a stored outcome names.
     async fn named_by_keys(&self) -> Result<BTreeSet<Uuid>, StoreError> {
-        let (mut named, mut after) = (BTreeSet::new(), <[String; 3]>::default());
+        let mut named = BTreeSet::new();
+        let mut after = <[String; 3]>::default();
         loop {
             let page = after
                 .into_iter()

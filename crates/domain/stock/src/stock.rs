@@ -160,7 +160,8 @@ impl Stock {
         locations: Vec<String>,
         held: Option<Reservation>,
     ) -> Result<Vec<Short>, StockError> {
-        let (ttl, longest) = (self.config().default_ttl, self.config().longest_ttl);
+        let ttl = self.config().default_ttl;
+        let longest = self.config().longest_ttl;
         let action = match held {
             Some(seen) => Action::Amend {
                 seen,

@@ -100,7 +100,8 @@ impl DefaultThreshold {
                 && row.components.is_empty()
                 && row.low_stock != default.low_stock
         };
-        let (mut after, mut is_complete) = (String::new(), true);
+        let mut after = String::new();
+        let mut is_complete = true;
         loop {
             let rows = self.stock.rows_after(&after, CHUNK).await?;
             let Some(last) = rows.last() else { break };

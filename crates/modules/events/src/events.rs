@@ -300,9 +300,11 @@ impl Events {
     pub(crate) async fn run(self, mut has_worker: bool, stop: CancellationToken) {
         let mut tasks = JoinSet::new();
         for index in 0..self.plan.sources.len() {
-            let (events, stop) = (self.clone(), stop.clone());
+            let events = self.clone();
+            let stop = stop.clone();
             tasks.spawn(async move {
-                let (source, services) = (&events.plan.sources[index], &events.services);
+                let source = &events.plan.sources[index];
+                let services = &events.services;
                 let observe = every(Duration::from_secs(1), || async {
                     source.observe(services);
                 });

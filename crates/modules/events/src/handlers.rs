@@ -171,7 +171,8 @@ impl Events {
     /// Returns the handlers for the queue `stanchion.events`. Run them in a worker of their own, so that a hanging webhook takes no
     /// capacity from images.
     pub(crate) fn handlers(&self) -> Result<Handlers, Invalid> {
-        let (deliver, decode) = (self.clone(), self.clone());
+        let deliver = self.clone();
+        let decode = self.clone();
         Handlers::new()
             .with::<DeliverEvent>(move |args, _: Context| deliver.clone().deliver(args))?
             .with::<InvalidMessage>(move |args, context| decode.clone().decode_again(args, context))

@@ -21,7 +21,8 @@ impl Module for Events {
 
     /// Starts the sources and subscriptions, with a worker for their own jobs.
     async fn start(&self) -> anyhow::Result<()> {
-        let (host, is_used) = (self.host(), !self.is_empty());
+        let host = self.host();
+        let is_used = !self.is_empty();
         if is_used {
             for switch in self.switches().chain(ALL_SWITCHES) {
                 if !host.guard.mitigations.switch(&switch).is_enabled {

@@ -116,7 +116,8 @@ impl Registry {
         let mut records = Record::all(&self.services.host.store).await?;
         for name in self.configured.keys() {
             if !records.iter().any(|record| record.name == *name) {
-                let (name, record) = (name.clone(), Record::default());
+                let name = name.clone();
+                let record = Record::default();
                 records.push(Record { name, ..record });
             }
         }
@@ -194,7 +195,8 @@ impl Registry {
 
     /// Runs each subscription in a task of its own, and returns when they have ended after `stop`. Calls `on_start` for each.
     pub(crate) async fn run(&self, stop: &CancellationToken, mut on_start: impl FnMut()) {
-        let (mut tasks, mut started) = (JoinSet::new(), Vec::<Arc<Subscription>>::new());
+        let mut tasks = JoinSet::new();
+        let mut started = Vec::<Arc<Subscription>>::new();
         let follow = async {
             loop {
                 started.retain(|subscription| !subscription.retired.is_cancelled());

@@ -17,7 +17,8 @@ pub fn pause_restored(backup: &Connection, id: Uuid, at: Timestamp) -> Result<()
             author: None,
             reason: Some("the database was restored from a backup".to_owned()),
         };
-        let (server, action) = (String::new(), Action::Set(switch, false));
+        let server = String::new();
+        let action = Action::Set(switch, false);
         stanchion_guard::append_offline(
             backup,
             Entry {

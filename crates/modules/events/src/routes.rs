@@ -17,7 +17,8 @@ use utoipa_axum::routes;
 use crate::{Events, SourceStatus};
 
 pub(crate) fn all() -> Vec<Route<Arc<Events>>> {
-    let (admin, either) = (Key(SubscriptionsAdmin), Either(Ops, SubscriptionsAdmin));
+    let admin = Key(SubscriptionsAdmin);
+    let either = Either(Ops, SubscriptionsAdmin);
     vec![
         Route::new(routes!(list_sources), Operator, Control),
         Route::new(routes!(subscriptions::list_subscriptions), either, Lists),

@@ -22,7 +22,8 @@ pub(crate) fn message(r#type: &str, key: &str, data: &Value) -> Value {
 
 /// Formats untrusted text as code, in which it can be neither a mention nor a link.
 fn literal(text: &str) -> String {
-    let (mut code, mut previous) = (String::from('`'), ' ');
+    let mut code = String::from('`');
+    let mut previous = ' ';
     for c in text.chars() {
         // Slack finds addresses also in code. A zero-width space breaks them, and leaves decimal numbers intact.
         if previous == '@' || (matches!(previous, '.' | ':') && (c == '/' || c.is_alphabetic())) {

@@ -112,7 +112,9 @@ impl Source {
             return Ok(());
         };
         let mut receiver = receiver?;
-        let (mut room, mut has_received, mut count_at) = (0, false, Duration::ZERO);
+        let mut room = 0;
+        let mut has_received = false;
+        let mut count_at = Duration::ZERO;
         // A paused source returns its prefetched messages, and connects again only to count.
         while !(stop.is_cancelled() || has_received && self.is_paused(services)) {
             if self.settings.clock.monotonic() >= count_at {
@@ -176,7 +178,8 @@ impl Source {
         let count_to = self.max_backlog.max(self.max_delayed);
         let room = match services.jobs.job_store().depth(count_to).await {
             Ok(depths) => {
-                let (mut due, mut delayed) = (0, 0);
+                let mut due = 0;
+                let mut delayed = 0;
                 for depth in depths {
                     if depth.queue == self.decoder.queue && depth.priority == self.decoder.priority
                     {
@@ -235,7 +238,8 @@ impl Source {
         jobs: Vec<NewJob>,
         stop: &CancellationToken,
     ) -> bool {
-        let (mut rest, mut transactions) = (jobs.as_slice(), Vec::new());
+        let mut rest = jobs.as_slice();
+        let mut transactions = Vec::new();
         while !rest.is_empty() {
             let mut bytes = 0;
             let fits = |job: &&NewJob| {
@@ -320,7 +324,8 @@ impl Source {
     }
 
     pub(crate) fn status(&self, services: &Services) -> SourceStatus {
-        let (state, now) = (self.state(), self.settings.clock.now());
+        let state = self.state();
+        let now = self.settings.clock.now();
         SourceStatus {
             name: self.name.to_string(),
             url: self.endpoint.to_string(),

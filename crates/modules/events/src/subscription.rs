@@ -195,13 +195,15 @@ impl Subscription {
 
     /// Saves the state and renews the lease. Returns when the lease is lost, or just before it may expire.
     async fn keep_lease(&self, fence: i64, state: &watch::Sender<State>, mut renewed_at: Duration) {
-        let (clock, mut changes) = (self.clock(), state.subscribe());
+        let clock = self.clock();
+        let mut changes = state.subscribe();
         loop {
             let renew = async {
                 sleep(SAVE_INTERVAL).await;
                 let _changed_or_due =
                     timeout(RENEW_INTERVAL - SAVE_INTERVAL, changes.changed()).await;
-                let (asked_at, state) = (clock.monotonic(), changes.borrow_and_update().clone());
+                let asked_at = clock.monotonic();
+                let state = changes.borrow_and_update().clone();
                 (self.row.save(fence, &state, LEASE).await, asked_at)
             };
             let left = (renewed_at + LEASE - SAVE_INTERVAL).saturating_sub(clock.monotonic());
@@ -222,7 +224,8 @@ impl Subscription {
 
     /// Moves the cursor back to a point in time, and never forward.
     pub(crate) async fn replay(&self, since: Timestamp) -> Result<(), Problem> {
-        let (store, now) = (&self.row.store, self.clock().now());
+        let store = &self.row.store;
+        let now = self.clock().now();
         let earliest = now.saturating_sub(store.config().feed_retention);
         if !(earliest..=now).contains(&since) {
             let why =
@@ -259,7 +262,8 @@ impl Subscription {
         }
         let busy = |_| conflict("another test event is in progress");
         let _permit = self.tests.try_acquire().map_err(busy)?;
-        let (host, encoder) = (&services.host, &self.spec.encoder);
+        let host = &services.host;
+        let encoder = &self.spec.encoder;
         let event = encoder.test(host.ids.next(), &self.row.name, host.clock.now());
         let timeout = Webhook::TIMEOUT.min(host.http.max_wait());
         let (attempt, _) = self.post(&event, timeout).await;
@@ -280,7 +284,9 @@ impl Subscription {
         let Some(mut state) = self.row.read().await? else {
             return Ok(None);
         };
-        let (spec, now, cursor) = (&self.spec, self.clock().now(), state.cursor);
+        let spec = &self.spec;
+        let now = self.clock().now();
+        let cursor = state.cursor;
         if let Some(message) = spec.defect.clone() {
             state.connection = ConnectionState::Failing;
             state.last_error = Some(LastError { time: now, message });

@@ -48,7 +48,8 @@ impl JobsApi {
             paused: paused_queues(host.guard.mitigations.clone(), own_kinds.clone()),
             ..settings.remote_config()
         };
-        let (clock, entropy) = (host.clock.clone(), host.entropy.clone());
+        let clock = host.clock.clone();
+        let entropy = host.entropy.clone();
         let jobs = Jobs::new(job_store.clone(), host.ids.clone());
         Self {
             schedules: Schedules::new(jobs.clone(), settings, own_kinds.clone()),

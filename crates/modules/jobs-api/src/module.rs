@@ -20,7 +20,8 @@ impl Module for JobsApi {
     }
 
     async fn start(&self) -> anyhow::Result<()> {
-        let (background, schedules) = (&self.host.background, self.schedules.clone());
+        let background = &self.host.background;
+        let schedules = self.schedules.clone();
         background.run("schedules", schedules, Schedules::run);
         Ok(())
     }

@@ -74,9 +74,11 @@ impl JobsApi {
         if duty == Duty::Calls {
             (config.grace, config.cancel_grace) = (Duration::from_secs(1), Duration::ZERO);
         }
-        let (job_store, host) = (self.jobs.job_store().clone(), self.host.clone());
+        let job_store = self.jobs.job_store().clone();
+        let host = self.host.clone();
         let runner = move || {
-            let (clock, entropy) = (host.clock.clone(), host.entropy.clone());
+            let clock = host.clock.clone();
+            let entropy = host.entropy.clone();
             Runner::new(
                 job_store.clone(),
                 work.handlers.clone(),

@@ -114,7 +114,8 @@ impl Averages {
     }
 
     fn concurrent_jobs(&mut self, target: Target) -> f64 {
-        let (at, load) = (self.loads.at, load(&self.loads, &target));
+        let at = self.loads.at;
+        let load = load(&self.loads, &target);
         if self.targets.len() >= MAX_TARGETS && !self.targets.contains_key(&target) {
             let oldest = self
                 .targets

@@ -49,7 +49,9 @@ pub(crate) async fn open(
     if let Err(error) = registration.renew().await {
         tracing::warn!(%error, "cannot register this server yet");
     }
-    let (mut database, mut leased, mut redis) = (None, None, None);
+    let mut database = None;
+    let mut leased = None;
+    let mut redis = None;
     let mut lease = |lender: Arc<dyn Lender>| -> Result<Arc<dyn Backend>, LimiterError> {
         if !section.leases {
             return Ok(lender);
@@ -60,7 +62,8 @@ pub(crate) async fn open(
             ..config.terms
         };
         let config = LeasedConfig { terms, ..config };
-        let (clock, ids) = (host.clock.clone(), host.ids.clone());
+        let clock = host.clock.clone();
+        let ids = host.ids.clone();
         let leases = leased.insert(Leased::new(lender, config, clock, ids)?);
         Ok(Arc::new(leases.clone()))
     };
@@ -69,7 +72,8 @@ pub(crate) async fn open(
         Arc::new(NearCache::new(backend, config, host.clock.clone()))
     };
     let with_fallback = |backend| -> Arc<dyn Backend> {
-        let (config, clock) = (memory_config(section), host.clock.clone());
+        let config = memory_config(section);
+        let clock = host.clock.clone();
         Arc::new(WithFallback::new(backend, config, servers.clone(), clock))
     };
     let shared = match section.backend {

@@ -84,7 +84,8 @@ pub(crate) fn placing(section: &LimiterSection, routes: StoredLimits) -> Placing
         .filter(|limit| limit.is_in_front())
         .count();
     let max = MAX_CHECKS.saturating_sub(configured);
-    let (backend, ipv6_prefix) = (section.backend, section.ipv6_prefix);
+    let backend = section.backend;
+    let ipv6_prefix = section.ipv6_prefix;
     let apply = move |mut placed: Vec<Placed>| {
         // The configuration may have grown since they were stored.
         for (limit, _) in placed.drain(max.min(placed.len())..) {

@@ -26,7 +26,9 @@ const CLOSE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Starts the background tasks of the investigation.
 pub(crate) fn start(ops: &Ops) -> anyhow::Result<()> {
-    let (host, incidents, section) = (&ops.host, &ops.incidents, &ops.config.incident);
+    let host = &ops.host;
+    let incidents = &ops.incidents;
+    let section = &ops.config.incident;
     let background = &host.background;
     let forwarder = section
         .forward_to

@@ -154,12 +154,11 @@ impl Incidents {
     /// # Panics
     /// If the investigation panics.
     pub async fn alert(&self, alert: Alert) -> (AlertOutcome, Option<Uuid>) {
-        let (inner, turn) = (
-            Arc::clone(&self.0),
-            Arc::clone(&self.0.alerts).lock_owned().await,
-        );
+        let inner = Arc::clone(&self.0);
+        let turn = Arc::clone(&self.0.alerts).lock_owned().await;
         let investigate = move || {
-            let (_turn, (window, investigator)) = (turn, &mut *lock(&inner.analysis));
+            let _turn = turn;
+            let (window, investigator) = &mut *lock(&inner.analysis);
             let now = inner.store.clock().now().as_micros();
             let result = investigator.alert(window, now, &alert);
             lock(&inner.published).update(investigator, now);
@@ -198,7 +197,8 @@ impl Incidents {
     /// # Errors
     /// Errors of the database.
     pub async fn close_abandoned(&self) -> Result<(), StoreError> {
-        let (store, mut abandoned) = (&self.0.store, Vec::new());
+        let store = &self.0.store;
+        let mut abandoned = Vec::new();
         let before = std::mem::take(&mut lock(&self.0.published).abandoned);
         let stored = in_time(backend::list(store, Uuid::max(), MAX_ABANDONED)).await?;
         for mut incident in stored.into_iter().filter_map(|(_, incident)| incident) {
@@ -277,7 +277,8 @@ impl Incidents {
 
     /// Returns the activity of a service in the last five minutes.
     pub async fn activity(&self, service: &str) -> Vec<Activity> {
-        let (inner, service) = (Arc::clone(&self.0), service.into());
+        let inner = Arc::clone(&self.0);
+        let service = service.into();
         let read = move || {
             let (window, _) = &*lock(&inner.analysis);
             window.activity(&service, inner.store.clock().now().as_micros())

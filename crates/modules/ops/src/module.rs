@@ -20,7 +20,8 @@ impl Module for Ops {
     }
 
     async fn start(&self) -> anyhow::Result<()> {
-        let (host, config) = (&self.host, &self.config);
+        let host = &self.host;
+        let config = &self.config;
         self.auth.follow_in(&host.background);
         host.background
             .run("prune", host.store.clone(), upkeep::prune);

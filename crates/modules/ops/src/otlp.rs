@@ -178,10 +178,8 @@ impl OtlpReceiver {
             .try_acquire()
             .map_err(|_| overloaded("too many concurrent requests"))?;
         let body = body::read(&head.headers, body, LIMITS).await?;
-        let (decoder, receiver) = (
-            Arc::clone(&self.decoder).acquire_owned().await,
-            Arc::clone(self),
-        );
+        let decoder = Arc::clone(&self.decoder).acquire_owned().await;
+        let receiver = Arc::clone(self);
         let add = move || {
             let _decoder = decoder;
             receiver.add(format, &body, is_gzip, scopes.allows(Scope::TelemetryPeer))
@@ -209,10 +207,8 @@ impl OtlpReceiver {
             }
             _ => return Err(invalid("the body must contain one gRPC message".to_owned())),
         };
-        let (now, mut paid_at) = (
-            self.clock.monotonic(),
-            self.paid_at.lock().unwrap_or_else(PoisonError::into_inner),
-        );
+        let now = self.clock.monotonic();
+        let mut paid_at = self.paid_at.lock().unwrap_or_else(PoisonError::into_inner);
         if *paid_at > now + Duration::from_secs(1) {
             return Err(overloaded(
                 "the senders exceed `telemetry.otlp_bytes_per_second`",

@@ -34,7 +34,8 @@ impl Saturation {
 
 /// Returns the totals in seconds.
 fn totals() -> [f64; GAUGES.len()] {
-    let (mut running, mut waiting) = (0.0, 0.0);
+    let mut running = 0.0;
+    let mut waiting = 0.0;
     for thread in fs::read_dir("/proc/self/task")
         .into_iter()
         .flatten()

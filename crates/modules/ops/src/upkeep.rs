@@ -50,7 +50,8 @@ async fn sample((store, metrics): (Store, PrometheusHandle)) {
         ticks.tick().await;
         metrics.run_upkeep();
         if let Backend::Postgres(postgres) = store.backend() {
-            let (open, idle) = (postgres.pool().size(), postgres.pool().num_idle());
+            let open = postgres.pool().size();
+            let idle = postgres.pool().num_idle();
             let idle = u32::try_from(idle).unwrap_or(u32::MAX);
             gauge!("stanchion_db_pool_connections", "state" => "idle").set(f64::from(idle));
             gauge!("stanchion_db_pool_connections", "state" => "used")

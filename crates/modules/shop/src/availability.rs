@@ -58,7 +58,8 @@ impl Supply {
             .iter()
             .flat_map(|row| &row.components)
             .map(|component| component.sku.clone());
-        let (skus, mut components) = (Vec::from_iter(BTreeSet::from_iter(skus)), HashMap::new());
+        let skus = Vec::from_iter(BTreeSet::from_iter(skus));
+        let mut components = HashMap::new();
         // A page of bundles can have thousands of components, and a product can be large.
         for skus in skus.chunks(200) {
             rows.extend(products.stock().rows(skus.to_vec()).await?);

@@ -206,7 +206,8 @@ impl CatalogCache {
             // The guard must be the first limit that a load meets, because only its queues are fair and shed load.
             max_loads: host.http.max_in_flight,
         };
-        let (clock, age) = (store.clock(), invalidator.age());
+        let clock = store.clock();
+        let age = invalidator.age();
         let products = cache("products", config.l1_bytes - list_bytes, Duration::ZERO);
         let [mut lists, groups] = ["lists", "groups"].map(|name| -> Lists {
             let config = cache(name, list_bytes / 2, Duration::from_millis(config.list_ms));

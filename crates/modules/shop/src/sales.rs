@@ -108,10 +108,8 @@ impl Sales {
         self.products.check_writable()?;
         // An attempt with the same key finds the outcome of a lost commit.
         let (sku, key) = change.sku_and_key();
-        let (sku, key) = (
-            sku.to_owned(),
-            key.get_or_insert_with(|| self.stock.new_key()).clone(),
-        );
+        let sku = sku.to_owned();
+        let key = key.get_or_insert_with(|| self.stock.new_key()).clone();
         let mut attempts = 1..ATTEMPTS;
         loop {
             match self.try_change(&sku, &key, change.clone()).await {
@@ -189,7 +187,8 @@ impl Sales {
         self.products.check_writable()?;
         let mut results = vec![None; counts.len()];
         let mut open: Vec<_> = counts.iter().zip(&mut results).collect();
-        let (mut attempts, mut until) = (1..ATTEMPTS, None);
+        let mut attempts = 1..ATTEMPTS;
+        let mut until = None;
         loop {
             match self.try_count(&mut open).await {
                 Err(error) if error.is_conflict() && attempts.next().is_some() => {
@@ -211,7 +210,8 @@ impl Sales {
         &self,
         open: &mut Vec<(&Count, &mut Option<Counted>)>,
     ) -> Result<(), ShopError> {
-        let (catalog, mut tx) = (self.products.catalog(), self.products.begin().await?);
+        let catalog = self.products.catalog();
+        let mut tx = self.products.begin().await?;
         let mut skus: Vec<&str> = open.iter().map(|(count, _)| &*count.sku).collect();
         let locked = HashSet::<String>::from_iter(catalog.lock_skus(&mut tx, &skus, false).await?);
         let is_ours = |count: &Count| locked.contains(&count.sku);
@@ -276,7 +276,8 @@ impl Sales {
             },
             None => None,
         };
-        let (mut servable, mut unserved) = (Vec::new(), Vec::new());
+        let mut servable = Vec::new();
+        let mut unserved = Vec::new();
         for (line, status) in lines.iter().zip(statuses) {
             let kept = held
                 .iter()
@@ -287,7 +288,8 @@ impl Sales {
             } else {
                 kept.map_or(0, |kept| kept.quantity)
             };
-            let (sku, requested) = (line.sku.clone(), line.quantity);
+            let sku = line.sku.clone();
+            let requested = line.quantity;
             servable.extend((available > 0).then(|| Line {
                 sku: sku.clone(),
                 quantity: available.min(requested),

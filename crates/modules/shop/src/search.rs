@@ -262,8 +262,9 @@ impl Search {
         if let Some((category, featured)) = known {
             (query.category, query.featured) = (Some(category.name.clone()), featured.clone());
         }
-        let (shared, cursors, fingerprint) =
-            (Arc::clone(index), &self.0.cursors, query.fingerprint());
+        let shared = Arc::clone(index);
+        let cursors = &self.0.cursors;
+        let fingerprint = query.fingerprint();
         let after = cursor.map(|text| {
             cursors
                 .read(&fingerprint, text)

@@ -20,10 +20,8 @@ pub fn export_sheet(
     has_private: bool,
     stock: Option<Stock>,
 ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + use<> {
-    let (probe, pages) = (
-        catalog.export_pages(statuses),
-        catalog.export_pages(statuses),
-    );
+    let probe = catalog.export_pages(statuses);
+    let pages = catalog.export_pages(statuses);
     let start = async move {
         std::pin::pin!(probe).try_next().await?;
         Ok(Bytes::from(BYTE_ORDER_MARK))

@@ -66,7 +66,8 @@ mod tests {
     fn statuses_expire_and_their_number_is_bounded() {
         let (clock, hand) = Clock::manual(Timestamp::default());
         let cache = StatusCache::new(clock);
-        let (active, draft) = (Some(Status::Active), Some(Status::Draft));
+        let active = Some(Status::Active);
+        let draft = Some(Status::Draft);
         cache.put(&["a", "b", "c"], &[active, draft, None]);
         assert_eq!(cache.get(&["a"]), Some(vec![active]));
         assert_eq!(cache.get(&["b", "a"]), None, "`b` may be active by now");

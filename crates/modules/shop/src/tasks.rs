@@ -23,7 +23,8 @@ const MAX_IMAGE_SWEEP_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Starts the tasks that only servers run. They also run while the switch `read-only` is enabled, so that reservations still expire.
 pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: &ShopSettings) {
-    let (host, stock) = (products.host(), products.stock());
+    let host = products.host();
+    let stock = products.stock();
     let background = &host.background;
     let catalog = (host.store.clone(), products.catalog().clone());
     background.run("unreadable-products", catalog.clone(), unreadable::watch);

@@ -67,7 +67,8 @@ pub(super) fn report_missing(
     on_event: &mut dyn FnMut(Event),
 ) -> Result<u64, StoreError> {
     let mut statement = database.prepare(schema.missing_objects)?;
-    let (mut rows, mut missing) = (statement.query([])?, 0);
+    let mut rows = statement.query([])?;
+    let mut missing = 0;
     while let Some(row) = rows.next()? {
         on_event(Event::Missing(row.get(0)?));
         missing += 1;

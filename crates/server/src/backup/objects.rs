@@ -24,7 +24,8 @@ pub(super) async fn back_up(
     backup: &Place,
     on_event: &mut dyn FnMut(Event),
 ) -> Result<Counts, ArchiveError> {
-    let (mut counts, mut last) = (Counts::default(), String::new());
+    let mut counts = Counts::default();
+    let mut last = String::new();
     loop {
         let keys = referenced(database, &last)?;
         let Some(end) = keys.last() else {
@@ -32,7 +33,8 @@ pub(super) async fn back_up(
         };
         last.clone_from(end);
         let copies = stream::iter(keys).map(|key| async move {
-            let (source, target) = (at(from, &key), at(backup, &archived(&key)));
+            let source = at(from, &key);
+            let target = at(backup, &archived(&key));
             let copy = || transfer(&source, Some(&target), None);
             let copied = skip_unreadable(from, copy).await;
             copied.map(|digest| (key, digest))
@@ -77,7 +79,8 @@ pub(super) async fn restore(
     to: Option<&Place>,
     on_event: &mut dyn FnMut(Event),
 ) -> Result<(), ArchiveError> {
-    let (mut counts, mut last) = (Counts::default(), String::new());
+    let mut counts = Counts::default();
+    let mut last = String::new();
     loop {
         let objects = list(database, &last)?;
         let Some((end, _)) = objects.last() else {
@@ -193,7 +196,8 @@ mod tests {
             let copy = async || {
                 copies.set(copies.get() + 1);
                 if copies.get() <= failures {
-                    let (object, error) = ("o-1".to_owned(), "503".to_owned());
+                    let object = "o-1".to_owned();
+                    let error = "503".to_owned();
                     let error = ObjectsError::Unavailable(error);
                     return Err(ArchiveError::Unreadable { object, error });
                 }

@@ -162,7 +162,8 @@ impl Archive {
         prepare: impl FnOnce(&Connection) -> Result<(), ArchiveError>,
         on_event: &mut dyn FnMut(Event),
     ) -> Result<Manifest, ArchiveError> {
-        let (mut manifest, mut directory) = (self.manifest().await?, directory);
+        let mut manifest = self.manifest().await?;
+        let mut directory = directory;
         if let Some(target) = target {
             target.mark(schema).await?;
             if let Database::Sqlite(path) = &target.database {
@@ -202,7 +203,8 @@ impl Archive {
         transfer(&source, Some(&copy), Some(&manifest.database))
             .await?
             .ok_or_else(damaged)?;
-        let (database, schema) = (file::create(path, schema, &manifest.schema)?, *schema);
+        let database = file::create(path, schema, &manifest.schema)?;
+        let schema = *schema;
         let load = move || -> Result<_, StoreError> {
             let unknown = copy_sqlite::restore(&database, &fetched, &schema)?;
             let _removed_with_its_directory = std::fs::remove_file(fetched);

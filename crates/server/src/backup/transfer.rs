@@ -41,14 +41,16 @@ pub(super) async fn transfer(
     if expected.is_some_and(|expected| expected.bytes != size) {
         return Err(ArchiveError::Damaged(from.1.to_string()));
     }
-    let (mut upload, mut whole) = (None, Vec::new());
+    let mut upload = None;
+    let mut whole = Vec::new();
     if let Some((store, at)) = to.filter(|_| size > PART_BYTES) {
         let part = usize::try_from(PART_BYTES.max(size / MAX_PARTS)).unwrap_or(usize::MAX);
         let parts = store.put_multipart(at).await?;
         upload = Some(WriteMultipart::new_with_chunk_size(parts, part));
     }
     let copy = async {
-        let (mut hasher, mut bytes) = (blake3::Hasher::new(), 0);
+        let mut hasher = blake3::Hasher::new();
+        let mut bytes = 0;
         let mut chunks = found.into_stream();
         while let Some(chunk) = chunks.next().await {
             let chunk = chunk.map_err(|error| unreadable(from, error))?;

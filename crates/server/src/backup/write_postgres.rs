@@ -95,7 +95,8 @@ async fn copy_table(
     tx.execute(AssertSqlSafe(delete)).await?;
     let (batches, mut queue) = mpsc::channel(1);
     let kinds: Vec<Kind> = pair.columns.iter().map(PairedColumn::transferred).collect();
-    let (read, write) = (read(pair), write(pair));
+    let read = read(pair);
+    let write = write(pair);
     let reading = blocking(move || read_batches(database, &read, &kinds, &batches));
     let writing = async {
         while let Some(batch) = queue.recv().await {
@@ -131,7 +132,9 @@ fn read_batches(
     };
     let mut statement = database.prepare(read)?;
     let mut rows = statement.query([])?;
-    let (mut batch, mut count, mut bytes) = (empty(), 0, 0);
+    let mut batch = empty();
+    let mut count = 0;
+    let mut bytes = 0;
     while let Some(row) = rows.next()? {
         for (index, values) in batch.iter_mut().enumerate() {
             bytes += values.push(row.get_ref(index)?)?;

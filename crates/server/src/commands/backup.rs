@@ -37,7 +37,8 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
-    let (location, variables) = (&arguments.location, variables());
+    let location = &arguments.location;
+    let variables = variables();
     if arguments.record {
         let manifest = Archive::open(location, &variables)?.manifest().await?;
         ensure!(manifest.missing == 0, "the backup has missing images");
@@ -138,7 +139,8 @@ impl Report {
 
     pub(super) fn finish(self, manifest: &Manifest, done: &str) -> anyhow::Result<ExitCode> {
         self.progress.finish();
-        let (missing, counts) = (self.missing, manifest.counts);
+        let missing = self.missing;
+        let counts = manifest.counts;
         if self.json {
             print_json(&json!({
                 "created_at": manifest.created_at, "database_bytes": manifest.database.bytes,

@@ -133,7 +133,8 @@ fn row(name: &str, cache: &Value) -> [String; 2] {
     let all = cached + reads("miss") + reads("bypass");
     let share = if all > 0.0 { 100.0 * cached / all } else { 0.0 };
     let size = |name: &str| cache[name].as_f64().unwrap_or_default();
-    let (entries, bytes) = (size("entries"), size("bytes"));
+    let entries = size("entries");
+    let bytes = size("bytes");
     let summary = format!(
         "{entries:.0} entries, {bytes:.0} bytes, {all:.0} reads, {share:.1}% from the cache"
     );

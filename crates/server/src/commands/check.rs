@@ -111,7 +111,8 @@ async fn check_database(store: &Store, session: &Session) -> anyhow::Result<()> 
 async fn check_media(session: &Session) -> anyhow::Result<()> {
     let media = &session.config.media;
     let settings = ImageSettings::new(media, session.config.jobs.memory_mb << 20)?;
-    let (url, variables) = (media.store.reveal(), variables());
+    let url = media.store.reveal();
+    let variables = variables();
     let limit = Duration::from_millis(media.store_timeout_ms);
     let store = timeout(limit, Objects::probe(url, &variables)).await;
     let mut results = vec![("media.store", store)];

@@ -68,7 +68,8 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
 
 async fn write(mut chunks: Chunks, out: &mut impl Write, session: &Session) -> anyhow::Result<()> {
     let mut progress = Progress::start(&session.clock, None);
-    let (mut bytes, mut lines) = (0, 0);
+    let mut bytes = 0;
+    let mut lines = 0;
     while let Some(chunk) = chunks.next().await {
         let chunk = chunk?;
         out.write_all(&chunk).context("cannot write the export")?;

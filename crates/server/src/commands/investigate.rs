@@ -102,7 +102,8 @@ fn parse_time(text: &str) -> Result<Micros, &'static str> {
 }
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
-    let (output, progress) = (arguments.output, ProgressBar::new_spinner());
+    let output = arguments.output;
+    let progress = ProgressBar::new_spinner();
     let incident = if arguments.files.is_empty() && arguments.prometheus.is_none() {
         from_server(
             &arguments.server.connect(session)?,

@@ -166,7 +166,8 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
 }
 
 async fn list(jobs: &Jobs, filter: &Filter, limit: u32, json: bool) -> anyhow::Result<()> {
-    let (mut before, mut left) = (None, limit);
+    let mut before = None;
+    let mut left = limit;
     while left > 0 {
         let page = jobs
             .job_store()
@@ -298,7 +299,8 @@ async fn change_all(
         ..Selection::default()
     };
     action.check(&selection.filter)?;
-    let (mut all, mut remaining) = (Changed::default(), flags.limit.unwrap_or(u32::MAX));
+    let mut all = Changed::default();
+    let mut remaining = flags.limit.unwrap_or(u32::MAX);
     while remaining > 0 {
         let plan = jobs.plan(&action, &selection, remaining).await?;
         let mut done = Changed::default();

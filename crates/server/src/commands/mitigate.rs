@@ -127,10 +127,8 @@ async fn end(
     author: Option<&str>,
     reason: Option<&str>,
 ) -> Vec<Response> {
-    let (path, query) = (
-        format!("mitigations/{name}"),
-        [("author", author), ("reason", reason)],
-    );
+    let path = format!("mitigations/{name}");
+    let query = [("author", author), ("reason", reason)];
     let mut responses = servers.send(Method::DELETE, &path, &query, None).await;
     // A server can learn of the end through the database before its own request arrives.
     if responses.iter().any(Response::is_success) {

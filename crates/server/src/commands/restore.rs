@@ -44,7 +44,8 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let archive = Archive::open(&arguments.location, &variables)?;
     let directory = session.config.media.create_directory()?;
     let config = database::store_config(&session.config, IfMissing::Create);
-    let (configured, mut revived) = (config.secret.clone(), Vec::new());
+    let configured = config.secret.clone();
+    let mut revived = Vec::new();
     let target = match arguments.check {
         true => None,
         false => {
@@ -56,7 +57,8 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let mut unreadable = Ok(Vec::new());
     let prepare = |file: &Connection| {
         unreadable = unreadable_in_file(file, MAX_UNREADABLE);
-        let (id, now) = (session.ids.next(), session.clock.now());
+        let id = session.ids.next();
+        let now = session.clock.now();
         revived = revived::list_and_end(file, &arguments.end, id, now)?;
         secret::check_backup(file, configured.as_deref())?;
         Ok(stanchion_events::pause_restored(file, id, now)?)

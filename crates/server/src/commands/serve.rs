@@ -63,7 +63,8 @@ async fn serve(
     let stop = stop_on_signals(SecondSignal::Exits, draining.clone(), delay)?;
     survive_hangup()?;
     open_files::raise_limit(http.max_connections);
-    let (config, drill) = (&session.config, watch::Sender::default());
+    let config = &session.config;
+    let drill = watch::Sender::default();
     let mut startup = Startup::new(config, &session.clock, telemetry.metrics().clone())?;
     startup.tap = telemetry.tap().clone();
     startup.link_trace = telemetry.adopt_job();
@@ -80,7 +81,8 @@ async fn serve(
         let role = listening.address.to_string();
         let host = Host::open(store, config.host(role), stop.clone()).await?;
         let modules = Modules::open(opened.insert(host.clone()), config, startup).await?;
-        let (products, keys) = (&modules.shop.products, modules.ops.auth.keys());
+        let products = &modules.shop.products;
+        let keys = modules.ops.auth.keys();
         let key = match is_demo {
             true => Some(demo::fill::prepare(products, keys).await?),
             false => None,

@@ -111,7 +111,8 @@ async fn start(
 ) -> anyhow::Result<(Host, JobsApi, Shop)> {
     let store = database::open(session).await?;
     database::check_access(&store).await?;
-    let (config, role) = (&session.config, format!("work-{}", std::process::id()));
+    let config = &session.config;
+    let role = format!("work-{}", std::process::id());
     let host = Host::open(store, config.host(role), stop).await?;
     *opened = Some(host.clone());
     let jobs = JobsApi::new(&host, &config.jobs, job_kinds(), telemetry.adopt_job());

@@ -25,7 +25,9 @@ pub fn markdown() -> String {
             .split('.')
             .fold(defaults.as_ref(), |table, part| table?.get(part));
         let default = default.map_or_else(|| "unset".to_owned(), |value| format!("`{value}`"));
-        let (variable, kind, about) = (key.variable(), &key.kind, key.about);
+        let variable = key.variable();
+        let kind = &key.kind;
+        let about = key.about;
         text.push_str(&format!(
             "| `{name}`<br>`{variable}` | {default} | {kind} | {about} |\n"
         ));

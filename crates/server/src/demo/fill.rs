@@ -110,7 +110,8 @@ fn to_new(product: Value) -> anyhow::Result<NewProduct> {
 
 async fn add_locations(shop: &Products) -> Result<(), ShopError> {
     for (code, name, priority) in [(DEFAULT_LOCATION, "Warehouse", 0), (STORE, "City store", 1)] {
-        let (code, name) = (code.to_owned(), name.to_owned());
+        let code = code.to_owned();
+        let name = name.to_owned();
         Sales::new(shop.clone())
             .put_location(&Location {
                 code,
@@ -322,7 +323,8 @@ async fn new_key(keys: &Keys, scopes: Vec<String>) -> anyhow::Result<ApiKey> {
 
 /// Ids of all demo keys, including revoked ones.
 async fn demo_keys(keys: &Keys) -> anyhow::Result<Vec<stanchion_kernel::Uuid>> {
-    let (mut found, mut before) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut before = None;
     loop {
         let page = keys.list(before, KEYS).await?;
         found.extend(

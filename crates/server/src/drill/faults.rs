@@ -71,7 +71,8 @@ async fn hold_locks(drills: &Drills, skus: &[String]) -> anyhow::Result<()> {
 async fn crowd(shop: &Arc<Shop>, crawler: Option<String>) {
     let mut senders = JoinSet::new();
     for first in 0..CONCURRENT_SEARCHES {
-        let (shop, crawler) = (Arc::clone(shop), crawler.clone());
+        let shop = Arc::clone(shop);
+        let crawler = crawler.clone();
         senders.spawn(async move {
             for number in (100_000_000 + first..).step_by(CONCURRENT_SEARCHES) {
                 let response = match &crawler {

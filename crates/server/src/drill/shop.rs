@@ -81,10 +81,8 @@ pub(super) fn job() -> Value {
 
 impl Shop {
     pub(super) async fn open(drills: &Drills) -> anyhow::Result<Arc<Self>> {
-        let (router, key) = (
-            drills.router.clone(),
-            new_key(drills, "drill shop", KEY_LIFE).await?,
-        );
+        let router = drills.router.clone();
+        let key = new_key(drills, "drill shop", KEY_LIFE).await?;
         let first_search = drills.store.clock().monotonic().as_millis() as usize;
         let mut shop = Self {
             router,

@@ -103,9 +103,11 @@ async fn a_shopper_waits_only_briefly_for_a_slow_list_and_its_load_is_not_wasted
     let writer = world.key(&[Scope::CatalogWrite]).await;
     wait_for_hit(|| world.get("/v1/categories")).await;
     // A load returns its number when the test lets it end.
-    let (loads, ends) = (AtomicU32::new(0), Arc::new(Semaphore::new(1)));
+    let loads = AtomicU32::new(0);
+    let ends = Arc::new(Semaphore::new(1));
     let load = || {
-        let (number, ends) = (loads.fetch_add(1, Ordering::SeqCst) + 1, Arc::clone(&ends));
+        let number = loads.fetch_add(1, Ordering::SeqCst) + 1;
+        let ends = Arc::clone(&ends);
         async move {
             ends.acquire().await.unwrap().forget();
             Ok::<_, ShopError>(number.to_string().into())
@@ -281,7 +283,8 @@ async fn nginx_shares_only_public_responses_and_serves_them_during_an_outage() {
     for n in 0..6 {
         world.product(&writer, &format!("A{n}"), "active").await;
     }
-    let (directory, port) = (TempDir::new().unwrap(), free_port());
+    let directory = TempDir::new().unwrap();
+    let port = free_port();
     let _nginx = nginx(&directory, &world, port);
     let client = world.client.clone();
     let get = || client.get(format!("http://127.0.0.1:{port}{LIST}"));

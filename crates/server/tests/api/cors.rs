@@ -106,7 +106,8 @@ fn headers_of(value: &Value, sent: &mut Vec<String>, read: &mut Vec<String>) {
 #[tokio::test]
 async fn browsers_can_send_and_read_every_documented_header() {
     let world = World::with_http(|http| http.cors_origins = vec!["*".to_owned()]).await;
-    let (mut sent, mut read) = (Vec::new(), Vec::new());
+    let mut sent = Vec::new();
+    let mut read = Vec::new();
     headers_of(
         &world.get("/openapi.json").read_json().await,
         &mut sent,

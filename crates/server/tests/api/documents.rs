@@ -151,7 +151,8 @@ async fn the_documentation_page_loads_only_files_of_this_server() {
 async fn the_type_of_every_problem_is_the_url_of_its_explanation() {
     let world = World::start().await;
     for kind in api(None).problems() {
-        let (name, status) = (kind.name(), kind.status().as_u16());
+        let name = kind.name();
+        let status = kind.status().as_u16();
         let response = world.get(&format!("/problems/{name}")).fetch().await;
         assert_eq!(response.status(), StatusCode::OK);
         assert!(header(&response, "content-type").starts_with("text/markdown"));

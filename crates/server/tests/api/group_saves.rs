@@ -206,7 +206,8 @@ async fn a_quantity_cannot_undo_a_sale(shop: Shop) {
 }
 
 async fn stock_and_private_fields_need_their_scopes(shop: Shop) {
-    let (world, details) = (&shop.world, format!("{TEE}?details=true"));
+    let world = &shop.world;
+    let details = format!("{TEE}?details=true");
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let body = json!({"variants": [{"id": shop.ids[0], "stock": {"on_hand": 1, "expected": 5}}]});
     let count = world.request(Method::PUT, TEE).header("if-match", "*");

@@ -50,7 +50,8 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
         .read_json()
         .await;
     let document = world.get("/openapi.json").read_json().await;
-    let (mut arrays, mut wrong) = (0, Vec::new());
+    let mut arrays = 0;
+    let mut wrong = Vec::new();
     for (path, operations) in document["paths"].as_object().unwrap() {
         let path = path
             .replace("{id}", id_of(&product))

@@ -80,7 +80,8 @@ async fn a_caller_cannot_create_a_key_with_more_scopes() {
 
 async fn a_key_creates_no_key_with_more_queues(world: World) {
     let body = |more| crate::world::merged(json!({"name": "x", "scopes": ["ops"]}), &more);
-    let (admin, two) = (world.key(&[Scope::Ops]).await, json!(["mail", "sms"]));
+    let admin = world.key(&[Scope::Ops]).await;
+    let two = json!(["mail", "sms"]);
     let team = body(json!({"queues": ["sms", "mail"]}));
     let team = make(&world, &admin, &team).created().await;
     for (more, queues) in [

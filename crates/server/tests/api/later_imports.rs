@@ -111,7 +111,8 @@ impl Shop {
             .json(&body)
             .fetch()
             .await;
-        let (status, body) = (response.status(), response.json().await.unwrap());
+        let status = response.status();
+        let body = response.json().await.unwrap();
         assert!(status.is_success(), "{path}: {body}");
         body
     }
@@ -149,7 +150,8 @@ impl Shop {
         let lines = rest.lines().filter(|line| !line.starts_with('#'));
         let (expected, rows): (Vec<_>, Vec<_>) =
             lines.partition(|line| line.starts_with(['=', '!', '$']));
-        let (query, file) = (query.trim(), rows.join("\n"));
+        let query = query.trim();
+        let file = rows.join("\n");
         let state = async || (self.products().await, self.locations().await);
         let before = state().await;
         let mut foreseen = self.import(&format!("{query}&dry_run=true"), &file).await;
@@ -158,7 +160,8 @@ impl Shop {
         end.unwrap().remove("changes");
         assert_eq!(state().await, before, "{step}");
         let report = self.import(query, &file).await;
-        let (text, products) = (json!(report).to_string(), self.products().await);
+        let text = json!(report).to_string();
+        let products = self.products().await;
         let mut missed = Vec::new();
         // A problem has the id of its request.
         if foreseen != report && report[0]["instance"].is_null() {
@@ -223,7 +226,8 @@ async fn run_cases(shop: &Shop, cases: &str) {
 }
 
 async fn a_copy_in_another_batch_leaves_the_sku_to_the_original(shop: Shop) {
-    let (header, original) = ("Handle,Title,SKU,Price", "mug,Mug,100,9");
+    let header = "Handle,Title,SKU,Price";
+    let original = "mug,Mug,100,9";
     shop.import("currency=EUR", &format!("{header}\n{original}"))
         .await;
     let between = Vec::from_iter((0..1_000).map(|n| format!("p{n},P,P{n},1"))).join("\n");

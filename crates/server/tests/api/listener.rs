@@ -31,7 +31,8 @@ async fn http_1_and_http_2_are_spoken_without_tls() {
 
 #[tokio::test]
 async fn http_1_and_http_2_are_spoken_over_tls_with_hsts() {
-    let (directory, certificate) = (TempDir::new().unwrap(), Certificate::for_loopback());
+    let directory = TempDir::new().unwrap();
+    let certificate = Certificate::for_loopback();
     let [chain, key] = ["chain.pem", "key.pem"].map(|name| directory.path().join(name));
     std::fs::write(&chain, &certificate.certificate).unwrap();
     std::fs::write(&key, &certificate.key).unwrap();

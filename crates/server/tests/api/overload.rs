@@ -31,7 +31,8 @@ async fn sales_the_feed_and_key_checks_have_their_own_connections(world: World) 
     deliver.json(&json!({"delta": 1})).fetch().await;
     let new_key = world.key(&[Scope::StockWrite]).await;
     let mut tail = world.store.tail("test", Start::Now).await.unwrap();
-    let (mut held, end) = (Vec::<Box<dyn Any>>::new(), Arc::new(Barrier::new(9)));
+    let mut held = Vec::<Box<dyn Any>>::new();
+    let end = Arc::new(Barrier::new(9));
     match world.store.backend() {
         Backend::Postgres(postgres) => {
             // The eighth connection listens for notifications.
@@ -127,7 +128,8 @@ async fn a_cache_hit_needs_no_permit_and_an_unknown_key_gets_no_query() {
     let miss = "/v1/products?sku=A";
     problem(world.get(miss).fetch().await, "overloaded").await;
     assert_eq!(world.get_as(&key, miss).status().await, 200);
-    let (id, secret) = (Uuid::from_u128(1), [0; 32]);
+    let id = Uuid::from_u128(1);
+    let secret = [0; 32];
     let guess = world.get_as(&ApiKey { id, secret }.to_string(), LIST);
     problem(guess.fetch().await, "overloaded").await;
     assert!(world.keys.may_be_guess(id, &secret), "it was not looked up");

@@ -304,7 +304,8 @@ async fn an_outage_during_edits_keeps_lists_and_other_groups_as_stale() {
         let created = write(Method::POST, "/v1/products", variant).await;
         format!("/v1/products/{}", created["id"].as_str().unwrap())
     };
-    let (other, moved) = (create("other").await, create("left").await);
+    let other = create("other").await;
+    let moved = create("left").await;
     let deleted = create("deleted").await;
     create("patched").await;
     let lists = ["/v1/groups/other", "/v1/categories", "/v1/products"];

@@ -113,7 +113,8 @@ impl Shop {
             responses.push(response.json().await.unwrap());
         }
         let sql = STATEMENTS.replace(":requests", &MEASURED.to_string());
-        let (table, mut total) = (self.database.psql(&sql).await, 0);
+        let table = self.database.psql(&sql).await;
+        let mut total = 0;
         let (method, path, _) = request(0);
         for row in table.lines() {
             let (calls, rest) = row.split_once('|').unwrap();

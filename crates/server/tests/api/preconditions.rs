@@ -120,7 +120,8 @@ async fn the_tag_of_one_cart_does_not_match_another() {
 }
 
 async fn no_route_ignores_a_precondition(shop: Shop) {
-    let (mut wrong, mut failed) = (Vec::new(), 0);
+    let mut wrong = Vec::new();
+    let mut failed = 0;
     for (method, route, operation) in shop.operations().await {
         let mut parameters = operation["parameters"].as_array().into_iter().flatten();
         let has_if_match = parameters.any(|parameter| parameter["name"] == "If-Match");
@@ -162,7 +163,8 @@ async fn no_route_ignores_a_precondition(shop: Shop) {
                 request.json(&body)
             };
             let response = request.fetch().await;
-            let (status, text) = (response.status(), response.text().await.unwrap());
+            let status = response.status();
+            let text = response.text().await.unwrap();
             let is_refusal = expected == 400 && (method != "GET" || name == "If-Unmodified-Since");
             failed += usize::from(status == 412);
             if status != expected || (is_refusal && !text.contains(name)) {

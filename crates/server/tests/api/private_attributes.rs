@@ -70,10 +70,8 @@ async fn private_attributes_reach_only_writers(world: World) {
 async fn check_entity_tags(world: &World, writer: &str, path: &str) {
     let own = world.get_as(writer, path).fetch().await;
     assert!(header(&own, "cache-control").starts_with("private"));
-    let (private, public) = (
-        header(&own, "etag"),
-        header(&world.get(path).fetch().await, "etag"),
-    );
+    let private = header(&own, "etag");
+    let public = header(&world.get(path).fetch().await, "etag");
     for (request, tag, expected) in [
         (world.get(path), &public, StatusCode::NOT_MODIFIED),
         (world.get(path), &private, StatusCode::OK),

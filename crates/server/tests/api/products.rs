@@ -137,7 +137,8 @@ async fn a_retry_with_its_key_returns_the_first_response(world: World) {
     };
     let body = product("LAMP-1", "active");
     let first = post("a-1", &body).await;
-    let (status, tag) = (first.status(), first.headers()["etag"].clone());
+    let status = first.status();
+    let tag = first.headers()["etag"].clone();
     let first: Value = first.json().await.unwrap();
     let retried = post("a-1", &body).await;
     assert_eq!(
@@ -240,7 +241,8 @@ async fn views_have_the_access_of_their_product_and_keep_its_etag(world: World) 
     let view = |path: &str| world.request(Method::POST, &format!("{path}/views"));
     let (lamp, tag) = world.product(&writer, "LAMP", "active").await;
     let (draft, _) = world.product(&writer, "DRAFT", "draft").await;
-    let (lamp, draft) = (path(&lamp), path(&draft));
+    let lamp = path(&lamp);
+    let draft = path(&draft);
     assert_eq!(view(&lamp).status().await, StatusCode::NO_CONTENT);
     assert_eq!(header(&world.get(&lamp).fetch().await, "etag"), tag);
     problem(view(&draft).fetch().await, "not-found").await;

@@ -443,7 +443,8 @@ async fn limits_can_be_per_credential_per_route_or_global() {
 #[tokio::test]
 async fn a_new_key_is_not_looked_up_while_the_limit_of_its_address_is_exceeded() {
     let server = LimitedServer::browsing(2).await;
-    let (known, new) = (server.world.key(&[]).await, server.world.key(&[]).await);
+    let known = server.world.key(&[]).await;
+    let new = server.world.key(&[]).await;
     let ask = async |key: &str| server.world.get_as(key, "/v1/products").fetch().await;
     assert_eq!(ask(&known).await.status(), StatusCode::OK);
     let guess = ApiKey {
@@ -571,7 +572,8 @@ async fn a_mistaken_cost_is_bounded_and_can_be_undone() {
 #[tokio::test]
 async fn an_override_applies_to_routes_and_checks_until_it_is_deleted() {
     let server = LimitedServer::browsing(1).await;
-    let (path, larger) = ("browsing/override?key=::FFFF:7f00:1", small());
+    let path = "browsing/override?key=::FFFF:7f00:1";
+    let larger = small();
     assert_eq!(server.put(path, larger.clone()).await.status(), 204);
     let listed = server.call(Method::GET, "browsing/overrides").await;
     let listed: Value = listed.json().await.unwrap();

@@ -73,7 +73,8 @@ async fn an_expired_key_cannot_continue_an_import() {
         created_by: None,
     };
     let made = world.keys.create(new).await.unwrap();
-    let (id, secret) = (made.record.id, made.secret);
+    let id = made.record.id;
+    let secret = made.secret;
     let key = ApiKey { id, secret }.to_string();
     let line = product("LAMP-1", "active").to_string();
     let response = open_import(&world, &key, &[&line]).await.rest().await;

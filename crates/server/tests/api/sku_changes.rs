@@ -21,7 +21,8 @@ impl FromWorld for Shop {
         let (product, _) = world.product(&key, "OLD", "active").await;
         let path = format!("/v1/products/{}", id_of(&product));
         let shop = Self { world, key, path };
-        let (path, delivery) = ("/v1/stock/OLD/adjustments", json!({"delta": 10}));
+        let path = "/v1/stock/OLD/adjustments";
+        let delivery = json!({"delta": 10});
         shop.send(Method::POST, path, delivery).ok().await;
         shop
     }

@@ -128,12 +128,14 @@ async fn a_stored_limit_reaches_running_and_new_servers() {
         };
         World::over(&file.url(), options).await
     };
-    let (here, running) = (start("").await, start("").await);
+    let here = start("").await;
+    let running = start("").await;
     let limits = running.limits.clone();
     let follow = async move { limits.follow().await };
     tokio::spawn(running.stop.clone().run_until_cancelled_owned(follow));
     put(&here, "crawlers", on_categories()).created().await;
-    let (new, disabled) = (start("").await, start("limiter.enabled = false").await);
+    let new = start("").await;
+    let disabled = start("limiter.enabled = false").await;
     let is_limited = async |world: &World| {
         let response = world.get(CATEGORIES).fetch().await;
         response.headers().contains_key("ratelimit")

@@ -431,10 +431,8 @@ async fn a_category_is_found_by_its_slug_and_a_hidden_one_is_unknown(shop: Shop)
             400,
             "{route}"
         );
-        let ((status, hidden), (_, unknown)) = (
-            shop.public(&path("spring")).await,
-            shop.public(&path("autumn")).await,
-        );
+        let (status, hidden) = shop.public(&path("spring")).await;
+        let (_, unknown) = shop.public(&path("autumn")).await;
         assert_eq!(
             (
                 status,
@@ -582,7 +580,8 @@ fn changes(report: &str) -> Value {
 
 async fn a_dry_run_lists_the_fields_that_would_change(shop: Shop) {
     let euros = |amount: i64| json!({"amount": amount, "currency": "EUR"});
-    let (start, end) = ("a".repeat(500), "z".repeat(500));
+    let start = "a".repeat(500);
+    let end = "z".repeat(500);
     for sku in ["a", "b", "c"] {
         let fields = json!({"name": "Lamp", "price": euros(1000), "attributes": {"color": "red"},
             "description": format!("{start}1{end}")});

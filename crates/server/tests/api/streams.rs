@@ -61,10 +61,8 @@ async fn newer_exports_of_a_shop_update_in_place(world: World) {
             let hold = Reserve::new(Lines::one(sku, 2).unwrap());
             stock.reserve(hold, None).await.unwrap();
         }
-        let (query, body) = (
-            format!("?currency=EUR{query}"),
-            format!("{HEADER}\n{}", rows.join("\n")),
-        );
+        let query = format!("?currency=EUR{query}");
+        let body = format!("{HEADER}\n{}", rows.join("\n"));
         let report = import_to(&world, &key, &query, body.into_bytes()).await;
         let counts = |names: &str| {
             let summary = &report.last().unwrap()["summary"];

@@ -40,7 +40,8 @@ impl Signer {
         let key = PrivateKeyDer::from_pem_slice(RSA).unwrap();
         let key = RsaKeyPair::from_pkcs8(key.secret_der()).unwrap();
         let public = RsaPublicKeyComponents::<Vec<u8>>::from(key.public());
-        let (n, e) = (base64_url(&public.n), base64_url(&public.e));
+        let n = base64_url(&public.n);
+        let e = base64_url(&public.e);
         Self {
             kid,
             algorithm: "RS256",
@@ -56,11 +57,13 @@ impl Signer {
     }
 
     fn ec(kid: &'static str) -> Self {
-        let (algorithm, random) = (&ECDSA_P256_SHA256_FIXED_SIGNING, SystemRandom::new());
+        let algorithm = &ECDSA_P256_SHA256_FIXED_SIGNING;
+        let random = SystemRandom::new();
         let key = EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap();
         let key = EcdsaKeyPair::from_pkcs8(algorithm, key.as_ref(), &random).unwrap();
         let (x, y) = key.public_key().as_ref()[1..].split_at(32);
-        let (x, y) = (base64_url(x), base64_url(y));
+        let x = base64_url(x);
+        let y = base64_url(y);
         Self {
             kid,
             algorithm: "ES256",
@@ -239,7 +242,8 @@ async fn a_token_is_limited_to_the_queues_of_its_claim() {
 
 #[tokio::test]
 async fn a_token_cannot_choose_its_algorithm() {
-    let (rsa, ed) = (Signer::rsa("r"), Signer::ed("d"));
+    let rsa = Signer::rsa("r");
+    let ed = Signer::ed("d");
     let symmetric = Signer::hmac("o", b"secret");
     let keys = [rsa.jwk(), ed.jwk(), symmetric.jwk()];
     let (world, _directory) = with_keys(&keys).await;
@@ -320,7 +324,8 @@ async fn without_a_jwks_no_token_is_accepted() {
 
 #[tokio::test]
 async fn new_keys_of_an_issuer_are_loaded_and_old_keys_survive_a_failure() {
-    let (first, second) = (Signer::ed("first"), Signer::ec("second"));
+    let first = Signer::ed("first");
+    let second = Signer::ec("second");
     let issuer = Issuer::start(&json!({"keys": [first.jwk()]}).to_string()).await;
     let world = World::with(config(&format!("http://{}/jwks", issuer.address))).await;
     assert_eq!(status(&world, &first.sign(&claims())).await, 200);

@@ -131,11 +131,13 @@ impl World {
     /// Opens the modules as `stanchion serve` does. Of their background tasks only those of the cache and the search run, so that a test
     /// decides when jobs run and reservations expire.
     async fn at(url: &str, home: Home, options: Options) -> Self {
-        let (metrics, media) = (recorder(), media(options.rendition_bytes));
+        let metrics = recorder();
+        let media = media(options.rendition_bytes);
         let store = open_with(url, options.database).await;
         let config = config(&options, &media);
         let startup = Startup::new(&config, store.clock(), metrics).unwrap();
-        let (draining, stop) = (startup.draining.clone(), CancellationToken::new());
+        let draining = startup.draining.clone();
+        let stop = CancellationToken::new();
         let (listener, address) = listen(&config.server, &draining).await;
         let host = Host::open(
             store.clone(),
@@ -233,7 +235,8 @@ impl World {
 
     /// Reads all pages of a list without a key, and returns their items. `path` must have a query.
     pub(crate) async fn items(&self, path: &str) -> Vec<Value> {
-        let (mut items, mut next) = (Vec::new(), path.to_owned());
+        let mut items = Vec::new();
+        let mut next = path.to_owned();
         loop {
             let page = self.get(&next).fetch().ok().await;
             items.extend_from_slice(page["items"].as_array().unwrap());
@@ -307,7 +310,8 @@ pub(crate) trait Pending: Future<Output = Response> + Sized {
     /// Checks the status and returns the body.
     async fn expect_json(self, expected: StatusCode) -> Value {
         let response = self.await;
-        let (status, text) = (response.status(), response.text().await.unwrap());
+        let status = response.status();
+        let text = response.text().await.unwrap();
         assert_eq!(status, expected, "{text}");
         serde_json::from_str(&text).unwrap()
     }

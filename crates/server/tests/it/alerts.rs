@@ -108,7 +108,8 @@ fn each_has_an_owner_and_a_runbook(alerts: &[Alert], chapter: &str) {
     let page = read(&format!("docs/{chapter}.md"));
     let anchors = anchors(&page);
     for alert in alerts {
-        let (labels, annotations) = (&alert.labels, &alert.annotations);
+        let labels = &alert.labels;
+        let annotations = &alert.annotations;
         assert!(!labels.owner.is_empty(), "{alert:?}");
         assert!(["page", "ticket"].contains(&&*labels.severity), "{alert:?}");
         // An absent metric has neither labels nor a value.

@@ -318,7 +318,8 @@ async fn a_backup_of_a_busy_server_is_consistent_on_sqlite_and_postgres() {
     for database in [SHOP, postgres.url()] {
         let server = start(directory, database).await;
         fill(&server).await;
-        let (end, names) = (AtomicBool::new(false), ["one", "two"]);
+        let end = AtomicBool::new(false);
+        let names = ["one", "two"];
         let names = names.map(|name| format!("{name}-{}", media(database)));
         let back_up = async {
             for name in &names {
@@ -354,7 +355,9 @@ async fn filled() -> (Site, Server) {
 #[tokio::test]
 async fn missing_and_damaged_files_are_reported() {
     let (site, _server) = filled().await;
-    let (directory, new, other) = (site.path(), "sqlite:new.db", "sqlite:other.db");
+    let directory = site.path();
+    let new = "sqlite:new.db";
+    let other = "sqlite:other.db";
     let fails = async |database: &str, arguments: &[&str], error: &str| {
         assert_contains(&fail(process(directory, database, arguments)).await, error);
     };
@@ -450,7 +453,8 @@ async fn a_restore_without_images_leaves_the_store_to_its_running_owner() {
 #[tokio::test]
 async fn tags_of_a_replaced_database_are_invalid_after_its_adoption() {
     let site = Site::new();
-    let (directory, database) = (site.path(), SHOP);
+    let directory = site.path();
+    let database = SHOP;
     let server = start(directory, database).await;
     let tent = format!("/v1/products/{}", server.product("TENT").await);
     let before = etag(&server, &tent).await;
@@ -464,7 +468,8 @@ async fn tags_of_a_replaced_database_are_invalid_after_its_adoption() {
 #[tokio::test]
 #[ignore = "needs moto (S3)"]
 async fn a_backup_can_be_stored_on_s3() {
-    let (directory, cloud) = (TempDir::new().expect("a directory"), S3::start().await);
+    let directory = TempDir::new().expect("a directory");
+    let cloud = S3::start().await;
     let directory = directory.path();
     let with_cloud = |database, arguments: &[&str]| {
         process(directory, database, arguments).envs(cloud.settings())

@@ -39,7 +39,8 @@ async fn a_managed_postgres_needs_utf8_and_no_administrative_function() {
         tls: true,
         ..PostgresOptions::default()
     };
-    let (site, postgres) = (Site::new(), Postgres::start(options).await);
+    let site = Site::new();
+    let postgres = Postgres::start(options).await;
     let database = postgres.empty_database().await;
     let url = database.restricted_url().await;
     let (address, _) = url.split_once('?').expect("parameters");

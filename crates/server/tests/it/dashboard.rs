@@ -129,7 +129,8 @@ fn each_panel_is_complete(dashboard: &Value) {
         let place = &panel["gridPos"];
         let corner = (place["y"].as_u64(), place["x"].as_u64());
         assert!(places.insert(corner), "two panels at {corner:?}");
-        let (id, title) = (&panel["id"], &panel["title"]);
+        let id = &panel["id"];
+        let title = &panel["title"];
         assert!(ids.insert(id.as_u64()), "two panels with the id {id}");
         if panel["type"] != "row" {
             let unit = &panel["fieldConfig"]["defaults"]["unit"];

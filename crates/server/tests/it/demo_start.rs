@@ -179,7 +179,8 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
     let directory = TempDir::new().expect("a directory");
     let first = Server::demo(directory.path()).await;
     assert_eq!(first.create(&first.key, "MINE-1").await.status(), 201);
-    let (dead, log) = ("/v1/jobs?state=dead", "/v1/subscriptions/erp-demo/attempts");
+    let dead = "/v1/jobs?state=dead";
+    let log = "/v1/subscriptions/erp-demo/attempts";
     let subscriptions = "/v1/subscriptions";
     first
         .until(subscriptions, |page| page["items"][0].is_object())

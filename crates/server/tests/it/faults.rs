@@ -153,7 +153,8 @@ async fn every_dependency_has_a_gauge() {
 async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
     let site = Site::new();
     let database = Postgres::shared().await.empty_database().await;
-    let (name, user) = (database.name(), format!("{}_user", database.name()));
+    let name = database.name();
+    let user = format!("{}_user", database.name());
     database.psql(&format!("CREATE ROLE {user} LOGIN")).await;
     let owner = format!("ALTER DATABASE {name} OWNER TO {user}");
     database.psql(&owner).await;

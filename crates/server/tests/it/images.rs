@@ -111,7 +111,8 @@ async fn an_image_is_rendered_and_delivered_until_it_is_deleted() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL and moto (S3)"]
 async fn images_can_be_stored_on_s3_and_postgres() {
-    let (database, cloud) = (Postgres::shared().await, S3::start().await);
+    let database = Postgres::shared().await;
+    let cloud = S3::start().await;
     let database = database.empty_database().await;
     let process = |process: Process| {
         in_cloud(
@@ -134,7 +135,8 @@ async fn images_can_be_stored_on_azure() {
 #[tokio::test]
 async fn only_files_that_no_other_product_uses_are_deleted_with_a_product() {
     let client = ImagesClient::open().await;
-    let (kept, deleted) = (client.product("A-1").await, client.product("A-2").await);
+    let kept = client.product("A-1").await;
+    let deleted = client.product("A-2").await;
     let bytes = lamp(2);
     let mut images = Vec::new();
     for product in [&kept, &deleted] {
@@ -166,7 +168,8 @@ async fn renditions_are_upright_for_every_orientation() {
         let taken = client.upload(&product, bytes).await;
         let ready = client.rendered(image_id(&taken), 3).await;
         let largest = &ready["renditions"][0];
-        let (width, height) = (largest["width"].as_i64(), largest["height"].as_i64());
+        let width = largest["width"].as_i64();
+        let height = largest["height"].as_i64();
         assert_eq!(width > height, is_wide, "{number}: {ready}");
     }
 }

@@ -6,10 +6,8 @@ const GOOD: &str = r#"{"sku":"A-1","name":"Tent","description":"","category":"ca
 
 #[tokio::test]
 async fn export_import_export_is_byte_identical_on_sqlite() {
-    let (first, second) = (
-        TempDir::new().expect("a directory"),
-        TempDir::new().expect("a directory"),
-    );
+    let first = TempDir::new().expect("a directory");
+    let second = TempDir::new().expect("a directory");
     round_trip(|| stanchion(first.path()), || stanchion(second.path())).await;
 }
 

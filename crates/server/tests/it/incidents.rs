@@ -61,7 +61,8 @@ impl Receiver {
 
     async fn text(&self, path: &str) -> String {
         let response = self.server.with(&self.key, Method::GET, path).fetch().await;
-        let (status, text) = (response.status(), response.text().await.expect("a body"));
+        let status = response.status();
+        let text = response.text().await.expect("a body");
         assert_eq!(status, 200, "{path}: {text}");
         text
     }
@@ -86,7 +87,8 @@ pub(crate) fn shift(seconds: i64) -> Vec<u8> {
         name: "GET /cart".into(),
     };
     let span = |n: i64| {
-        let (id, start) = ((n + 1_000) as u128, now + n * SECOND / 10);
+        let id = (n + 1_000) as u128;
+        let start = now + n * SECOND / 10;
         let duration = if n < -10 * seconds { 2_000 } else { 90_000 };
         Span::request(id, operation.clone(), start, duration)
     };
@@ -105,7 +107,8 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 
 #[tokio::test]
 async fn spans_over_grpc_become_an_incident_with_reports() {
-    let (pager, chat) = (Webhook::start().await, Webhook::start().await);
+    let pager = Webhook::start().await;
+    let chat = Webhook::start().await;
     let receiver = Receiver::start(&[
         ("STANCHION_SUBSCRIPTIONS__PAGER__URL", &pager.url),
         ("STANCHION_SUBSCRIPTIONS__PAGER__SECRETS", SECRET),
@@ -188,7 +191,8 @@ fn flood() -> Vec<u8> {
 
 #[tokio::test]
 async fn the_start_and_the_end_of_an_automatic_mitigation_are_announced() {
-    let (pager, chat) = (Webhook::start().await, Webhook::start().await);
+    let pager = Webhook::start().await;
+    let chat = Webhook::start().await;
     let receiver = Receiver::start(&[
         ("STANCHION_INCIDENT__AUTO", "limit"),
         ("STANCHION_SUBSCRIPTIONS__PAGER__URL", &pager.url),

@@ -102,7 +102,8 @@ async fn assert_retried_after_a_lost_lease(client: JobsClient) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_paused_server_waits_a_whole_lease_for_heartbeats() {
-    let (client, clock) = (JobsClient::open().await, Clock::system());
+    let client = JobsClient::open().await;
+    let clock = Clock::system();
     let id = client.enqueue("greet", json!({"name": "Ann"})).await;
     let lease = Duration::from_secs(3);
     client.claim(lease.as_secs()).await;

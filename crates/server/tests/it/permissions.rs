@@ -47,7 +47,8 @@ async fn a_start_without_write_permission_fails_with_the_file_and_its_owner() {
 
 /// Paths in a directory that other users can access, and the number of all files.
 fn shared_paths(directory: &Path) -> (Vec<String>, usize) {
-    let (mut shared, mut files) = (Vec::new(), 0);
+    let mut shared = Vec::new();
+    let mut files = 0;
     let mut directories = vec![directory.to_owned()];
     while let Some(directory) = directories.pop() {
         for entry in std::fs::read_dir(directory).expect("a directory").flatten() {

@@ -83,7 +83,8 @@ async fn a_changed_product_is_cached_before_its_first_read_only_with_the_policy_
         let server = Server::with_key(process.env("STANCHION_CACHE__POLICY", policy)).await;
         let path = new_product(&server).await;
         wait_for_hit(&server, &path).await;
-        let (mut hits, mut reads) = (0, 0);
+        let mut hits = 0;
+        let mut reads = 0;
         while hits == 0 && reads < if policy == "through" { 1_000 } else { 10 } {
             let name = format!("Lamp {reads}");
             hits += u32::from(first_read_is_hit(&server, &path, &name).await);

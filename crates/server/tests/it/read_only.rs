@@ -54,10 +54,8 @@ async fn assert_readable(process: impl Fn() -> Process, directory: &Path) {
 
 #[tokio::test]
 async fn a_sqlite_file_in_a_read_only_directory_can_be_read() {
-    let (directory, other) = (
-        directory_with_database().await,
-        TempDir::new().expect("a directory"),
-    );
+    let directory = directory_with_database().await;
+    let other = TempDir::new().expect("a directory");
     fill(|| stanchion(directory.path())).await;
     let set_mode = |mode| set_permissions(directory.path(), Permissions::from_mode(mode));
     set_mode(0o555).expect("our own directory");
@@ -100,7 +98,8 @@ async fn a_standby_of_postgres_can_be_read() {
 async fn a_server_and_a_worker_start_on_a_standby_and_take_up_their_work_after_its_promotion() {
     let directory = TempDir::new().expect("a directory");
     let postgres = Postgres::start(PostgresOptions::default()).await;
-    let (old_hook, new_hook) = (Webhook::start().await, Webhook::start().await);
+    let old_hook = Webhook::start().await;
+    let new_hook = Webhook::start().await;
     let config = old_hook.section("old", "*");
     let process = configured(&directory, &config).migrating(postgres.url());
     let first = Server::with_key(process.serving()).await;

@@ -82,7 +82,8 @@ fn urls_that_a_client_would_misread_are_rejected_without_their_password() {
 
 #[test]
 fn secrets_come_from_files_and_are_never_shown() {
-    let (site, secret) = (Site::new(), PASSWORD.repeat(4));
+    let site = Site::new();
+    let secret = PASSWORD.repeat(4);
     site.write("one", format!("{secret}\r\n"));
     site.write("two", format!("{secret}1\n{secret}2\n"));
     site.write("empty", "\n");

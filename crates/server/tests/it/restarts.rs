@@ -105,7 +105,8 @@ async fn a_rolling_restart_fails_no_request() {
             0 => http_builder().http1_only(),
             _ => http_builder().http2_prior_knowledge(),
         };
-        let (client, balancer) = (client.build().expect("a client"), Arc::clone(&balancer));
+        let client = client.build().expect("a client");
+        let balancer = Arc::clone(&balancer);
         tokio::spawn(async move { balancer.send_requests(client).await })
     });
     let clients: Vec<_> = clients.collect();

@@ -28,7 +28,8 @@ async fn reject_a_revoked_key(site: Site) {
     for revoke_by_command in [true, false] {
         let made = succeed(site.command(&[]).args(create.split(' '))).await;
         let made: serde_json::Value = serde_json::from_str(&made).expect("JSON");
-        let (id, key) = (id_of(&made), made["key"].as_str().expect("a key"));
+        let id = id_of(&made);
+        let key = made["key"].as_str().expect("a key");
         let list = |server: &Server| status(server.with(key, Method::GET, "/v1/keys"));
         assert_eq!([list(&first).await, list(&second).await], [200, 200]);
         if revoke_by_command {

@@ -30,7 +30,8 @@ const DEVELOPMENT: &[&str] = &["lab", "sim", "testkit"];
 /// Adds the source files of the binary in a directory, without tests.
 fn add_sources(directory: &Path, files: &mut Vec<String>) {
     for entry in std::fs::read_dir(directory).expect("a directory").flatten() {
-        let (path, name) = (entry.path(), entry.file_name());
+        let path = entry.path();
+        let name = entry.file_name();
         if path.is_dir() && name != "tests" {
             if !DEVELOPMENT.iter().any(|other| name == *other) {
                 add_sources(&path, files);
@@ -51,7 +52,8 @@ fn sources() -> Vec<String> {
 
 /// The last text in the arguments of a call, without details. `rest` begins after the opening parenthesis.
 fn last_text(rest: &str) -> Option<&str> {
-    let (mut depth, mut last) = (1, None);
+    let mut depth = 1;
+    let mut last = None;
     // Code and string literals alternate.
     for (n, part) in rest.split('"').enumerate() {
         if n % 2 == 1 {
@@ -99,7 +101,8 @@ fn no_log_line_contains_a_value_in_debug_form() {
 /// `/metrics` takes its `HELP` from the reference, so this covers the metrics that no test makes appear.
 #[test]
 fn the_reference_lists_exactly_the_metrics_of_the_source() {
-    let (page, source) = (read("docs/metrics.md"), sources().concat());
+    let page = read("docs/metrics.md");
+    let source = sources().concat();
     let code: String = source.split_whitespace().collect();
     for kind in ["counter", "gauge", "histogram"] {
         for rest in code.split(&format!("{kind}!(\"")).skip(1) {

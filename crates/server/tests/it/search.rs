@@ -38,10 +38,8 @@ async fn start(process: Process, (text, total): (&str, u32), build: Option<&str>
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_index_is_reused_after_a_kill_and_built_again_if_it_cannot_be_trusted() {
     let directory = TempDir::new().expect("a directory");
-    let (path, index) = (
-        directory.path(),
-        directory.path().join("stanchion-data/search"),
-    );
+    let path = directory.path();
+    let index = directory.path().join("stanchion-data/search");
     import(stanchion(path), &lines("Bocaux", 30)).await;
     let server = start(serve(path), ("bocaux", 30), Some("missing")).await;
     import(stanchion(path), &lines("Kettle", 500)).await;

@@ -40,7 +40,8 @@ fn statements() -> Vec<(PathBuf, String)> {
         let replace = |sql: String, (name, text): (&str, &str)| sql.replace(name, text);
         parts.chain(PLACEHOLDERS).fold(sql.to_owned(), replace)
     };
-    let (mut directories, mut statements) = (vec![crates.clone()], Vec::new());
+    let mut directories = vec![crates.clone()];
+    let mut statements = Vec::new();
     while let Some(directory) = directories.pop() {
         for entry in fs::read_dir(directory).expect("a directory") {
             let path = entry.expect("an entry").path();

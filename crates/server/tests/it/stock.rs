@@ -100,8 +100,10 @@ async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
     let site = Site::new();
     let server = server_with_stock(&site).await;
     let key = |scopes: &'static str| new_key(stanchion(site.path()), scopes);
-    let (till, other) = (key("stock:write").await, key("stock:write").await);
-    let (reader, stranger) = (key("stock:read").await, key("catalog:write").await);
+    let till = key("stock:write").await;
+    let other = key("stock:write").await;
+    let reader = key("stock:read").await;
+    let stranger = key("catalog:write").await;
     let line = json!({"lines": [{"sku": "A", "quantity": 1}]});
     let reserve = |key: &str| {
         let request = server.with(key, Method::POST, "/v1/reservations");

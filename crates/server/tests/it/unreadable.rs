@@ -102,7 +102,8 @@ async fn ready(site: &Site) -> Server {
 
 /// Follows the cursors of a list, and returns one field of its items, sorted.
 async fn all(server: &Server, path: &str, field: &str) -> Vec<String> {
-    let (mut found, mut page) = (Vec::new(), server.get(path).await);
+    let mut found = Vec::new();
+    let mut page = server.get(path).await;
     for _ in 0..100 {
         let items = page["items"].as_array().expect("items").iter();
         found.extend(items.map(|item| item[field].as_str().expect("a text").to_owned()));
@@ -207,7 +208,8 @@ async fn unreadable_products_stop_no_start_list_or_sale_and_can_be_deleted(site:
 
 async fn an_unreadable_product_leaves_the_index_and_returns_after_its_repair(site: Site) {
     let server = ready(&site).await;
-    let (bad, other) = (server.product("BAD").await, server.product("A").await);
+    let bad = server.product("BAD").await;
+    let other = server.product("A").await;
     wait_for_search(&server, 2, 0).await;
     change(&site, "BAD", COLLECTIONS).await;
     assert_eq!(all(&server, "/v1/products?limit=9", "sku").await, ["A"]);

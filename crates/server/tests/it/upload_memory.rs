@@ -102,7 +102,8 @@ impl Target {
                 .body(body.clone());
             // The server can close the connection of a rejected request before the body is sent.
             let response = request.send().await.ok()?;
-            let (status, text) = (response.status(), response.text().await.ok()?);
+            let status = response.status();
+            let text = response.text().await.ok()?;
             Some(format!("{status} {text:.600}\n"))
         };
         join_all((0..copies).map(send))
@@ -146,7 +147,8 @@ async fn a_csv_file_waits_for_the_one_before() {
     let first = target.server.request(Method::POST, CSV);
     let first = first.body(format!("{HEADER}a,b,1,,,,x\n{rows}")).send();
     let _running = first.await.unwrap();
-    let (path, last) = (format!("{CSV}&dry_run=true"), row(999));
+    let path = format!("{CSV}&dry_run=true");
+    let last = row(999);
     let second = target.send(1, &path, "text/csv", format!("{HEADER}{last}"));
     assert_contains(&second.await, "\"created\":0,\"updated\":0,\"unchanged\":1");
 }

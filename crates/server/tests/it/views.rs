@@ -21,7 +21,8 @@ async fn acknowledged_views_survive_a_kill() {
     let created = server.create(&key, "LAMP").await;
     let location = created.headers()["location"].to_str();
     let path = format!("{}/views", location.expect("a path"));
-    let (sent, acknowledged) = (AtomicI64::new(0), AtomicI64::new(0));
+    let sent = AtomicI64::new(0);
+    let acknowledged = AtomicI64::new(0);
     let view = async || {
         loop {
             sent.fetch_add(1, Ordering::SeqCst);
@@ -45,7 +46,8 @@ async fn acknowledged_views_survive_a_kill() {
     let stored: i64 = database
         .query_row(stored, [], |row| row.get(0))
         .expect("a sum");
-    let (sent, acknowledged) = (sent.into_inner(), acknowledged.into_inner());
+    let sent = sent.into_inner();
+    let acknowledged = acknowledged.into_inner();
     assert!(
         (acknowledged..=sent).contains(&stored),
         "{acknowledged} of {sent} views were acknowledged, and {stored} are stored"

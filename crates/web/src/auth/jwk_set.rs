@@ -88,7 +88,8 @@ impl VerifyingKey {
     fn new(jwk: Jwk) -> Option<Self> {
         let (algorithm, key) = match jwk.parameters {
             Parameters::Rsa { n, e } => {
-                let (n, e) = (unsigned(&n)?, unsigned(&e)?);
+                let n = unsigned(&n)?;
+                let e = unsigned(&e)?;
                 // RFC 7518 §3.3 requires 2,048 bits.
                 let is_long = n.len() >= 256;
                 let key = PublicKey::Rsa(RsaPublicKeyComponents { n, e });

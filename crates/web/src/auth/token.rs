@@ -129,7 +129,8 @@ impl Tokens {
         if !self.accepts(&claims) {
             return Ok(None);
         }
-        let (kid, algorithm) = (token.header.kid.as_deref(), token.header.alg);
+        let kid = token.header.kid.as_deref();
+        let algorithm = token.header.alg;
         let issued = claims.issued(self.clock.now());
         let key = self.jwks.find(kid, algorithm, issued).await?;
         let is_signed = key.is_some_and(|key| key.verifies(token.message, &token.signature));

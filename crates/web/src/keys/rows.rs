@@ -16,7 +16,8 @@ pub(super) async fn find_live(
         FROM stanchion_web.keys WHERE id = $1 AND revoked_at IS NULL AND coalesce(expires_at > now(), true)";
     let find = Query::new("key_find", sql).bind(id);
     let found = find.reserved(Reserved::Keys).read(store, |row| {
-        let (key, now) = (record(row)?, row.time("read_at")?);
+        let key = record(row)?;
+        let now = row.time("read_at")?;
         let remaining = key.expires_at.map(|expires_at| expires_at.since(now));
         Ok((key, remaining))
     });

@@ -109,7 +109,8 @@ impl CurrentLimits {
     }
 
     fn select(&self, stored: &[RouteLimit]) {
-        let (info, name) = (&self.info, self.info.name());
+        let info = &self.info;
+        let name = self.info.name();
         let has_stored = stored.iter().any(|limit| limit.covers(&name));
         let selected = has_stored.then(|| {
             let all = [&self.configured[..], stored].concat();

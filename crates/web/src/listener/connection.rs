@@ -215,7 +215,8 @@ fn respond(
         }
         router.clone().call(request)
     });
-    let (connections, activity) = (Arc::clone(&open.connections), Arc::clone(&open.activity));
+    let connections = Arc::clone(&open.connections);
+    let activity = Arc::clone(&open.activity);
     async move {
         let mut response = match reply {
             Ok(reply) => reply.await?,

@@ -208,7 +208,8 @@ mod tests {
             max_unread_bytes: 1_000,
             ..HttpConfig::default()
         }));
-        let (large, small) = (connections.add().await, connections.add().await);
+        let large = connections.add().await;
+        let small = connections.add().await;
         let response = |open: &Open, bytes: usize| Unread::new(&connections, &open.activity, bytes);
         let _unread = response(&large, 2_000);
         assert!(large.activity.evicted.is_cancelled());

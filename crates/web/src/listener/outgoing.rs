@@ -55,7 +55,8 @@ impl HttpBody for Outgoing {
             },
             end => return Poll::Ready(end),
         };
-        let (connections, activity) = (&this.connections, &this.activity);
+        let connections = &this.connections;
+        let activity = &this.activity;
         let rest = this.body.rest();
         let unread = this.unread.get_or_insert_with(|| {
             Arc::new(Unread::new(connections, activity, bytes.len() + rest))

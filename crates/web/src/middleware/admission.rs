@@ -84,7 +84,8 @@ impl Middleware {
             let why = "the server has reached the maximum number of connections";
             return Err(Problem::new(ProblemKind::OVERLOADED).detail(why));
         }
-        let (shedder, class) = (&shared.guard.shedder, self.route.info.class);
+        let shedder = &shared.guard.shedder;
+        let class = self.route.info.class;
         let identity = LazyCell::new(|| shared.services.auth.recall(request.headers()));
         // An unknown key is no reason to go on, because its check needs a query.
         let may_hit = || {

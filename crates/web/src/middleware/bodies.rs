@@ -56,11 +56,10 @@ impl BodyBudget {
             return Err(Problem::new(ProblemKind::PAYLOAD_TOO_LARGE).detail(why));
         }
         let (_, key, held) = (permit.held).get_or_insert_with(|| (self.clone(), caller.key(), 0));
-        let (more, mut by_caller) = (permit.needed - *held, self.lock());
-        let (own, all) = (
-            *by_caller.get(key).unwrap_or(&0),
-            by_caller.values().sum::<usize>(),
-        );
+        let more = permit.needed - *held;
+        let mut by_caller = self.lock();
+        let own = *by_caller.get(key).unwrap_or(&0);
+        let all = by_caller.values().sum::<usize>();
         if own + more > self.max_bytes / 2 || all + more > self.max_bytes {
             let why = "the server has no memory left for large request bodies";
             return Err(Problem::new(ProblemKind::OVERLOADED).detail(why));
@@ -105,10 +104,8 @@ mod tests {
     fn one_caller_leaves_memory_for_others_and_small_bodies_need_none() {
         let budget = BodyBudget::new(1 << 20);
         let send = |host: u8, objects: usize| {
-            let (mut permit, caller) = (
-                BodyPermit::default(),
-                Caller::anonymous([10, 0, 0, host].into()),
-            );
+            let mut permit = BodyPermit::default();
+            let caller = Caller::anonymous([10, 0, 0, host].into());
             let charged = budget.charge(&mut permit, &caller, &vec![b'{'; objects]);
             charged.map(|()| permit).map_err(|problem| problem.kind())
         };

@@ -72,7 +72,8 @@ pub(super) struct Permits {
 
 impl Shared {
     pub(crate) fn new(host: &Host, services: MiddlewareConfig) -> Self {
-        let (config, metrics) = (&host.http, SharedMetrics::new());
+        let config = &host.http;
+        let metrics = SharedMetrics::new();
         // Request and trace ids are not secret. A seeded generator avoids a system call for each request.
         let trace_ids = Entropy::seeded(u64::from_le_bytes(host.entropy.bytes()));
         let streams = "imports and exports";

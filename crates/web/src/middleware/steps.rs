@@ -58,7 +58,8 @@ impl Middleware {
         if self.route.info.access == Access::Operator && !is_refused {
             return LimitResult::Allowed(LimitHeaders::default());
         }
-        let (limiter, cost) = (&self.shared.services.limiter, limits::cost(uri, MAX_LIMIT));
+        let limiter = &self.shared.services.limiter;
+        let cost = limits::cost(uri, MAX_LIMIT);
         let stored = self.route.limits.with_stored();
         let limits = stored.as_deref().unwrap_or(&self.route.limits.fixed);
         let mut check = std::pin::pin!(limits.check(limiter, caller, is_refused, cost));
@@ -84,16 +85,15 @@ impl Middleware {
         caller: &Caller,
         request: &mut Request,
     ) -> Result<BodyPermit, Problem> {
-        let (route, mut permit) = (&self.route.info, BodyPermit::default());
+        let route = &self.route.info;
+        let mut permit = BodyPermit::default();
         // No route reads the body of an anonymous caller.
         if caller.identity != Identity::Anonymous
             && route.method != "GET"
             && !matches!(route.kind, RouteKind::Stream | RouteKind::Upload)
         {
-            let (body, limits) = (
-                std::mem::take(request.body_mut()),
-                self.shared.config.body_limits(),
-            );
+            let body = std::mem::take(request.body_mut());
+            let limits = self.shared.config.body_limits();
             let charge =
                 |chunk: &[u8]| (self.shared.permits.bodies).charge(&mut permit, caller, chunk);
             *request.body_mut() = body::read_checked(request.headers(), body, limits, charge)
@@ -131,7 +131,8 @@ impl Middleware {
         mut request: Request,
         next: Next,
     ) -> Response {
-        let (auth, route) = (&self.shared.services.auth, &self.route.info);
+        let auth = &self.shared.services.auth;
+        let route = &self.route.info;
         let authority = (route.kind.is_long() && caller.identity != Identity::Anonymous)
             .then(|| Authority::follow(auth, route.access, request.headers(), caller.client));
         request.extensions_mut().insert(caller);

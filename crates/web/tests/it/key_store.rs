@@ -137,7 +137,8 @@ async fn a_key_is_verified_by_its_secret(database: TestDatabase) {
 async fn a_revoked_key_is_rejected_immediately_here_and_within_a_second_elsewhere(
     database: TestDatabase,
 ) {
-    let (here, there) = (database.keys().await, database.keys().await);
+    let here = database.keys().await;
+    let there = database.keys().await;
     let tasks =
         [here.clone(), there.clone()].map(|keys| tokio::spawn(async move { keys.follow().await }));
     let key = create(&here, "till", None).await;
@@ -161,7 +162,8 @@ async fn a_revoked_key_is_rejected_immediately_here_and_within_a_second_elsewher
 }
 
 async fn a_revoked_key_is_rejected_elsewhere_without_the_feed(database: TestDatabase) {
-    let (here, there) = (database.keys().await, database.keys().await);
+    let here = database.keys().await;
+    let there = database.keys().await;
     let key = create(&here, "till", None).await;
     assert!(is_good(&there, &key).await);
     here.revoke(key.record.id).await.unwrap();
@@ -228,7 +230,8 @@ async fn a_key_expires_no_later_than_its_creator(database: TestDatabase) {
 async fn only_new_credentials_may_be_guesses(database: TestDatabase) {
     let here = database.keys().await;
     let key = create(&here, "till", None).await;
-    let (id, unknown) = (key.record.id, Uuid::from_u128(5));
+    let id = key.record.id;
+    let unknown = Uuid::from_u128(5);
     assert!(here.may_be_guess(id, &key.secret));
     assert!(is_good(&here, &key).await);
     assert!(!here.may_be_guess(id, &key.secret), "it was valid before");

@@ -83,7 +83,8 @@ impl Bench {
 
     /// Adds a row, with its target and whether that is met.
     fn row(&self, what: &str, measured: String, beside: String, target: Option<(&str, bool)>) {
-        let ((target, is_met), mut report) = (target.unzip(), self.report.borrow_mut());
+        let (target, is_met) = target.unzip();
+        let mut report = self.report.borrow_mut();
         report.row(what, measured, beside, target.unwrap_or_default(), is_met);
     }
 
@@ -110,7 +111,8 @@ impl Bench {
                 latencies.record(end.checked_sub(start).context("it has arrived twice")?);
             }
         }
-        let (median, p99) = (latencies.ms(0.5), latencies.ms(0.99));
+        let median = latencies.ms(0.5);
+        let p99 = latencies.ms(0.99);
         let measured = format!("median {median:.1} ms, p99 {p99:.1} ms");
         let target = has_target.then_some(("median ≤ 50 ms", median <= 50.0));
         self.row(what, measured, String::new(), target);

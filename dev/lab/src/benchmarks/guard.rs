@@ -32,7 +32,8 @@ pub(crate) struct Options {
 }
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
-    let (binary, directory) = (Binary::build()?, tempfile::tempdir()?);
+    let binary = Binary::build()?;
+    let directory = tempfile::tempdir()?;
     let postgres = Postgres::start_durable().await;
     let file = directory.path().join("products.ndjson");
     generate(&file, 1_000)?;
@@ -92,7 +93,8 @@ async fn measure(server: &Server, url: &str, key: &str, report: &mut Report) -> 
 
 /// CPU time of a server for one request.
 fn microseconds(server: &Server, path: &str, key: &str, is_rejected: bool) -> anyhow::Result<f64> {
-    let (url, pid) = (format!("{}{path}", server.base), server.pid());
+    let url = format!("{}{path}", server.base);
+    let pid = server.pid();
     // The wait for an idle machine must not be counted.
     cpu::settle();
     let before = cpu::of(pid).own;

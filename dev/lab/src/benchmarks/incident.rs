@@ -74,7 +74,8 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         (1..=options.draws).contains(&live_draw),
         "--live-draw must be between 1 and --draws"
     );
-    let (binary, temporary) = (&Binary::build()?, tempfile::tempdir()?);
+    let binary = &Binary::build()?;
+    let temporary = tempfile::tempdir()?;
     let directory =
         |kept: &Option<PathBuf>, name| kept.clone().unwrap_or_else(|| temporary.path().join(name));
     let is_wanted = |part: &&Part| options.only.is_empty() || options.only.contains(part);

@@ -26,7 +26,8 @@ pub(crate) struct Options {
 }
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
-    let (binary, directory) = (Binary::build()?, tempfile::tempdir()?);
+    let binary = Binary::build()?;
+    let directory = tempfile::tempdir()?;
     let products = directory.path().join("products.ndjson");
     generate(&products, 1_000)?;
     let url = format!("sqlite:{}", directory.path().join("shop.db").display());

@@ -72,10 +72,8 @@ impl Bench {
 
     fn add(&mut self, comparison: Comparison) {
         let Comparison { what, peer, .. } = &comparison;
-        let (ours, theirs) = (
-            Summary::of(&comparison.ours),
-            Summary::of(&comparison.theirs),
-        );
+        let ours = Summary::of(&comparison.ours);
+        let theirs = Summary::of(&comparison.theirs);
         let ratio = ratio(&comparison.ours, &comparison.theirs);
         let beside = format!("{ratio:.2} × {} of {peer}", theirs.rate());
         self.report.note(what, ours.rate(), beside);

@@ -65,7 +65,8 @@ struct Product {
 }
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
-    let (binary, directory) = (Binary::build()?, tempfile::tempdir()?);
+    let binary = Binary::build()?;
+    let directory = tempfile::tempdir()?;
     let postgres = Postgres::start_durable().await;
     let data = Data::new(
         options.catalog.as_deref(),

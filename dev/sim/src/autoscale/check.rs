@@ -51,7 +51,8 @@ fn settles(history: &History) -> Result<(), Breach> {
         for moment in settled {
             let maximum = ((OVERSHOOT * moment.steady).ceil() + 1.0).max(moment.busy.ceil());
             if f64::from(moment.wanted) > maximum && moment.extra < 1.0 {
-                let (wanted, steady) = (moment.wanted, moment.steady);
+                let wanted = moment.wanted;
+                let steady = moment.steady;
                 let what = format!("still {wanted} workers where {steady:.1} are needed");
                 return breach(history, moment, what);
             }

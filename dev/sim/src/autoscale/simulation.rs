@@ -132,7 +132,8 @@ impl Run {
 
     fn moment(&self, at: Duration, wanted: u32, interrupted: u64) -> Moment {
         let slots = f64::from(self.rules.slots);
-        let (service_s, backlog) = (self.run_time.mean.as_secs_f64(), self.workers.waiting);
+        let service_s = self.run_time.mean.as_secs_f64();
+        let backlog = self.workers.waiting;
         let drain_s = self.rules.drain.as_secs_f64();
         Moment {
             at,

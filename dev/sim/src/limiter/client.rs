@@ -68,7 +68,8 @@ impl Demand {
 /// Runs the clients of a server. All servers start a phase at the same time.
 pub(super) async fn working(servers: Arc<Servers>, number: usize, demand: Arc<Demand>) {
     let world = Arc::clone(&servers.world);
-    let (random, pace) = (&world.random, world.setup.pace);
+    let random = &world.random;
+    let pace = world.setup.pace;
     let pace_ms = u64::try_from(pace.as_millis()).unwrap_or(1);
     loop {
         let now = world.time.elapsed();

@@ -84,8 +84,10 @@ async fn partition(world: &World) {
 }
 
 fn cut_off(world: &World) {
-    let (random, tick) = (&world.random, world.setup.tick);
-    let (silent, look) = (random.up_to(tick), random.up_to(tick));
+    let random = &world.random;
+    let tick = world.setup.tick;
+    let silent = random.up_to(tick);
+    let look = random.up_to(tick);
     world.time.catch_up();
     world.pair().cut(world.time.elapsed(), silent, look);
 }

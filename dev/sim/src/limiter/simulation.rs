@@ -185,9 +185,11 @@ async fn demand(servers: &Arc<Servers>) {
 
 /// Lowers and raises a limit while its only caller waits for `retry_after`. No version exceeds the rule that the oracle checks.
 async fn changes(servers: &Servers) {
-    let (world, random) = (&servers.world, &servers.world.random);
+    let world = &servers.world;
+    let random = &servers.world.random;
     let bucket = random.index(BUCKETS.len());
-    let (first, server) = (world.setup.limit(bucket), random.index(world.setup.servers));
+    let first = world.setup.limit(bucket);
+    let server = random.index(world.setup.servers);
     let elected = world.pair().elected();
     let clock = world.pair().clock(elected).0;
     let ahead = world.setup.clock_error;

@@ -93,7 +93,8 @@ impl World {
         let mailbox: Mailbox = Arc::new(Mutex::new(Some(response)));
         let copies = 1 + usize::from(self.happens(self.fault_rates.twice, "twice"));
         for _ in 0..copies {
-            let (world, operation) = (Arc::clone(self), operation.clone());
+            let world = Arc::clone(self);
+            let operation = operation.clone();
             let mailbox = Arc::clone(&mailbox);
             let carried = async move { world.carry(server, node, &operation, &mailbox).await };
             tokio::spawn(carried);

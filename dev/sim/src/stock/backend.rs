@@ -235,7 +235,8 @@ impl SimStore {
         } else {
             Duration::ZERO
         };
-        let (database, server) = (Arc::clone(&self.database), self.server);
+        let database = Arc::clone(&self.database);
+        let server = self.server;
         let batch = batch.clone();
         let statement = tokio::spawn(async move {
             database.time.pass(delay).await;

@@ -75,7 +75,8 @@ impl Client {
         let random = self.servers.random();
         let keyed = request.key.is_some();
         let twin = (keyed && random.permille(120)).then(|| {
-            let (client, request) = (self.clone(), request.clone());
+            let client = self.clone();
+            let request = request.clone();
             tokio::spawn(async move { client.retry_until_done(&request).await })
         });
         self.retry_until_done(&request).await;
@@ -147,10 +148,12 @@ pub(crate) async fn sweeping(servers: Arc<Servers>, done: Arc<AtomicBool>) {
 /// Locks random rows as another client of the database, until the clients are done.
 pub(crate) async fn locking(client: Client, done: Arc<AtomicBool>) {
     let servers = &client.servers;
-    let (database, random) = (&servers.database, servers.random());
+    let database = &servers.database;
+    let random = servers.random();
     while !done.load(Ordering::SeqCst) {
         database.time.pass(random.millis(20, 400)).await;
-        let (mut held, sku) = (Held::default(), client.workload.sku());
+        let mut held = Held::default();
+        let sku = client.workload.sku();
         // After a lock timeout the next round locks another row.
         let _is_locked = database.lock_rows(&mut held, &[sku], None).await;
         let lock_ms = servers.faults.row_lock_ms;

@@ -195,7 +195,8 @@ impl Database {
     }
 
     fn keep_later(self: &Arc<Self>, plan: &mut Plan) {
-        let (outcomes, until) = (std::mem::take(&mut plan.outcomes), plan.keep_until);
+        let outcomes = std::mem::take(&mut plan.outcomes);
+        let until = plan.keep_until;
         let database = Arc::clone(self);
         tokio::spawn(async move {
             database.time.pass(database.random.millis(5, 40)).await;

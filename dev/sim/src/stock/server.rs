@@ -78,7 +78,8 @@ impl Servers {
             undecided: Mutex::default(),
         };
         let ids = Ids::new(clock.clone(), self.random().fork());
-        let (entropy, config) = (self.random().fork(), self.config.clone());
+        let entropy = self.random().fork();
+        let config = self.config.clone();
         let stock = Stock::over(Arc::new(backend), ids, clock, entropy, config);
         lock(&self.up)[number] = Some(Server { stock, life });
     }
@@ -146,7 +147,8 @@ async fn served(
     strategy: Strategy,
     max_wait: Duration,
 ) -> Response {
-    let (stock, request) = (server.stock.with_strategy(strategy), request.clone());
+    let stock = server.stock.with_strategy(strategy);
+    let request = request.clone();
     let mut handler = tokio::spawn(async move { serve(&stock, request).await });
     let response = server.life.run_until_cancelled(&mut handler);
     match tokio::time::timeout(max_wait, response).await {
@@ -164,7 +166,8 @@ async fn served(
 #[expect(clippy::too_many_lines, reason = "one arm for each kind of change")]
 async fn serve(stock: &Stock, request: Request) -> Response {
     let row = |result: Result<_, _>| result.map_or_else(Response::Error, Response::Row);
-    let (operation, key) = (request.operation, request.key);
+    let operation = request.operation;
+    let key = request.key;
     let reservation = match request.change {
         Change::Reserve {
             lines,

@@ -97,7 +97,8 @@ impl Simulation {
 
 /// Runs the clients while faults happen.
 async fn busy(client: &Client) {
-    let (servers, random) = (&client.servers, client.servers.random());
+    let servers = &client.servers;
+    let random = client.servers.random();
     let done = Arc::new(AtomicBool::new(false));
     let mut upkeep = JoinSet::new();
     upkeep.spawn(sweeping(Arc::clone(servers), Arc::clone(&done)));
@@ -127,7 +128,8 @@ async fn beside_a_locked_row(client: &Client) {
     for request in client.workload.stocking() {
         client.wait_for(&request).await;
     }
-    let (mut held, sku) = (Held::default(), LOCKED_SKU.to_owned());
+    let mut held = Held::default();
+    let sku = LOCKED_SKU.to_owned();
     let locked = database.lock_rows(&mut held, &[sku], None).await;
     locked.expect("the row is free");
     let mut buyers = JoinSet::new();

@@ -100,7 +100,8 @@ impl Workload {
 
     /// A reservation that expires within the time of a few messages.
     pub(crate) fn brief(&self) -> Request {
-        let (lines, ttl_us) = (self.lines(false), self.random.between(15, 45) * 1000);
+        let lines = self.lines(false);
+        let ttl_us = self.random.between(15, 45) * 1000;
         self.request(
             Change::Reserve {
                 lines,
@@ -361,7 +362,8 @@ impl Workload {
     }
 
     fn small(&self, low: i64, high: i64) -> i64 {
-        let (low, high) = (low.unsigned_abs(), high.unsigned_abs());
+        let low = low.unsigned_abs();
+        let high = high.unsigned_abs();
         i64::try_from(self.random.between(low, high)).unwrap_or(1)
     }
 }

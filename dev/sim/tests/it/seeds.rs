@@ -24,7 +24,8 @@ pub(crate) fn on_each(seeds: Range<u64>, judge: impl Fn(u64) + Sync) {
     let threads = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
     std::thread::scope(|scope| {
         for first in 0..threads {
-            let (seeds, judge) = (seeds.clone().skip(first).step_by(threads), &judge);
+            let seeds = seeds.clone().skip(first).step_by(threads);
+            let judge = &judge;
             scope.spawn(move || seeds.for_each(judge));
         }
     });

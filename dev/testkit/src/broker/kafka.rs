@@ -39,8 +39,12 @@ pub(super) async fn launch(broker: &Broker) -> Running {
 pub(super) async fn create(broker: &Broker, name: &str) {
     let length = u16::try_from(name.len()).expect("the name is short");
     let name = [&length.to_be_bytes(), name.as_bytes()].concat();
-    let (topics, partitions, replicas) = (1_u32.to_be_bytes(), 3_u32.to_be_bytes(), [0, 1]);
-    let (no_assignments_or_settings, timeout_ms, no) = ([0; 8], 60_000_u32.to_be_bytes(), [0]);
+    let topics = 1_u32.to_be_bytes();
+    let partitions = 3_u32.to_be_bytes();
+    let replicas = [0, 1];
+    let no_assignments_or_settings = [0; 8];
+    let timeout_ms = 60_000_u32.to_be_bytes();
+    let no = [0];
     let topic = [
         &name[..],
         &partitions,

@@ -40,7 +40,8 @@ pub(super) async fn launch(broker: &Broker) -> Running {
 
 /// Prepares a tool of RabbitMQ or Erlang with the environment of this broker.
 pub(super) fn tool(broker: &Broker, name: &str) -> Process {
-    let (home, directories) = (broker.path(), directories());
+    let home = broker.path();
+    let directories = directories();
     let path = env::join_paths(&directories).expect("no directory contains a colon");
     Process::new(find_in(&directories, name, INSTALL))
         .cwd(home)

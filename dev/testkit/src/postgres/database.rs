@@ -46,7 +46,8 @@ impl Database {
     /// # Panics
     /// If the server is down.
     pub async fn dump(&self) -> String {
-        let (server, database) = (Arc::clone(&self.server), self.name.clone());
+        let server = Arc::clone(&self.server);
+        let database = self.name.clone();
         let dump = tokio::task::spawn_blocking(move || server.dump(&database)).await;
         match dump.expect("the thread of pg_dump does not panic") {
             Ok(statements) => statements,
@@ -149,7 +150,9 @@ async fn admin(server: &Arc<Server>, sql: &str) -> String {
 }
 
 pub(super) async fn psql(server: &Arc<Server>, database: &str, sql: &str) -> String {
-    let (server, database, owned) = (Arc::clone(server), database.to_owned(), sql.to_owned());
+    let server = Arc::clone(server);
+    let database = database.to_owned();
+    let owned = sql.to_owned();
     let response = tokio::task::spawn_blocking(move || server.psql(&database, &owned)).await;
     match response.expect("psql's thread does not panic") {
         Ok(rows) => rows,

@@ -69,7 +69,8 @@ async fn read(
     let loses = |faults: &Faults| faults.vanished() > born || faults.loses(direction);
     let mut faults = shared.watch();
     let mut buffer = vec![0; CHUNK_BYTES];
-    let (mut lost, mut ended) = (false, false);
+    let mut lost = false;
+    let mut ended = false;
     loop {
         let got = tokio::select! {
             // A new fault applies to all bytes that are read later.

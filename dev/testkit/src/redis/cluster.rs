@@ -138,7 +138,8 @@ impl RedisCluster {
     /// Like [`RedisCluster::migrate`].
     pub async fn end_migration(&self, slot: u16, target: &Redis) {
         let source = self.primary_of(slot).await;
-        let (number, port) = (slot.to_string(), target.port().to_string());
+        let number = slot.to_string();
+        let port = target.port().to_string();
         loop {
             let batch = ["CLUSTER", "GETKEYSINSLOT", &number, "100"];
             let keys = source.command(&batch).await;
@@ -165,7 +166,8 @@ impl RedisCluster {
             .args(["--cluster-replicas", "1", "--cluster-yes"])
             .start();
         let status = create.wait(DEADLINE).await;
-        let (stdout, stderr) = (create.stdout(), create.stderr());
+        let stdout = create.stdout();
+        let stderr = create.stderr();
         assert!(status.success(), "no cluster: {stdout}{stderr}");
     }
 

@@ -127,7 +127,8 @@ impl Server {
     }
 
     pub(super) async fn ask(&self, arguments: &[&str]) -> Result<String, String> {
-        let (port, password) = (self.port, self.password.clone());
+        let port = self.port;
+        let password = self.password.clone();
         let owned: Vec<String> = arguments.iter().map(|&word| word.to_owned()).collect();
         // The client blocks, and a paused server does not respond.
         tokio::task::spawn_blocking(move || client::ask(port, password.as_deref(), &owned))

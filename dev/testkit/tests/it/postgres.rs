@@ -81,7 +81,8 @@ async fn committed_rows_survive_a_kill_on_the_same_port() {
         ..PostgresOptions::default()
     };
     let postgres = Postgres::start(options).await;
-    let (url, pid) = (postgres.url(), postgres.pid().unwrap());
+    let url = postgres.url();
+    let pid = postgres.pid().unwrap();
     assert_eq!(postgres.psql("SHOW work_mem").await, "3MB");
     assert_eq!(postgres.psql("SHOW fsync").await, "on");
     postgres
@@ -122,7 +123,8 @@ async fn a_paused_server_keeps_connections_without_responses_until_it_continues(
 #[ignore = "needs PostgreSQL"]
 async fn a_paused_server_is_stopped_when_dropped() {
     let postgres = Postgres::start(PostgresOptions::default()).await;
-    let (pid, directory) = (postgres.pid().unwrap(), postgres.directory().to_owned());
+    let pid = postgres.pid().unwrap();
+    let directory = postgres.directory().to_owned();
     postgres.pause().await;
     drop(postgres);
     assert!(!is_alive(pid) && !directory.exists());

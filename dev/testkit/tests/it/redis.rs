@@ -38,7 +38,8 @@ fn refuses(port: u16) -> bool {
 #[ignore = "needs Redis"]
 async fn a_server_is_empty_after_a_kill_on_the_same_port() {
     let redis = primary().await;
-    let (port, pid) = (redis.port(), redis.pid().unwrap());
+    let port = redis.port();
+    let pid = redis.pid().unwrap();
     assert_eq!(redis.url(), format!("redis://127.0.0.1:{port}/"));
     assert_eq!(redis.command(&["SET", "k", "a b\r\nc"]).await, "OK");
     assert_eq!(redis.command(&["GET", "k"]).await, "a b\r\nc");

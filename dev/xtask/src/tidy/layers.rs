@@ -134,7 +134,8 @@ mod tests {
 
     #[test]
     fn each_forbidden_dependency_is_one_violation_with_its_reason() {
-        let (dev, build) = (Some("dev"), Some("build"));
+        let dev = Some("dev");
+        let build = Some("build");
         for (name, imports, kind, reason) in [
             (
                 "store",

@@ -5,7 +5,8 @@ use stanchion_kernel::{Clock, Timestamp};
 #[test]
 fn boot_time_includes_the_time_of_a_suspended_machine() {
     let (clock, hand) = Clock::manual(Timestamp::default());
-    let (boot, monotonic) = (clock.boot(), clock.monotonic());
+    let boot = clock.boot();
+    let monotonic = clock.monotonic();
     hand.advance(Duration::from_secs(1));
     hand.suspend(Duration::from_secs(60));
     assert_eq!(clock.boot() - boot, Duration::from_secs(61));

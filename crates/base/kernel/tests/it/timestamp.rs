@@ -12,7 +12,8 @@ proptest! {
 
     #[test]
     fn strings_sort_like_times(a in 0_i64..253_000_000_000_000_000, b in 0_i64..253_000_000_000_000_000) {
-        let (a, b) = (Timestamp::from_micros(a), Timestamp::from_micros(b));
+        let a = Timestamp::from_micros(a);
+        let b = Timestamp::from_micros(b);
         prop_assert_eq!(a.cmp(&b), a.to_string().cmp(&b.to_string()));
     }
 }
@@ -51,7 +52,8 @@ fn a_time_outside_of_the_calendar_is_written_as_the_nearest_time() {
 
 #[test]
 fn the_time_between_two_times_is_never_negative_and_does_not_overflow() {
-    let (early, late) = (Timestamp::from_micros(3), Timestamp::from_micros(10));
+    let early = Timestamp::from_micros(3);
+    let late = Timestamp::from_micros(10);
     assert_eq!(late.since(early), Duration::from_micros(7));
     assert_eq!(early.since(late), Duration::ZERO);
     assert_eq!(late.saturating_sub(late.since(early)), early);

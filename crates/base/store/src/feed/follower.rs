@@ -100,7 +100,9 @@ impl Follower {
     pub async fn follow<C: Consumer>(&self, mut tail: Tail, consumer: &mut C) -> C::Error {
         // The last call before the read in progress, and the start of that read.
         let mut read = None;
-        let (mut unapplied, mut has_page, mut is_failing) = (None, false, false);
+        let mut unapplied = None;
+        let mut has_page = false;
+        let mut is_failing = false;
         loop {
             let last_call = self.callers.last.load(Ordering::SeqCst);
             let (call, started) = *read.get_or_insert((last_call, tail.now()));

@@ -89,7 +89,8 @@ pub(super) async fn poll(
     from: &Position,
     limit: usize,
 ) -> Result<Read, StoreError> {
-    let (was, last) = (from.incarnation, from.seen.newest);
+    let was = from.incarnation;
+    let last = from.seen.newest;
     let read = move |connection: &Connection| -> Result<_, StoreError> {
         let state = State::read(connection, last.seq)?;
         if was != incarnation(state.instance.as_bytes()) {

@@ -88,7 +88,8 @@ pub(crate) struct Reading {
 pub(crate) fn until(snapshot: &str, last: u64) -> Option<String> {
     let mut parts = snapshot.splitn(3, ':');
     let first: u64 = parts.next()?.parse().ok()?;
-    let (_end, running) = (parts.next()?, parts.next()?);
+    let _end = parts.next()?;
+    let running = parts.next()?;
     let is_kept = |id: &&str| id.parse().is_ok_and(|id: u64| id <= last);
     let running: Vec<&str> = running.split(',').filter(is_kept).collect();
     let end = last + 1;

@@ -48,7 +48,8 @@ impl Objects {
         if let Some(owner) = owner {
             return Err(ObjectsError::NotOwner { owner });
         }
-        let (at, create) = (self.at(NAME), PutOptions::from(PutMode::Create));
+        let at = self.at(NAME);
+        let create = PutOptions::from(PutMode::Create);
         let payload = PutPayload::from(database.clone());
         match self.objects.put_opts(&at, payload, create).await {
             Ok(_) => Ok(()),

@@ -103,10 +103,8 @@ pub(super) fn join(prefix: &Path, key: &str) -> Path {
 /// # Errors
 /// [`ObjectsError::Config`] if the path has no file name, or if its directory cannot be created.
 pub fn file(path: &std::path::Path) -> Result<Place, ObjectsError> {
-    let (directory, name) = (
-        path.parent(),
-        path.file_name().and_then(|name| name.to_str()),
-    );
+    let directory = path.parent();
+    let name = path.file_name().and_then(|name| name.to_str());
     let (Some(directory), Some(name)) = (directory, name) else {
         return Err(invalid("the path has no file name"));
     };

@@ -253,7 +253,8 @@ pub(super) async fn unmark(tx: &mut Tx, key: &str) -> Result<bool, StoreError> {
 pub(super) async fn begin_delete(tx: &mut Tx, key: &str) -> Result<Timestamp, StoreError> {
     match tx.kind() {
         TxKind::Sqlite(tx, clock) => {
-            let (key, now_us) = (key.to_owned(), clock.now().as_micros());
+            let key = key.to_owned();
+            let now_us = clock.now().as_micros();
             let step = move |connection: &Connection| -> Result<(), StoreError> {
                 connection
                     .prepare_cached(BEGIN_DELETE_SQLITE)?

@@ -51,9 +51,12 @@ impl Hosts {
     }
 
     async fn search(&mut self, may_move_to_standby: bool) -> Result<Selected, StoreError> {
-        let (mut current, mut standby, mut reasons) = (None, None, Vec::new());
+        let mut current = None;
+        let mut standby = None;
+        let mut reasons = Vec::new();
         for (index, options) in self.all.iter().enumerate() {
-            let (server, is_read_only) = (name(options), probe(options).await);
+            let server = name(options);
+            let is_read_only = probe(options).await;
             match &is_read_only {
                 Ok(Some(false)) if index == 0 => return Ok(Selected::Unchanged),
                 Ok(Some(false)) => {
@@ -86,7 +89,8 @@ impl Hosts {
 
 /// Describes the protection of a new connection. `pg_stat_ssl` cannot tell, because it shows the connection of a pooler.
 pub(super) async fn encryption(options: PgConnectOptions) -> String {
-    let (server, mode) = (name(&options), options.get_ssl_mode());
+    let server = name(&options);
+    let mode = options.get_ssl_mode();
     let state = match (probe(&options).await, mode) {
         (Err(error), _) => &format!("fails: {error}"),
         (_, PgSslMode::VerifyFull) => "is encrypted and verified",

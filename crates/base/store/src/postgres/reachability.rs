@@ -118,7 +118,8 @@ async fn check(
     // Unlike `stanchion_dependency_up`, it stays 0 while the pool is merely exhausted.
     let unreachable = metrics::gauge!("stanchion_db_unreachable");
     DATABASE.record(Ok(()));
-    let (mut was_accepted, mut is_read_only) = (true, false);
+    let mut was_accepted = true;
+    let mut is_read_only = false;
     loop {
         tokio::time::sleep(PAUSE).await;
         if !is_read_only {

@@ -39,7 +39,8 @@ pub(super) fn parse(url: &str) -> Result<Hosts, StoreError> {
     check_password(url).map_err(invalid)?;
     let mut parameters = parameters(url)?;
     let mut take = |name| parameters.remove(name).unwrap_or_default();
-    let (hosts, ports) = (take("host"), take("port"));
+    let hosts = take("host");
+    let ports = take("port");
     let needs_writable = match &*take("target_session_attrs") {
         "" => false,
         "read-write" => true,
@@ -80,7 +81,8 @@ fn parameters(url: &str) -> Result<Parameters, StoreError> {
         (host.trim_matches(['[', ']']), port)
     });
     let (hosts, ports): (Vec<_>, Vec<_>) = addresses.unzip();
-    let (hosts, ports) = (hosts.join(","), ports.join(","));
+    let hosts = hosts.join(",");
+    let ports = ports.join(",");
     let mut pairs = vec![("host", &*hosts), ("port", &ports), ("dbname", dbname)];
     pairs.extend([("user", user), ("password", password)]);
     // `sqlx` would ignore an invalid mode in the environment.
@@ -120,7 +122,8 @@ fn options(parameters: &Parameters) -> Result<PgConnectOptions, StoreError> {
     let options: PgConnectOptions = url.parse().map_err(|error| invalid(&format!("{error}")))?;
     let root = parameters.get("sslrootcert").cloned();
     let root = root.or_else(|| std::env::var("PGSSLROOTCERT").ok());
-    let (has_root, is_system) = (root.is_some(), root.as_deref() == Some("system"));
+    let has_root = root.is_some();
+    let is_system = root.as_deref() == Some("system");
     let has_mode = parameters.contains_key("sslmode");
     match options.get_ssl_mode() {
         mode if is_system && (!has_mode || matches!(mode, PgSslMode::VerifyFull)) => {

@@ -46,7 +46,8 @@ impl Writer {
     /// Starts the thread. It ends after this value is dropped and the queue is empty.
     pub(super) fn start(connection: Connection, config: &StoreConfig, clock: &Clock) -> Self {
         let (queue, jobs) = mpsc::channel(config.write_queue.max(1));
-        let (lock_timeout, idle) = (config.acquire_timeout, config.idle_transaction_timeout);
+        let lock_timeout = config.acquire_timeout;
+        let idle = config.idle_transaction_timeout;
         let run = move || {
             wait_for_locks_up_to(lock_timeout);
             Thread {

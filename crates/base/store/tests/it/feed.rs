@@ -77,7 +77,8 @@ async fn a_tail_from_the_middle_of_a_read_continues_until_it_has_all_changes(
     commit(&store, ["a", "b", "c"].map(|key| change(key, 1)).into()).await;
     assert!(tail.poll().await.unwrap().continues);
     commit(&store, vec![change("later", 1)]).await;
-    let (mut resumed, mut keys) = (store.tail_from("test", tail.position()), Vec::new());
+    let mut resumed = store.tail_from("test", tail.position());
+    let mut keys = Vec::new();
     loop {
         let polled = resumed.poll().await.unwrap();
         keys.extend(polled.entries.into_iter().map(|entry| entry.change.key));
@@ -254,11 +255,9 @@ async fn a_consumer_that_was_offline_too_long_gets_a_notice(guard: Guard) {
 async fn a_slow_transaction_delays_only_its_own_changes_on_postgres() {
     let (store, _guard) = postgres().await;
     let mut tail = store.tail("test", Start::Now).await.unwrap();
-    let (mut slow, mut middle, mut quick) = (
-        store.begin().await.unwrap(),
-        store.begin().await.unwrap(),
-        store.begin().await.unwrap(),
-    );
+    let mut slow = store.begin().await.unwrap();
+    let mut middle = store.begin().await.unwrap();
+    let mut quick = store.begin().await.unwrap();
     append(&mut slow, vec![change("slow", 1)]).await;
     append(&mut middle, vec![change("middle", 1)]).await;
     append(&mut quick, vec![change("quick", 1)]).await;
@@ -422,7 +421,8 @@ async fn a_client_continues_at_its_cursor_until_changes_are_pruned(store: Store,
     for version in 1..=5 {
         commit(&store, vec![change("a", version), change("b", version)]).await;
     }
-    let (mut cursor, mut read) = (start.clone(), Vec::new());
+    let mut cursor = start.clone();
+    let mut read = Vec::new();
     while read.len() < 10 {
         // Each page is requested from another server.
         let server = guard.open_again().await;

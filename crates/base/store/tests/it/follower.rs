@@ -57,7 +57,8 @@ struct Following {
 
 impl Following {
     fn start(follower: &Follower, tail: Tail) -> Self {
-        let (follower, (sender, pages)) = (follower.clone(), mpsc::unbounded_channel());
+        let follower = follower.clone();
+        let (sender, pages) = mpsc::unbounded_channel();
         let task = tokio::spawn(async move { follower.follow(tail, &mut Scripted(sender)).await });
         Self { pages, task }
     }

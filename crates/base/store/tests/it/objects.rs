@@ -147,7 +147,9 @@ async fn a_large_file_is_uploaded_atomically(store: Store, _guard: Guard) {
 async fn staged_objects_are_adopted_or_collected(store: Store, _guard: Guard) {
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
-    let (ids, adopted, left) = (ids(), key("adopted"), key("left"));
+    let ids = ids();
+    let adopted = key("adopted");
+    let left = key("left");
     let owner = ids.next();
     let adopt = async |key: &ObjectKey| {
         let mut tx = store.begin().await.unwrap();
@@ -181,8 +183,10 @@ async fn staged_objects_are_adopted_or_collected(store: Store, _guard: Guard) {
 async fn unreferenced_objects_are_collected_after_the_grace_period(store: Store, _guard: Guard) {
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
-    let (ids, shared) = (ids(), key("shared"));
-    let (one, other) = (ids.next(), ids.next());
+    let ids = ids();
+    let shared = key("shared");
+    let one = ids.next();
+    let other = ids.next();
     for owner in [one, other] {
         hold(&store, owner, &shared).await;
         put(&objects, &shared).await;
@@ -215,7 +219,8 @@ async fn a_failed_deletion_does_not_delay_others(store: Store, _guard: Guard) {
     // The deletion fails, because the key is a directory that is not empty.
     std::fs::create_dir_all(directory.path().join("stuck/inside")).unwrap();
     for name in ["stuck", "other"] {
-        let (owner, key) = (ids().next(), key(name));
+        let owner = ids().next();
+        let key = key(name);
         hold(&store, owner, &key).await;
         if name == "other" {
             put(&objects, &key).await;
@@ -235,7 +240,8 @@ async fn referenced_objects_are_never_collected(store: Store, _guard: Guard) {
     let objects = open(&store, &directory);
     let done = Arc::new(AtomicBool::new(false));
     let collector = tokio::spawn({
-        let (objects, done) = (objects.clone(), Arc::clone(&done));
+        let objects = objects.clone();
+        let done = Arc::clone(&done);
         async move {
             let mut deleted = 0;
             while !done.load(Ordering::SeqCst) {
@@ -246,7 +252,9 @@ async fn referenced_objects_are_never_collected(store: Store, _guard: Guard) {
         }
     });
     let owners = (0..3).map(|owner: usize| {
-        let (store, objects, ids) = (store.clone(), objects.clone(), ids());
+        let store = store.clone();
+        let objects = objects.clone();
+        let ids = ids();
         tokio::spawn(async move {
             for round in 0..60 {
                 let key = key(&format!("object-{}", (owner + round) % 2));
@@ -276,8 +284,10 @@ async fn only_the_owner_of_a_store_deletes_objects(store: Store, guard: Guard) {
         _ => crate::databases::postgres().await,
     };
     let directory = TempDir::new().unwrap();
-    let (original, copied) = (open(&store, &directory), open(&copy, &directory));
-    let (owner, key) = (ids().next(), key("shared"));
+    let original = open(&store, &directory);
+    let copied = open(&copy, &directory);
+    let owner = ids().next();
+    let key = key("shared");
     for store in [&store, &copy] {
         hold(store, owner, &key).await;
     }
@@ -307,7 +317,8 @@ async fn a_store_is_taken_only_after_the_heartbeat_of_its_owner_has_expired() {
     let (store, guard) = crate::databases::sqlite().await;
     let (copy, _guard) = crate::databases::sqlite().await;
     let directory = TempDir::new().unwrap();
-    let (original, copied) = (open(&store, &directory), open(&copy, &directory));
+    let original = open(&store, &directory);
+    let copied = open(&copy, &directory);
     original.claim().await.unwrap();
     tokio::time::pause();
     let heartbeat = directory.path().join("HEARTBEAT");
@@ -336,11 +347,14 @@ async fn a_store_is_taken_only_after_the_heartbeat_of_its_owner_has_expired() {
 }
 
 async fn a_store_without_the_newest_objects_gets_no_owner(store: Store, _guard: Guard) {
-    let (directory, other_directory) = (TempDir::new().unwrap(), TempDir::new().unwrap());
-    let (objects, other) = (open(&store, &directory), open(&store, &other_directory));
+    let directory = TempDir::new().unwrap();
+    let other_directory = TempDir::new().unwrap();
+    let objects = open(&store, &directory);
+    let other = open(&store, &other_directory);
     other.check_content().await.unwrap();
     for (name, age) in [("old", 1), ("lost", 2)] {
-        let (owner, key) = (Uuid::from_u128(age), key(name));
+        let owner = Uuid::from_u128(age);
+        let key = key(name);
         if name == "old" {
             assert!(put(&objects, &key).await);
         }
@@ -512,7 +526,8 @@ async fn azure_keeps_objects() {
 
 /// Checks that every request fails with the description of the missing `root` and with its setting.
 async fn assert_outage(objects: &Objects, inbox: &Inbox, root: &str) {
-    let (key, large) = (key("a"), tempfile::NamedTempFile::new().unwrap());
+    let key = key("a");
+    let large = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&large, vec![0; 5 << 20]).unwrap();
     let mut results = vec![
         objects.put(&key, Bytes::from("bytes")).await.map(drop),
@@ -538,7 +553,8 @@ async fn assert_outage(objects: &Objects, inbox: &Inbox, root: &str) {
 async fn a_missing_directory_is_an_outage_until_it_returns() {
     let (store, _guard) = crate::databases::sqlite().await;
     let parent = TempDir::new().unwrap();
-    let (path, away) = (parent.path().join("media"), parent.path().join("away"));
+    let path = parent.path().join("media");
+    let away = parent.path().join("away");
     let url = format!("file:{}", path.display());
     let objects = Objects::open(&store, &url, &[]).unwrap();
     let inbox = Inbox::open(&url, &[]).unwrap();

@@ -90,7 +90,8 @@ async fn the_connection_is_encrypted_and_the_server_verified() {
         ..PostgresOptions::default()
     })
     .await;
-    let (address, authority) = (format!("127.0.0.1:{}", server.port()), server.authority());
+    let address = format!("127.0.0.1:{}", server.port());
+    let authority = server.authority();
     let config = |query: &str| StoreConfig::new(format!("postgres://postgres@{address}?{query}"));
     let verified = format!("sslmode=verify-full&sslrootcert={}", authority.display());
     open(config(&verified)).await.ping().await.unwrap();

@@ -94,7 +94,8 @@ async fn consumers_detect_that_postgres_was_replaced_by_an_older_copy() {
     let (store, guard) = postgres_alone().await;
     let server = server(&guard);
     let copy = |from: &str, to: &str| {
-        let (from, to) = (server.directory().join(from), server.directory().join(to));
+        let from = server.directory().join(from);
+        let to = server.directory().join(to);
         let _missing = std::fs::remove_dir_all(&to);
         let copied = Command::new("cp").arg("-a").args([from, to]).status();
         assert!(copied.unwrap().success());
@@ -113,7 +114,8 @@ async fn consumers_detect_that_postgres_was_replaced_by_an_older_copy() {
         1
     );
     assert_eq!(delivered(&mut tail).await, []);
-    let (before, last) = (store.incarnation(), next_id(server).await);
+    let before = store.incarnation();
+    let last = next_id(server).await;
 
     server.stop().await;
     copy("copy", "data");

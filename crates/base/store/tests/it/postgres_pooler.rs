@@ -85,7 +85,8 @@ async fn a_direct_url_delivers_notifications_behind_a_pooler() {
         feed_poll: Duration::from_hours(1),
         ..config
     };
-    let (here, there) = (migrated(config.clone()).await, migrated(config).await);
+    let here = migrated(config.clone()).await;
+    let there = migrated(config).await;
     let limit = Duration::from_secs(20);
     eventually("both stores listen", limit, || async {
         database.psql(LISTENERS).await.trim() == "2"

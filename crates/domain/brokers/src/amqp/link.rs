@@ -50,7 +50,8 @@ impl Link {
             };
             let name = format!("stanchion-{name}");
             let properties = ConnectionProperties::default().with_connection_name(name.into());
-            let (uri, runtime) = (address.uri.clone(), lapin::runtime::default_runtime()?);
+            let uri = address.uri.clone();
+            let runtime = lapin::runtime::default_runtime()?;
             let connection = Connection::connector(uri, runtime, connect, properties).await?;
             let channel = connection.create_channel().await?;
             Ok(Self {

@@ -150,7 +150,8 @@ impl Consumption {
         self.acknowledged += tags.len() as u64;
         // One frame covers all messages up to its tag, so it fits only if no earlier batch is open.
         let multiple = tags.last() == Some(&self.acknowledged);
-        let (channel, options) = (&self.link.channel, BasicAckOptions { multiple });
+        let channel = &self.link.channel;
+        let options = BasicAckOptions { multiple };
         for &tag in &tags[if multiple { tags.len() - 1 } else { 0 }..] {
             channel.basic_ack(tag, options).await?;
         }

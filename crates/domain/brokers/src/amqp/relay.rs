@@ -61,7 +61,8 @@ async fn forward(
     let mut client = BufWriter::with_capacity(BUFFER_BYTES, client);
     let room = Arc::new(Semaphore::new(MAX_WAITING_BYTES as usize));
     loop {
-        let (kind, channel) = (broker.read_u8().await?, broker.read_u16().await?);
+        let kind = broker.read_u8().await?;
+        let channel = broker.read_u16().await?;
         let size = broker.read_u32().await?;
         if size > MAX_WAITING_BYTES {
             return Err(io::ErrorKind::InvalidData.into());

@@ -33,7 +33,8 @@ impl Publisher {
         let mut link = Link::open(address, &settings.name).await?;
         // The size of a batch bounds the returned messages.
         link.relay.permits.close();
-        let (channel, target) = (&link.channel, address.target.clone());
+        let channel = &link.channel;
+        let target = address.target.clone();
         let action = match &target {
             Target::Queue(name) => format!("publish to the queue `{name}`"),
             Target::Exchange(name) => format!("publish to the exchange `{name}`"),
@@ -47,7 +48,9 @@ impl Publisher {
                         passive: true,
                         ..<_>::default()
                     };
-                    let (name, kind, table) = (name.clone(), ExchangeKind::Topic, <_>::default());
+                    let name = name.clone();
+                    let kind = ExchangeKind::Topic;
+                    let table = <_>::default();
                     channel.exchange_declare(name, kind, options, table).await
                 }
             }
@@ -78,7 +81,8 @@ impl Publisher {
             mandatory: true,
             immediate: false,
         };
-        let (channel, body) = (&self.link.channel, event.body.as_bytes());
+        let channel = &self.link.channel;
+        let body = event.body.as_bytes();
         let sent = channel.basic_publish(exchange, key, options, body, properties);
         sent.await?.await
     }

@@ -177,7 +177,9 @@ impl KafkaReceiver {
     }
 
     fn message(&self, record: ConsumerRecord) -> Message {
-        let (partition, offset, millis) = (record.partition, record.offset, record.timestamp);
+        let partition = record.partition;
+        let offset = record.offset;
+        let millis = record.timestamp;
         Message {
             // A partition that has lost its end in a crash uses the offsets again, so the id needs the time too.
             id: Some(format!("{}:{partition}:{offset}:{millis}", self.topic_id)),
@@ -257,7 +259,8 @@ impl KafkaReceiver {
         let offsets = |which| self.offsets(which, ListOffsetsOptions::default());
         let ends = offsets(OffsetSpec::Latest).await?;
         let mut next = offsets(OffsetSpec::Earliest).await?;
-        let (mut wanted, mut is_new_group) = (Offsets::new(), true);
+        let mut wanted = Offsets::new();
+        let mut is_new_group = true;
         for (partition, commit) in commits {
             let commit = commit?;
             is_new_group &= commit.offset.is_none();
@@ -298,7 +301,8 @@ impl KafkaReceiver {
 
     /// Leaves the group without a commit.
     fn leave(&self) -> impl Future<Output = ()> + use<> {
-        let (consumer, options) = (Arc::clone(&self.consumer), CloseOptions::new());
+        let consumer = Arc::clone(&self.consumer);
+        let options = CloseOptions::new();
         async move {
             let _expires_by_itself = consumer.close_with(options.timeout(CLOSE_TIMEOUT)).await;
         }

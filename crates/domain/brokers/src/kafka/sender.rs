@@ -72,7 +72,8 @@ impl Sender for KafkaSender {
 impl Drop for KafkaSender {
     /// Discards unsent events, which could otherwise arrive after the newer events of the next sender.
     fn drop(&mut self) {
-        let (producer, at_once) = (Arc::clone(&self.producer), CloseOptions::new());
+        let producer = Arc::clone(&self.producer);
+        let at_once = CloseOptions::new();
         in_background(async move { producer.close_with(at_once.timeout(Duration::ZERO)).await });
     }
 }

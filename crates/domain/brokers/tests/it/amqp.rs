@@ -68,7 +68,8 @@ async fn rabbitmq_loses_nothing_and_reports_every_fault() {
 #[ignore = "needs RabbitMQ"]
 async fn slow_rabbitmq_checks_the_certificate_and_the_password() {
     let broker = &start(true).await;
-    let (queue, url) = (Queue::create(broker, "tls").await, broker.url("tls"));
+    let queue = Queue::create(broker, "tls").await;
+    let url = broker.url("tls");
     take(&mut *queue.receiver().await, &queue.send("a", 3).await).await;
     let (public, _) = url.split_once("&ca_file").unwrap();
     assert_refused(broker, public, "invalid peer certificate").await;
@@ -180,7 +181,8 @@ async fn unparsable_properties_block_nothing(broker: &Broker) {
 
 /// Sends `count` messages, lets up to 25 receivers fail in a row, and returns the number of dead letters.
 async fn dead_letters_after_failures(broker: &Broker, count: usize) -> usize {
-    let (name, dead) = (format!("failing{count}"), format!("failing{count}.dead"));
+    let name = format!("failing{count}");
+    let dead = format!("failing{count}.dead");
     let queue = Queue::create(broker, &name).await;
     let admin = Admin::connect(broker.port()).await;
     queue.send("a", count).await;
@@ -196,7 +198,8 @@ async fn dead_letters_after_failures(broker: &Broker, count: usize) -> usize {
 
 async fn only_the_refused_events_of_a_batch_fail(broker: &Broker) {
     let admin = Admin::connect(broker.port()).await;
-    let (mut full, overflow) = (table("x-max-length", 0), "reject-publish".into());
+    let mut full = table("x-max-length", 0);
+    let overflow = "reject-publish".into();
     full.insert("x-overflow".into(), AMQPValue::LongString(overflow));
     for (name, arguments) in [("open", FieldTable::default()), ("full", full)] {
         admin.declare(name, arguments).await;
@@ -291,8 +294,8 @@ impl Admin {
     }
 
     async fn bind(&self, queue: &str, exchange: &str, key: &str) {
-        let ([queue, exchange, key], options) =
-            ([queue, exchange, key].map(Into::into), <_>::default());
+        let [queue, exchange, key] = [queue, exchange, key].map(Into::into);
+        let options = <_>::default();
         let bound = self
             .0
             .queue_bind(queue, exchange, key, options, <_>::default());
@@ -304,7 +307,9 @@ impl Admin {
     }
 
     async fn route(&self, exchange: &str, key: &str, body: &[u8], with: BasicProperties) {
-        let (exchange, key, options) = (exchange.into(), key.into(), <_>::default());
+        let exchange = exchange.into();
+        let key = key.into();
+        let options = <_>::default();
         let sent = self.0.basic_publish(exchange, key, options, body, with);
         sent.await.unwrap();
     }

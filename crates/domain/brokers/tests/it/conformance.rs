@@ -24,7 +24,8 @@ pub(crate) async fn run(broker: &Broker, own_cases: impl Future<Output = ()>) {
 }
 
 async fn messages_arrive_with_id_body_and_time(broker: &Broker) {
-    let (queue, clock) = (Queue::create(broker, "arrive").await, Clock::system());
+    let queue = Queue::create(broker, "arrive").await;
+    let clock = Clock::system();
     // RabbitMQ's timestamps have whole seconds.
     let start = clock.now().saturating_sub(Duration::from_secs(1));
     let sent = queue.send("new", 30).await;
@@ -78,8 +79,10 @@ async fn counting_takes_no_message(broker: &Broker) {
 
 async fn silence_ends_every_call(broker: &Broker) {
     let (idle, busy) = tokio::join!(Queue::create(broker, "idle"), Queue::create(broker, "busy"));
-    let (mut polling, mut holding) = (idle.receiver().await, busy.receiver().await);
-    let (mut counting, mut sender) = (idle.receiver().await, idle.sender().await);
+    let mut polling = idle.receiver().await;
+    let mut holding = busy.receiver().await;
+    let mut counting = idle.receiver().await;
+    let mut sender = idle.sender().await;
     take(&mut *polling, &idle.send("first", 1).await).await;
     busy.send("held", 1).await;
     next_batch(&mut *holding).await;
@@ -94,8 +97,9 @@ async fn silence_ends_every_call(broker: &Broker) {
         within("connecting fails", idle.source.receiver(&idle.settings)),
         within("`send` fails", sender.send(&lost)),
     );
-    let (received, counted, connected) =
-        (received.map(drop), counted.map(drop), connected.map(drop));
+    let received = received.map(drop);
+    let counted = counted.map(drop);
+    let connected = connected.map(drop);
     let mut results = [&[received, counted, connected][..], &sent].concat();
     assert_eq!(sent.len(), 2);
     // AMQP has no response to an acknowledgement, so only the next call can fail.
@@ -170,7 +174,8 @@ impl Queue {
 
     /// Sends [`events`] and returns their bodies.
     pub(crate) async fn send(&self, prefix: &str, count: usize) -> BTreeSet<String> {
-        let (events, mut sender) = (events(prefix, count), self.sender().await);
+        let events = events(prefix, count);
+        let mut sender = self.sender().await;
         for batch in events.chunks(sender.batch_size()) {
             assert_eq!(sender.send(batch).await, vec![Ok(()); batch.len()]);
         }

@@ -22,7 +22,8 @@ use crate::conformance::{
 #[tokio::test]
 #[ignore = "needs Kafka"]
 async fn kafka_conforms() {
-    let (tls, proxy) = (false, true);
+    let tls = false;
+    let proxy = true;
     let broker = &Broker::start(BrokerKind::Kafka, BrokerOptions { tls, proxy }).await;
     let own_cases = async {
         let kafka = Kafka::builder(format!("127.0.0.1:{}", broker.port()));
@@ -229,7 +230,8 @@ async fn slow_kafka_receivers_never_stall_silently() {
 #[tokio::test]
 #[ignore = "needs Kafka"]
 async fn slow_kafka_checks_passwords_and_certificates() {
-    let (tls, proxy) = (true, false);
+    let tls = true;
+    let proxy = false;
     let broker = &Broker::start(BrokerKind::Kafka, BrokerOptions { tls, proxy }).await;
     for sasl in ["plain", "scram-sha-256", "scram-sha-512"] {
         let url = broker.create(sasl).await;

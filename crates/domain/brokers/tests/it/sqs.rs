@@ -36,7 +36,8 @@ async fn sqs_conforms() {
     let broker = Broker::start(BrokerKind::ElasticMq, options).await;
     // The receipt of this message expires during the other cases.
     let late = Queue::create(&broker, "late").await;
-    let (sent, mut slow) = (late.send("late", 1).await, late.receiver().await);
+    let sent = late.send("late", 1).await;
+    let mut slow = late.receiver().await;
     next_batch(&mut *slow).await;
     let own_cases = async {
         a_fifo_queue_keeps_the_order_and_drops_copies(&broker).await;
@@ -78,7 +79,8 @@ async fn only_the_invalid_event_of_a_batch_fails(broker: &Broker) {
 
 async fn a_fifo_queue_keeps_the_order_and_drops_copies(broker: &Broker) {
     let queue = Queue::create(broker, "ordered.fifo").await;
-    let (mut events, mut sender) = (events("ordered", 3), queue.sender().await);
+    let mut events = events("ordered", 3);
+    let mut sender = queue.sender().await;
     for index in [0, 1, 0, 2] {
         events[index].key = "not a valid group: Größe".to_owned();
         assert_eq!(sender.send(&events[index..=index]).await, [Ok(())]);

@@ -222,7 +222,8 @@ async fn many_callers_share_a_load_and_its_error() {
         let release = Arc::new(Notify::new());
         let loads = Arc::new(AtomicU32::new(0));
         let load = || {
-            let (release, loads) = (Arc::clone(&release), Arc::clone(&loads));
+            let release = Arc::clone(&release);
+            let loads = Arc::clone(&loads);
             async move {
                 loads.fetch_add(1, Ordering::SeqCst);
                 release.notified().await;

@@ -50,7 +50,8 @@ type Keys = Arc<Mutex<Vec<String>>>;
 /// Follows the feed and collects the changed keys.
 fn follow(invalidator: &Invalidator) -> (Task, Keys) {
     let keys = Arc::new(Mutex::new(Vec::new()));
-    let (invalidator, seen) = (invalidator.clone(), Arc::clone(&keys));
+    let invalidator = invalidator.clone();
+    let seen = Arc::clone(&keys);
     let mut task = JoinSet::new();
     task.spawn(async move {
         let apply = |changes: Changes<'_>| {
@@ -66,7 +67,8 @@ fn follow(invalidator: &Invalidator) -> (Task, Keys) {
 #[tokio::test]
 async fn catching_up_applies_all_changes_that_other_processes_have_committed() {
     let file = SqliteFile::temporary();
-    let (here, elsewhere) = (open(&file).await, open(&file).await);
+    let here = open(&file).await;
+    let elsewhere = open(&file).await;
     let invalidator = Invalidator::new(&here, Duration::ZERO);
     let (_task, keys) = follow(&invalidator);
     let age = invalidator.age();
@@ -92,8 +94,10 @@ async fn concurrent_writes_are_applied_before_they_are_acknowledged() {
     let next = Arc::new(AtomicUsize::new(0));
     let mut writers = JoinSet::new();
     for _ in 0..8 {
-        let (store, invalidator) = (store.clone(), invalidator.clone());
-        let (keys, next) = (Arc::clone(&keys), Arc::clone(&next));
+        let store = store.clone();
+        let invalidator = invalidator.clone();
+        let keys = Arc::clone(&keys);
+        let next = Arc::clone(&next);
         writers.spawn(async move {
             for _ in 0..20 {
                 let key = next.fetch_add(1, Ordering::SeqCst);

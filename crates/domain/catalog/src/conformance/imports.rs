@@ -280,7 +280,8 @@ pub(super) async fn an_upsert_skips_products_that_have_changed_since_they_were_r
     subject: Subject,
 ) {
     let exists = &Precondition::Exists;
-    let (catalog, backend) = (&subject.catalog, subject.catalog.backend());
+    let catalog = &subject.catalog;
+    let backend = subject.catalog.backend();
     let mut read = Vec::new();
     for sku in ["EDITED", "RENAMED", "DELETED", "SAME"] {
         read.push(subject.add(sku, "Old").await);

@@ -14,7 +14,8 @@ pub(super) async fn concurrent_reads_get_their_own_products(subject: Subject) {
     }
     ids.push(Uuid::nil());
     let read = |n: usize| {
-        let (catalog, id) = (subject.catalog.clone(), ids[n % ids.len()]);
+        let catalog = subject.catalog.clone();
+        let id = ids[n % ids.len()];
         tokio::spawn(async move { (id, catalog.product(id).await) })
     };
     for round in 0..10 {
@@ -34,7 +35,8 @@ pub(super) async fn a_read_after_a_write_returns_the_new_version(subject: Subjec
     let made = subject.add("S-1", "Thing").await;
     let crowd: Vec<_> = (0..4)
         .map(|_| {
-            let (catalog, id) = (subject.catalog.clone(), made.id);
+            let catalog = subject.catalog.clone();
+            let id = made.id;
             tokio::spawn(async move {
                 loop {
                     catalog.product(id).await.expect("a result");

@@ -82,7 +82,8 @@ pub(super) async fn concurrent_views_sum_up(subject: Subject) {
     }
     let mut callers = JoinSet::new();
     for n in 0..CALLERS {
-        let (subject, mut products) = (subject.clone(), products.clone());
+        let subject = subject.clone();
+        let mut products = products.clone();
         // Each caller has another order.
         products.rotate_left(usize::try_from(n % 3).unwrap_or_default());
         callers.spawn(async move {

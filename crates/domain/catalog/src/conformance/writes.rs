@@ -100,10 +100,8 @@ pub(super) async fn a_stale_precondition_changes_nothing(subject: Subject) {
 pub(super) async fn one_of_several_concurrent_edits_succeeds(subject: Subject) {
     let first = subject.add("A-1", "One").await;
     let edits = (0..8).map(|n| {
-        let (catalog, precondition) = (
-            subject.catalog.clone(),
-            Precondition::OneOf(vec![first.revision()]),
-        );
+        let catalog = subject.catalog.clone();
+        let precondition = Precondition::OneOf(vec![first.revision()]);
         let edit = replacement("A-1", &format!("By {n}"));
         tokio::spawn(async move { catalog.update(None, first.id, &precondition, edit).await })
     });

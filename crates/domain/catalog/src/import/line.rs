@@ -72,7 +72,8 @@ impl fmt::Display for Reason {
 impl From<CatalogError> for Reason {
     fn from(error: CatalogError) -> Self {
         let invalid = |pointer: &str| {
-            let (pointer, message) = (pointer.to_owned(), format!("is rejected, because {error}"));
+            let pointer = pointer.to_owned();
+            let message = format!("is rejected, because {error}");
             Self::Invalid(vec![FieldError { pointer, message }])
         };
         match error {
@@ -149,7 +150,9 @@ impl SkuLine {
 
 /// Estimates the memory of a parsed line, in units of one value. A line of tiny objects would need a hundred times its size.
 fn weight(line: &str) -> usize {
-    let (mut weight, mut is_text, mut bytes) = (0, false, line.bytes());
+    let mut weight = 0;
+    let mut is_text = false;
+    let mut bytes = line.bytes();
     while let Some(byte) = bytes.next() {
         match byte {
             b'"' => is_text = !is_text,

@@ -43,7 +43,8 @@ pub(super) async fn apply(
     let groups = stored::groups(catalog, variants).await?;
     let mut listed = Vec::new();
     for range in ranges {
-        let (rows, outcomes) = (&mut variants[range.clone()], &mut outcomes[range.clone()]);
+        let rows = &mut variants[range.clone()];
+        let outcomes = &mut outcomes[range.clone()];
         let namesakes = choose_slug(rows, &groups);
         let first = &rows[0].identity;
         let has_slug = first.columns.slug || rows[0].patch.get("name").is_some();
@@ -58,7 +59,8 @@ pub(super) async fn apply(
         }
         let group = Group::new(rows, &members, &namesakes, &owners, file);
         let skus = Vec::from_iter((0..rows.len()).map(|at| group.sku(at)));
-        let (is_whole, sets_options) = (group.is_whole(&skus), group.sets_options);
+        let is_whole = group.is_whole(&skus);
+        let sets_options = group.sets_options;
         let mut position = members
             .iter()
             .map(|member| member.position)
@@ -92,7 +94,8 @@ pub(super) async fn apply(
 
 /// Returns the indexes of the rows of each product.
 fn product_ranges(variants: &[Variant]) -> Vec<Range<usize>> {
-    let (mut ranges, mut start) = (Vec::new(), 0);
+    let mut ranges = Vec::new();
+    let mut start = 0;
     for rows in variants.chunk_by(|a, b| a.identity.slug.text == b.identity.slug.text) {
         ranges.push(start..start + rows.len());
         start += rows.len();
@@ -212,7 +215,8 @@ fn is_stray_parent(row: &Variant, owners: &Owners, namesakes: &[Stored]) -> bool
 }
 
 fn warn_of_shared_sku(row: &Variant, sku: &str, owners: &Owners, warnings: &mut Warnings) {
-    let (own, slug) = (&row.identity.own_sku, &row.identity.slug.text);
+    let own = &row.identity.own_sku;
+    let slug = &row.identity.slug.text;
     if row.identity.claim == Claim::None || sku == own {
         return;
     }

@@ -80,7 +80,8 @@ impl Preview {
     /// Records a change of the units on hand. It does not set the name of the product.
     pub fn add_quantity(&self, sku: &str, location: Option<&str>, old: i64, new: i64) {
         let field = location.map_or("quantity".to_owned(), |code| format!("quantity/{code}"));
-        let (old, new) = (old.into(), new.into());
+        let old = old.into();
+        let new = new.into();
         self.change(sku, |change| {
             change.fields.push(FieldChange { field, old, new })
         });

@@ -114,7 +114,8 @@ fn renames(
     let tests: [fn(&OptionValues, &OptionValues) -> bool; 2] = [|a, b| a == b, have_same_values];
     for fits in tests {
         for first in (0..stored.len()).filter(is_gone) {
-            let (start, mut next) = (found.len(), Some(first));
+            let start = found.len();
+            let mut next = Some(first);
             while let Some(old) = next {
                 let is_free = |new: usize| {
                     !found

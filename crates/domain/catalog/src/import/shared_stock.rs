@@ -171,7 +171,8 @@ async fn create(
             Ok(Edit::Patch(product))
         }
         Some(other) if is_unproven && !has_mark(other, IS_POOL) => {
-            let (mut errors, sku) = (Vec::new(), &other.sku);
+            let mut errors = Vec::new();
+            let sku = &other.sku;
             reject(
                 &mut errors,
                 "/components",

@@ -11,7 +11,9 @@ pub(crate) type Surprise = (&'static str, String);
 
 /// Compares a product with the one that it replaces.
 pub(crate) fn find(old: Option<&Product>, new: &NewProduct) -> Vec<Surprise> {
-    let (mut found, sku, price) = (Vec::new(), &new.sku, &new.price);
+    let mut found = Vec::new();
+    let sku = &new.sku;
+    let price = &new.price;
     let is_free = |status: Status, amount: i64| status == Status::Active && amount == 0;
     let is_given_away = is_free(new.status, price.amount);
     if is_given_away && !old.is_some_and(|old| is_free(old.status, old.price.amount)) {
@@ -42,7 +44,8 @@ pub(crate) fn find(old: Option<&Product>, new: &NewProduct) -> Vec<Surprise> {
 
 fn decimal(amount: i64, code: &str) -> String {
     let decimals = currency::decimals(code);
-    let (unit, width) = (10_i64.pow(decimals), decimals as usize);
+    let unit = 10_i64.pow(decimals);
+    let width = decimals as usize;
     match decimals {
         0 => amount.to_string(),
         _ => format!("{}.{:0width$}", amount / unit, amount % unit),

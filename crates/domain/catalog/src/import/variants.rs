@@ -108,7 +108,9 @@ pub(super) async fn write(
     options: ImportOptions,
 ) -> Written {
     let mut outcomes: Vec<Option<Outcome>> = variants.iter().map(|_| None).collect();
-    let (mut is_set, mut warnings, mut pools) = (false, Warnings::default(), Pools::default());
+    let mut is_set = false;
+    let mut warnings = Warnings::default();
+    let mut pools = Pools::default();
     let write = async {
         let target = &*file.target;
         let warnings = &mut warnings;

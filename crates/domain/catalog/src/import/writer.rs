@@ -117,7 +117,8 @@ impl<'a> Writer<'a> {
         if bytes > MAX_BUNDLE_BYTES || is_repeated {
             self.finish_all().await?;
         }
-        let (catalog, options) = (self.catalog.clone(), self.options);
+        let catalog = self.catalog.clone();
+        let options = self.options;
         let task = match &self.content {
             Content::Lines(seen, target) => {
                 let write = write_batch(
@@ -135,7 +136,8 @@ impl<'a> Writer<'a> {
                     .spawn(sheet::write(catalog, Arc::clone(target), lines, options))
             }
             Content::Variants(file) => {
-                let (file, batch) = (Arc::clone(file), std::mem::take(&mut batch.variants));
+                let file = Arc::clone(file);
+                let batch = std::mem::take(&mut batch.variants);
                 self.tasks
                     .spawn(variants::write(catalog, file, batch, options))
             }
@@ -156,7 +158,8 @@ impl<'a> Writer<'a> {
             result = result.and(self.finish_one().await);
         }
         result?;
-        let (lines, replace) = (std::mem::take(&mut self.bundles), self.options.replace);
+        let lines = std::mem::take(&mut self.bundles);
+        let replace = self.options.replace;
         let is_bundle = |line: &SkuLine| {
             line.edit(replace)
                 .is_ok_and(|edit| !components(&edit).is_empty())
@@ -249,7 +252,8 @@ async fn check_components(
     in_file: &HashMap<&str, bool>,
     seen: Option<&SeenSkus>,
 ) -> Result<(), CatalogError> {
-    let (skus, mut errors) = (components(edit), Vec::new());
+    let skus = components(edit);
+    let mut errors = Vec::new();
     let skus = Vec::from_iter(skus.iter().map(String::as_str));
     let stored = catalog
         .pick_by_sku(&skus, |product| Some(!product.components.is_empty()))
@@ -278,7 +282,9 @@ async fn write_batch(
     seen: Option<SeenSkus>,
     target: Option<Arc<dyn ImportTarget>>,
 ) -> Written {
-    let (mut written, mut warnings, mut bundles) = (Vec::new(), Warnings::default(), Vec::new());
+    let mut written = Vec::new();
+    let mut warnings = Warnings::default();
+    let mut bundles = Vec::new();
     loop {
         let Edited {
             outcomes,
@@ -308,7 +314,8 @@ async fn write_batch(
                 ..Written::new(written, warnings, result)
             };
         };
-        let (mut skus, mut later) = (HashSet::new(), Vec::new());
+        let mut skus = HashSet::new();
+        let mut later = Vec::new();
         for line in repeated {
             if skus.contains(&line.sku) {
                 later.push(line);

@@ -75,7 +75,8 @@ pub(crate) fn has_block(html: &str) -> bool {
 
 /// Converts HTML to text with a line for each block. With `keeps_lines`, its line breaks end a line too.
 pub(crate) fn to_text(html: &str, keeps_lines: bool) -> String {
-    let (mut text, mut is_hidden) = (String::new(), false);
+    let mut text = String::new();
+    let mut is_hidden = false;
     let line_break = if keeps_lines { "\n" } else { " " };
     let mut emitter = CallbackEmitter::new(|event: CallbackEvent<'_>, _: Span<()>| {
         let is = |names: &str, name: &[u8]| names.split(' ').any(|known| known.as_bytes() == name);

@@ -216,7 +216,8 @@ impl ImageEdit {
     /// Creates an edit that gives an image the position and the text of a place, also if that has none. The position can be beyond those
     /// that clients may choose.
     pub fn moving_to(place: &super::InboxPlace) -> Self {
-        let (alt, position) = (place.alt.clone(), Some(place.position));
+        let alt = place.alt.clone();
+        let position = Some(place.position);
         let fields = ImagePatch { alt, position };
         Self {
             has_alt: true,

@@ -151,7 +151,8 @@ impl Columns {
     fn named(format: Format, headers: &[String]) -> Self {
         let is_shopify = format == Format::Shopify;
         let section = if is_shopify { "shopify" } else { "woocommerce" };
-        let (mut fields, mut custom) = (BTreeMap::new(), Vec::new());
+        let mut fields = BTreeMap::new();
+        let mut custom = Vec::new();
         for (at, header) in headers.iter().enumerate() {
             let (label, detail) = parenthesis(header).unwrap_or_default();
             let weight = || meaning(section, label).filter(|field| *field == "weight");
@@ -200,7 +201,8 @@ impl Columns {
             .headers
             .iter()
             .filter_map(|header| header.split(':').next());
-        let (numbers, mut at) = (Vec::from_iter(labels.map(number)), 0);
+        let numbers = Vec::from_iter(labels.map(number));
+        let mut at = 0;
         for run in numbers.chunk_by(|a, b| a == b) {
             if run[0].is_some() && matches!(run.len(), 4 | 5) {
                 found.extend(OPTION.into_iter().zip(at..));

@@ -127,7 +127,8 @@ impl Variant {
         current: Option<&Product>,
         change_currency: bool,
     ) -> Result<Value, CatalogError> {
-        let (mut patch, mut cells) = (self.patch.clone(), self.cells.clone());
+        let mut patch = self.patch.clone();
+        let mut cells = self.cells.clone();
         let private = json!(current.and_then(|product| product.private_attributes.reveal()));
         if let Some(current) = current {
             if self.matched.is_detached {
@@ -234,7 +235,8 @@ impl Variant {
 
     /// Removes all that a variant has from its product. An empty cell of a variation means "as the parent".
     fn detach(&self, patch: &mut Value, cells: &mut Cells) {
-        let (all, is_shopify) = (patch.take(), self.identity.is_shopify());
+        let all = patch.take();
+        let is_shopify = self.identity.is_shopify();
         let is_own = |value: &&Value| is_shopify || !value.is_null();
         *patch = json!({});
         if let Some(barcode) = all.get("barcode") {
@@ -334,7 +336,8 @@ impl Variant {
 
     /// Sets the SKU, the slug, the position and the options.
     fn place(&self, current: Option<&Product>, patch: &mut Value) {
-        let (identity, is_new) = (&self.identity, current.is_none());
+        let identity = &self.identity;
+        let is_new = current.is_none();
         patch["sku"] = self.sku.clone().into();
         if current.is_none_or(|product| product.sku != self.sku) {
             let original =
@@ -388,7 +391,9 @@ impl Prices {
                 "correct the currency, or use `--change-currency` or `change_currency=true`"
             }
         };
-        let (old, new, mut errors) = (&other.price.currency, &self.currency, Vec::new());
+        let old = &other.price.currency;
+        let new = &self.currency;
+        let mut errors = Vec::new();
         let message = format!("is {new}, but the product is priced in {old}: {next_step}");
         reject(&mut errors, "/price/currency", &message);
         Err(CatalogError::Invalid(errors))

@@ -97,7 +97,8 @@ fn is_first_row(row: &Row) -> bool {
 
 /// Explains why the cells of a row cannot be assigned to the columns.
 fn damage(row: &Row, delimiter: u8) -> Option<&'static str> {
-    let (width, delimiter) = (row.columns.headers.len(), char::from(delimiter));
+    let width = row.columns.headers.len();
+    let delimiter = char::from(delimiter);
     // A quote that is not closed swallows the next rows, with their empty cells.
     let has_rows = |cell: &str| {
         cell.contains('\n')
@@ -135,7 +136,8 @@ impl Index {
         };
         let mut seen = HashSet::new();
         // Shopify omits empty cells at the end of a row, so only a last row that is shorter than all others points to damage.
-        let (mut fewest_cells, mut short_row) = (index.filled.len(), None);
+        let mut fewest_cells = index.filled.len();
+        let mut short_row = None;
         while let Some(row) = table.next_row()? {
             index.rows += 1;
             if table.row > MAX_ROWS {
@@ -177,7 +179,8 @@ impl Index {
     }
 
     pub(super) fn claims(&self, format: Format) -> Claims {
-        let (mut hashes, (entries, _)) = (HashSet::new(), self.entries.as_slices());
+        let mut hashes = HashSet::new();
+        let (entries, _) = self.entries.as_slices();
         for product in entries.chunk_by(|a, b| a.group == b.group) {
             let head = product.iter().find(|entry| entry.is_head);
             let is_sole = |entry: &&Entry| entry.is_variant && !self.skus[&entry.sku].1;
@@ -227,7 +230,8 @@ impl Index {
         {
             self.marks.push(mark);
         }
-        let (sku, parent) = (sku(row), row.text("parent"));
+        let sku = sku(row);
+        let parent = row.text("parent");
         let mut entry = Entry {
             place: row.place,
             group: row.place.0,

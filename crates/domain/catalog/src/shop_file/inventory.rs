@@ -151,7 +151,8 @@ impl<R: Read + Seek> Inventory<R> {
                 );
             }
         };
-        let (start, mut locations) = (table.next_place(), BTreeSet::new());
+        let start = table.next_place();
+        let mut locations = BTreeSet::new();
         while let Some(row) = table.next_row()? {
             locations.extend(
                 layout
@@ -203,7 +204,8 @@ impl Layout {
         {
             return Err(bad_row(row.place.0, "it has more cells than the header"));
         }
-        let (mut levels, mut unsellable) = (Vec::new(), 0);
+        let mut levels = Vec::new();
+        let mut unsellable = 0;
         match self {
             Self::Columns(columns) => {
                 for at in columns {
@@ -215,7 +217,8 @@ impl Layout {
             }
             Self::Rows(location, states) => {
                 let state = |at: usize| states[at].map_or(Ok(None), |column| quantity(row, column));
-                let (on_hand, available) = (state(1)?.or(state(2)?), state(3)?);
+                let on_hand = state(1)?.or(state(2)?);
+                let available = state(3)?;
                 unsellable = match (state(4)?, state(5)?) {
                     (None, None) => on_hand.zip(available).map_or(0, |(all, free)| all - free),
                     (committed, unavailable) => committed.unwrap_or(0) + unavailable.unwrap_or(0),

@@ -203,10 +203,8 @@ impl<R: Read + Seek> Sheet<R> {
             return Err(ShopFileError::Currency(unknown.clone()));
         }
         let mut table = Table::open(input)?;
-        let (columns, mut seen) = (
-            Vec::from_iter(table.columns.headers.iter().map(|header| column(header))),
-            HashSet::new(),
-        );
+        let columns = Vec::from_iter(table.columns.headers.iter().map(|header| column(header)));
+        let mut seen = HashSet::new();
         if let Some(twice) = columns
             .iter()
             .flatten()

@@ -39,7 +39,8 @@ fn has_own_stock(row: &Row, parent: Option<&Row>, on_hand: Option<i64>) -> bool 
 
 impl Mapper {
     pub(super) fn variant(&mut self, product: &mut Product, row: &Row) -> Result<Variant, BadLine> {
-        let (mut patch, mut cells) = (product.patch.clone(), product.cells.clone());
+        let mut patch = product.patch.clone();
+        let mut cells = product.cells.clone();
         let is_orphan = product.role == Role::Orphan;
         let is_variation = !row.is_shopify() && (is_orphan || row.place.0 != product.head.place.0);
         // A variation inherits the values that it does not have.
@@ -153,7 +154,8 @@ impl Mapper {
     }
 
     fn prices(&mut self, row: &Row) -> Result<Prices, BadLine> {
-        let (text, has_column) = (row.text("price"), row.get("price").is_some());
+        let text = row.text("price");
+        let has_column = row.get("price").is_some();
         let regular = self.amount(row, text);
         if regular.is_none() && text.contains(char::is_numeric) {
             let text = clip(text, 40);
@@ -292,7 +294,8 @@ impl Mapper {
             // The limit has no effect now, but a later file may switch on tracking alone.
             return (None, backorders(row));
         }
-        let (on_hand, backorders) = (self.quantity(row), backorders(row));
+        let on_hand = self.quantity(row);
+        let backorders = backorders(row);
         if backorders == Some(true) {
             self.warnings.add(row, "backorders", label);
         }
@@ -304,7 +307,8 @@ impl Mapper {
 
     /// Reads the option columns. Those of a simple product of WooCommerce hold attributes, so they count as empty.
     fn slots(&mut self, product: &Product, row: &Row, has_options: bool) -> Vec<Slot> {
-        let (mut slots, mut names) = (Vec::new(), Vec::<String>::new());
+        let mut slots = Vec::new();
+        let mut names = Vec::<String>::new();
         let columns = row.options().zip(product.head.options());
         for (([own, value, _], [shared, ..]), (number, has_column)) in
             columns.zip(row.option_numbers())

@@ -126,7 +126,8 @@ async fn a_change_gets_its_turn_while_others_lock_the_sku_all_the_time() {
     let id = create_lamp(&subject.catalog).await;
     let mut others = JoinSet::new();
     for _ in 0..8 {
-        let (store, catalog) = (subject.store.clone(), subject.catalog.clone());
+        let store = subject.store.clone();
+        let catalog = subject.catalog.clone();
         others.spawn(async move {
             loop {
                 let mut tx = store.begin().await.unwrap();

@@ -66,7 +66,8 @@ fn each_file_has_the_expected_result() {
             );
             lines.push(json!(report).to_string());
         }
-        let (result, path) = (lines.join("\n") + "\n", path.with_extension("txt"));
+        let result = lines.join("\n") + "\n";
+        let path = path.with_extension("txt");
         if std::env::var_os("STANCHION_BLESS").is_some() {
             fs::write(&path, &result).unwrap();
         }

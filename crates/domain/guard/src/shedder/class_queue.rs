@@ -157,7 +157,8 @@ impl ClassQueue {
     /// Returns the backlog and the place of the request that gives way to `client` in a full queue. It belongs to the other backlog if
     /// that exceeds its share, and otherwise to a busier client.
     fn place_for(&self, client: ClientId) -> Option<(usize, usize)> {
-        let (own, other) = (client.backlog(), 1 - client.backlog());
+        let own = client.backlog();
+        let other = 1 - client.backlog();
         let weighted =
             |at: usize, more| (self.backlogs[at].waiting() + more) * [VERIFIED_WEIGHT, 1][at];
         let (backlog, than) = match weighted(other, 0) > weighted(own, 1) {

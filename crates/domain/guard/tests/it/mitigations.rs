@@ -198,13 +198,15 @@ async fn the_number_of_mitigations_is_bounded() {
 }
 
 async fn servers_agree(url: &str) {
-    let ((a, ahead), (b, _)) = (server(url, "a").await, server(url, "b").await);
+    let (a, ahead) = server(url, "a").await;
+    let (b, _) = server(url, "b").await;
     ahead.advance(SECOND * 5);
     // Both servers accept a mitigation before they can exchange them.
     start(&b, "older", Effect::Switch(Switch::Search, true)).unwrap();
     let entry = start(&a, "newer", NO_SEARCH).unwrap();
     assert!(!a.confirm(&entry, Duration::ZERO).await.is_stored);
-    let (_, following) = (follow(&a), follow(&b));
+    let _ = follow(&a);
+    let following = follow(&b);
     let is_confirmed = || async { a.confirm(&entry, SOON).await.confirmed == ["a", "b"] };
     eventually("both servers confirm", SOON, is_confirmed).await;
     assert!(!searches(&a) && !searches(&b));

@@ -21,7 +21,8 @@ fn shedder() -> (Shedder, ManualClock) {
 
 /// Sends requests of one client until one is rejected.
 fn fill(shedder: &Shedder, class: Class) -> (Vec<Slot>, Vec<Waiting<'_>>) {
-    let (mut running, mut waiting) = (Vec::new(), Vec::new());
+    let mut running = Vec::new();
+    let mut waiting = Vec::new();
     loop {
         let mut request = shedder.admit(class, ClientId::of("greedy")).boxed();
         match (&mut request).now_or_never() {

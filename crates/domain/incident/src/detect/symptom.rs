@@ -72,10 +72,8 @@ impl Symptom {
         let Some(endpoint @ Operation { service, name }) = &question.endpoint else {
             return "Investigation of recorded telemetry".to_owned();
         };
-        let (symptom, requests) = (
-            Self::of(window, question),
-            window.latencies(endpoint, question),
-        );
+        let symptom = Self::of(window, question);
+        let requests = window.latencies(endpoint, question);
         let [old, new] = match symptom.outcome() {
             Some(outcome) => requests.map(|sketch| percent(sketch.share(outcome).value())),
             None if symptom.is_absence() => rates(window, endpoint, question).map(number),
@@ -149,7 +147,8 @@ pub(crate) fn spike(
         let usual = |level: fn(&Sketch) -> f64| {
             median(&Vec::from_iter(slots.iter().map(|slot| level(slot.1))))
         };
-        let (p95, errors) = (usual(Sketch::p95), usual(|sketch| sketch.errors().value()));
+        let p95 = usual(Sketch::p95);
+        let errors = usual(|sketch| sketch.errors().value());
         let limit = MIN_FACTOR * (MIN_FACTOR * p95).max(p95 + detector.min_shift_of(endpoint));
         let is_bad = |sketch: &Sketch| {
             sketch.p95() > limit || sketch.errors().value() > errors + MIN_CLIENT_ERRORS
@@ -157,7 +156,8 @@ pub(crate) fn spike(
         let runs = slots.chunk_by(|one, other| is_bad(one.1) == is_bad(other.1));
         let runs = runs.filter(|run| run.len() > 1 && is_bad(run[0].1));
         let longest = runs.clone().max_by_key(|run| run.len())?;
-        let (start, end) = (*longest[0].0, longest.last()?.0 + SLOT);
+        let start = *longest[0].0;
+        let end = longest.last()?.0 + SLOT;
         let requests = window.latency(operation, &(start..end));
         let Operation { service, name } = operation;
         let state = match runs.count() {

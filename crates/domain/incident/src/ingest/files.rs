@@ -184,7 +184,8 @@ impl Recording {
             incident.limitations.push(text.to_owned());
         }
         if let Some(first) = self.skipped.first() {
-            let (count, first) = (self.skipped.len(), first.display());
+            let count = self.skipped.len();
+            let first = first.display();
             let text =
                 format!("Files with an unknown format were not read: {count}, such as {first}.");
             incident.limitations.push(text);
@@ -230,7 +231,8 @@ impl Recording {
 
     /// Whether traces or a series cover both sides of the onset.
     fn can_compare(&self, question: &Question) -> bool {
-        let ([baseline, incident], window) = (question.periods(), &self.window);
+        let [baseline, incident] = question.periods();
+        let window = &self.window;
         let [old, new] = [baseline, incident].map(|period| window.traces.within(period).len());
         let covers = |series: &Series| {
             series.within(baseline).len() >= 2 && !series.within(incident).is_empty()

@@ -166,10 +166,8 @@ fn of_signal(signal: &Signal) -> Query {
 
 /// Returns the latency, the traffic and the errors of a histogram of requests. One slow route would vanish in the mean of all.
 fn of_requests(histogram: &str, factor: f64) -> [Query; 3] {
-    let (mean, count) = (
-        Expression::Mean(histogram.to_owned()),
-        format!("{histogram}_count"),
-    );
+    let mean = Expression::Mean(histogram.to_owned());
+    let count = format!("{histogram}_count");
     [
         Query {
             factor,
@@ -181,7 +179,8 @@ fn of_requests(histogram: &str, factor: f64) -> [Query; 3] {
 }
 
 fn of_convention(name: &str) -> Vec<Query> {
-    let (histogram, counter) = (name.strip_suffix("_sum"), name.strip_suffix("_total"));
+    let histogram = name.strip_suffix("_sum");
+    let counter = name.strip_suffix("_total");
     let stem = histogram.or(counter).unwrap_or(name);
     let unit = UNITS
         .iter()

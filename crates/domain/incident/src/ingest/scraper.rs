@@ -56,7 +56,8 @@ impl Scraper {
                         .spans
                         .extend(self.job_wait(label.into(), at, (sum, count)));
                 }
-                let (service, instance) = (self.service.clone(), self.instance.clone());
+                let service = self.service.clone();
+                let instance = self.instance.clone();
                 let key = SeriesKey {
                     service,
                     metric: signal.name.into(),

@@ -175,7 +175,8 @@ fn spans(mut request: Span, sample: &SampledRequest) -> Vec<Span> {
     let mut spans = vec![request.clone()];
     for (call, number) in record.calls.iter().zip(1..) {
         let at = |offset| request.start + micros(offset).min(request.duration);
-        let (start, end) = (at(call.start), call.end.map_or(request.end(), at));
+        let start = at(call.start);
+        let end = call.end.map_or(request.end(), at);
         let operation = Operation {
             name: call.name.into(),
             ..request.operation.clone()

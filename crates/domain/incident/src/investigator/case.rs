@@ -66,7 +66,8 @@ fn examine(
     window: &Window,
     question: &Question,
 ) -> Option<(Incident, Baseline, Vec<Measure>)> {
-    let (context, endpoint) = (Context::new(window, question), question.endpoint.as_ref()?);
+    let context = Context::new(window, question);
+    let endpoint = question.endpoint.as_ref()?;
     let (mut incident, measures) = runbook::run(&context, config.slo);
     let own_cause = incident
         .cause
@@ -159,7 +160,8 @@ impl Case {
         let others = self.others.iter();
         let symptoms =
             others.filter_map(|(endpoint, limits)| limits.symptom(window, endpoint, &period));
-        let (bad, all) = (symptoms.count(), self.others.len());
+        let bad = symptoms.count();
+        let all = self.others.len();
         (all > 0).then(|| RecoveryCheck {
             text: format!("Other affected endpoints: {bad} of {all} are slow, failing or silent"),
             passed: bad == 0,
@@ -178,7 +180,8 @@ impl Case {
         delay: Period,
         mitigations: &[ActiveMitigation],
     ) -> Option<Command> {
-        let (end, now) = (delay.start, delay.end);
+        let end = delay.start;
+        let now = delay.end;
         let mut health = self.baseline.verify(window, end);
         health.checks.extend(self.check_others(window, end));
         self.follow(mitigations, now);
@@ -243,7 +246,8 @@ impl Case {
     }
 
     fn update_status(&mut self, health: &Health, delay: &Period) {
-        let (is_healthy, now) = (health.checks.iter().all(|check| check.passed), delay.end);
+        let is_healthy = health.checks.iter().all(|check| check.passed);
+        let now = delay.end;
         if !is_healthy {
             self.last_failure = delay.start;
         }

@@ -73,10 +73,12 @@ fn charts(charts: &[IncidentChart], incident: &Incident) -> String {
     // The newest event is usually later than the newest point.
     let last = events.iter().map(|(at, _)| *at).fold(last, i64::max);
     let x = |second: i64| WIDTH * ratio((second - first) as f64, (last - first) as f64);
-    let (mut axis, mut legend) = (String::new(), String::new());
+    let mut axis = String::new();
+    let mut legend = String::new();
     for (number, (at, text)) in (1..).zip(events) {
         // Two rows keep the numbers of close events apart.
-        let (x, rise) = (x(at), if number % 2 == 0 { 27.0 } else { 12.0 });
+        let x = x(at);
+        let rise = if number % 2 == 0 { 27.0 } else { 12.0 };
         axis += &format!(
             "<g class=\"event\" transform=\"translate({x:.1} -{rise})\">\
              <path d=\"M0 7v{}\"/><circle r=\"7\"/><text y=\"3.5\">{number}</text></g>",
@@ -116,15 +118,14 @@ fn chart(chart: &IncidentChart, x: impl Fn(i64) -> f64, axis: &str) -> String {
         .map(|(at, value)| format!("{:.1},{:.1} ", x(*at), y(*value)))
         .collect();
     let level = |value| {
-        let (y, label) = (y(value), escape(&quantity(value, &chart.unit)));
+        let y = y(value);
+        let label = escape(&quantity(value, &chart.unit));
         format!(
             "<path d=\"M0 {y:.1}H{WIDTH}\"/><text class=\"value\" x=\"-8\" y=\"{y:.1}\">{label}</text>"
         )
     };
-    let (title, levels) = (
-        escape(&chart.title),
-        [low, low.midpoint(high), high].map(level).concat(),
-    );
+    let title = escape(&chart.title);
+    let levels = [low, low.midpoint(high), high].map(level).concat();
     format!(
         "<figure><figcaption>{title}</figcaption><svg viewBox=\"-72 -36 448 190\" role=\"img\" aria-label=\"{title}\">\
          {levels}{axis}<polyline points=\"{points}\"/></svg></figure>\n"

@@ -140,7 +140,8 @@ impl<'a> Phase<'a> {
     }
 
     fn add(&mut self, segment: &Segment<'a>) {
-        let (span, request) = (segment.span, self.requests.len() - 1);
+        let span = segment.span;
+        let request = self.requests.len() - 1;
         let mut add = |role, time, duration| {
             let part = Part {
                 operation: &span.operation,
@@ -366,7 +367,8 @@ impl<'a> Budget<'a> {
         let [old, new] = &self.phases;
         let before = match self.untraced_callee(&part) {
             Some(callee) => {
-                let (role, callee) = (Role::Gap, Some(callee));
+                let role = Role::Gap;
+                let callee = Some(callee);
                 let traced = Part {
                     role,
                     callee,
@@ -440,7 +442,8 @@ impl<'a> Budget<'a> {
         peers: &[Vec<usize>; 2],
         is_affected: impl Fn(&Usage) -> bool,
     ) -> Change<'a> {
-        let ([old, new], delay) = (&self.phases, rise.excess * cost);
+        let [old, new] = &self.phases;
+        let delay = rise.excess * cost;
         let durations = old.durations(&peers[0]).into_iter();
         let usual = weighted_quantile(
             durations

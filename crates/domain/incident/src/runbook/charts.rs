@@ -15,7 +15,8 @@ pub(crate) fn charts(
     question: &Question,
     measures: &[Measure],
 ) -> Vec<IncidentChart> {
-    let (onset, end) = (question.incident.start, question.incident.end);
+    let onset = question.incident.start;
+    let end = question.incident.end;
     let period = question
         .baseline
         .start

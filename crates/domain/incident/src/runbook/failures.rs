@@ -170,7 +170,8 @@ fn bars(tree: &Tree<'_>, request: &Span) -> Vec<ExemplarSpan> {
                    offset,
                    ..
                }: &Segment<'_>| {
-        let (service, name) = (&span.operation.service, &span.operation.name);
+        let service = &span.operation.service;
+        let name = &span.operation.name;
         let status = span
             .tag(Tag::Status)
             .map(|status| format!("HTTP status {status}"));

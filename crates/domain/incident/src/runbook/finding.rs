@@ -89,7 +89,8 @@ pub(super) fn of_traces(
     places: &[Place<'_>],
     observations: &[Observation],
 ) -> Vec<Finding> {
-    let (window, question) = (context.window, context.question);
+    let window = context.window;
+    let question = context.question;
     // The operator of an endpoint can care about a few milliseconds.
     let is_slow = question.endpoint.as_ref().is_some_and(|endpoint| {
         let [old, new] = window.latencies(endpoint, question);
@@ -219,10 +220,8 @@ fn texts(
 /// Whether the spans of a callee that seems to be down can still arrive for most of the failed calls.
 fn is_late(context: &Context<'_>, budget: &Budget<'_>, place: &Place<'_>) -> bool {
     let end = context.question.incident.end;
-    let (watermark, failed) = (
-        context.window.watermark(place.service, end),
-        &place.change.affected,
-    );
+    let watermark = context.window.watermark(place.service, end);
+    let failed = &place.change.affected;
     let due = failed
         .iter()
         .filter(|request| budget.end_of(**request) < watermark);
@@ -233,7 +232,8 @@ fn is_late(context: &Context<'_>, budget: &Budget<'_>, place: &Place<'_>) -> boo
 
 /// Returns the finding for requests or messages that have stopped. They leave no spans for the time budget.
 fn absence(context: &Context<'_>) -> Option<Finding> {
-    let (window, question) = (context.window, context.question);
+    let window = context.window;
+    let question = context.question;
     let Operation { service, name } = question.endpoint.as_ref()?;
     let (kind, spans) = match Symptom::of(window, question) {
         Symptom::Stall => (StalledConsumer, "kind = consumer"),

@@ -39,11 +39,9 @@ fn rate(context: &Context<'_>, id: u32, template: &Template) -> Option<Observati
     let [before, after] = question.periods().map(|period| template.count(period));
     let [old, new] = [&context.rate_baseline(), &question.incident]
         .map(|period| per_second(template.count(period), period));
-    let (line, service, shown) = (
-        template.example(),
-        &template.service,
-        [old, new].map(number),
-    );
+    let line = template.example();
+    let service = &template.service;
+    let shown = [old, new].map(number);
     let text = format!(
         "Lines like \"{line}\" in {service}: {} per second before, {} after.",
         shown[0], shown[1]

@@ -34,14 +34,17 @@ pub(super) struct Shift {
 
 impl Shift {
     pub(super) fn new(key: &SeriesKey, series: &Series, question: &Question) -> Option<Self> {
-        let (baseline, incident) = (&question.baseline, &question.incident);
-        let (all, values) = (series.values(baseline), series.values(incident));
+        let baseline = &question.baseline;
+        let incident = &question.incident;
+        let all = series.values(baseline);
+        let values = series.values(incident);
         if all.len() < MIN_POINTS || values.is_empty() {
             return None;
         }
         let recent = series.values(&(baseline.start.max(baseline.end - RECENT)..baseline.end));
         let recent = if recent.is_empty() { &all } else { &recent };
-        let (usual, level) = (median(&all), median(recent));
+        let usual = median(&all);
+        let level = median(recent);
         let after = extreme(&values, level);
         // A level that was normal in the past is not a change.
         let is_return = (after - usual).abs() < (after - level).abs();
@@ -112,7 +115,8 @@ pub(crate) fn likely_onsets(window: &Window, period: &Period, latest: Micros) ->
         .iter()
         .filter(|(key, _)| is_symptom(&key.metric));
     let steps = symptoms.filter_map(|(key, series)| step(key, series, period, latest));
-    let (mut steps, mut known) = (Vec::from_iter(steps), BTreeSet::new());
+    let mut steps = Vec::from_iter(steps);
+    let mut known = BTreeSet::new();
     steps.sort_by(|one, other| other.0.total_cmp(&one.0));
     let onsets = steps.into_iter().map(|(_, onset)| onset);
     onsets.filter(|onset| known.insert(*onset)).collect()
@@ -142,7 +146,8 @@ fn step(
     period: &Period,
     latest: Micros,
 ) -> Option<(f64, Micros)> {
-    let (points, values) = (series.within(period), series.values(period));
+    let points = series.within(period);
+    let values = series.values(period);
     let best = quantile(&values, 1.0);
     let badness = |value: &f64| {
         if is_success_share(&key.metric) {
@@ -180,7 +185,8 @@ fn step(
 
 /// Compares the signals of Stanchion, the symptoms of other services, and unknown metrics. The other known metrics are resources.
 pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observation> {
-    let (mut shifts, mut found) = (Vec::new(), Vec::new());
+    let mut shifts = Vec::new();
+    let mut found = Vec::new();
     for (key, series) in &context.window.series {
         if matches!(Quantity::of(&key.metric), None | Some(Latency | Outcomes))
             && *key.metric != *SERVICE_GRAPH
@@ -259,7 +265,8 @@ fn has_twin(context: &Context<'_>, key: &SeriesKey) -> bool {
 }
 
 fn judge(context: &Context<'_>, key: &SeriesKey, shift: &Shift) -> Observation {
-    let (signal, surprise) = (Signal::named(&key.metric), shift.surprise.ln());
+    let signal = Signal::named(&key.metric);
+    let surprise = shift.surprise.ln();
     let kind = match (signal, Quantity::of(&key.metric)) {
         (Some(signal), _) => signal.kind,
         (_, Some(Latency)) => SlowCode,

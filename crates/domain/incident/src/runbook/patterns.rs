@@ -64,8 +64,11 @@ struct Group<'a> {
 
 /// Finds the attribute that best separates the affected requests from the others.
 fn separate<'a>(budget: &Budget<'a>, place: &Place<'_>) -> Option<Group<'a>> {
-    let (service, change, [old, new]) = (place.service, place.change, &budget.phases);
-    let (mut all, mut groups) = (Share::default(), BTreeMap::<_, Share>::new());
+    let service = place.service;
+    let change = place.change;
+    let [old, new] = &budget.phases;
+    let mut all = Share::default();
+    let mut groups = BTreeMap::<_, Share>::new();
     for index in &change.peers {
         let request = &new.requests[*index];
         let is_affected = change.affected.binary_search(index).is_ok();
@@ -115,7 +118,8 @@ fn attribute(budget: &Budget<'_>, place: &Place<'_>) -> Option<Observation> {
     };
     let share = percent(with.value());
     let text = format!("{share} of the requests with {key} {value} are affected, and {others}.");
-    let (symptom, subject) = (place.kind.title().to_lowercase(), place.subject());
+    let symptom = place.kind.title().to_lowercase();
+    let subject = place.subject();
     let is_slow = place.change.way != Way::Failing && place.kind != RetryStorm;
     let (kind, subject) = match tag.0 {
         Tag::Version => (Deployment, format!("version {value}, {symptom}: {subject}")),
@@ -145,7 +149,8 @@ fn retries(budget: &Budget<'_>, place: &Place<'_>) -> Option<Observation> {
 /// Recognizes a pool without spans: a request waits before its first statement, and continues just when another request finishes.
 fn pool(budget: &Budget<'_>, place: &Place<'_>) -> Option<Observation> {
     let change = Some(place.change).filter(|_| place.kind == SlowCode)?;
-    let (mut releases, mut waits) = (Vec::new(), Vec::new());
+    let mut releases = Vec::new();
+    let mut waits = Vec::new();
     for (index, request) in budget.phases[1].requests.iter().enumerate() {
         let spans = request.trace.spans.iter();
         let spans = spans.filter(|span| span.operation.service == *place.service);
@@ -197,11 +202,9 @@ fn round_trips(budget: &Budget<'_>, place: &Place<'_>) -> Option<Observation> {
         [0.25, 0.75].map(|share| quantile(&new, share) - quantile(&old, share))
     };
     let delays: Vec<f64> = statements.flat_map(added).collect();
-    let (count, least, most) = (
-        delays.len() / 2,
-        quantile(&delays, 0.0),
-        quantile(&delays, 1.0),
-    );
+    let count = delays.len() / 2;
+    let least = quantile(&delays, 0.0);
+    let most = quantile(&delays, 1.0);
     let is_uniform = count > 1 && most <= ROUND_TRIPS * least;
     let text = format!(
         "{count} statements each take {} to {} longer.",

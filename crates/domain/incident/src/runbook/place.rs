@@ -116,7 +116,8 @@ impl Place<'_> {
 /// Lists a service and all services that it calls, also indirectly.
 fn reachable<'a>(budget: &Budget<'a>, service: &'a Name) -> BTreeSet<&'a Name> {
     let calls = BTreeSet::from_iter(budget.calls());
-    let (mut reached, mut open) = (BTreeSet::new(), vec![service]);
+    let mut reached = BTreeSet::new();
+    let mut open = vec![service];
     while let Some(next) = open.pop() {
         if reached.insert(next) {
             let own = calls.iter().filter(|(caller, _)| *caller == next);
@@ -132,7 +133,8 @@ fn owner<'a>(
     stalled: &BTreeSet<&Name>,
     change: &Change<'a>,
 ) -> (&'a Name, CauseKind) {
-    let (part, callee) = (&change.part, budget.callee(&change.part));
+    let part = &change.part;
+    let callee = budget.callee(&change.part);
     let caller = &part.operation.service;
     let is_call = matches!(part.kind, SpanKind::Statement | SpanKind::Dependency);
     // One new statement that is slow is no loop.

@@ -142,8 +142,10 @@ impl<'a> Resource<'a> {
     /// Returns the kind of the resource, and its level as a multiple of the one from which it can be a cause.
     fn size(&self, quantity: Quantity, shift: &Shift) -> Option<(CauseKind, f64)> {
         use CauseKind::*;
-        let (service, incident) = (&self.parts[0].0.service, &self.context.question.incident);
-        let (after, rise) = (shift.after, shift.after - shift.before);
+        let service = &self.parts[0].0.service;
+        let incident = &self.context.question.incident;
+        let after = shift.after;
+        let rise = shift.after - shift.before;
         // A delay of each request must also be comparable to the added time. Without traces, that time is unknown.
         let added = self.budget.split(service).map(|split| split.inside / 1e6);
         let covers = |delay: f64| added.map_or(1.0, |added| ratio(delay, MIN_SHARE * added));

@@ -98,7 +98,8 @@ fn observation(
 
 /// Returns the value of a tag that at least 80 % of the slow requests have, and at most 20 % of the other requests to the endpoint.
 pub(crate) fn slow_group(context: &Context<'_>, tag: Tag) -> Option<Name> {
-    let (question, traces) = (context.question, &context.traces[1]);
+    let question = context.question;
+    let traces = &context.traces[1];
     let endpoint = question.endpoint.as_ref()?;
     let [old, new] = context
         .window
@@ -120,9 +121,11 @@ pub(crate) fn slow_group(context: &Context<'_>, tag: Tag) -> Option<Name> {
 
 /// Describes the affected requests, and the change of the latency distribution.
 pub(super) fn describe(context: &Context<'_>) -> Option<(String, Evidence)> {
-    let (window, question) = (context.window, context.question);
+    let window = context.window;
+    let question = context.question;
     let endpoint = question.endpoint.as_ref()?;
-    let ([old, new], name) = (window.latencies(endpoint, question), &*endpoint.name);
+    let [old, new] = window.latencies(endpoint, question);
+    let name = &*endpoint.name;
     let slow = percent(ratio(new.slower_than(2.0 * old.p95()), new.admitted()));
     let what = if window.is_queue(endpoint) {
         "waits in the queue"
@@ -157,7 +160,8 @@ pub(super) fn describe(context: &Context<'_>) -> Option<(String, Evidence)> {
             .map(|sketch| millis(sketch.quantile(quantile)))
             .join(" to ")
     });
-    let (text, is_change) = (format!("Median {median}, p95 {p95}, p99 {p99}."), false);
+    let text = format!("Median {median}, p95 {p95}, p99 {p99}.");
+    let is_change = false;
     Some((
         affected,
         Evidence {

@@ -28,7 +28,8 @@ pub(super) fn describe(budget: &Budget<'_>) -> String {
 
 /// Describes a symptom.
 pub(super) fn observation(budget: &Budget<'_>, change: &Change<'_>) -> Observation {
-    let (part, Operation { service, name }) = (&change.part, change.part.operation);
+    let part = &change.part;
+    let Operation { service, name } = change.part.operation;
     let what = name_of(budget, change);
     let share = percent(ratio(change.harm, budget.harm()));
     let (text, condition) = match change.way {
@@ -82,7 +83,8 @@ pub(super) fn observation(budget: &Budget<'_>, change: &Change<'_>) -> Observati
 }
 
 fn name_of(budget: &Budget<'_>, change: &Change<'_>) -> String {
-    let (part, Operation { service, name }) = (&change.part, change.part.operation);
+    let part = &change.part;
+    let Operation { service, name } = change.part.operation;
     let callee = budget.callee(part).map_or("its callee", |callee| callee);
     match (part.role, part.kind) {
         (Role::Gap, _) if change.way == Way::Slower => {

@@ -42,7 +42,8 @@ fn is_address(caller: &str) -> bool {
 
 /// Returns a limit on one API key or on a few addresses, if they have added much of the load that `broad` would reject.
 pub(super) fn limit_callers(reach: &Reach<'_>, broad: &Choice) -> Option<Choice> {
-    let (before, after) = (loads(&reach.before, broad), loads(&reach.after, broad));
+    let before = loads(&reach.before, broad);
+    let after = loads(&reach.after, broad);
     let usual = |caller: &str| before.get(caller).map_or(0.0, |load| load.rate);
     let mut heavy = Vec::from_iter(after.iter().map(|(caller, load)| (*caller, *load)));
     heavy.retain(|(caller, load)| {

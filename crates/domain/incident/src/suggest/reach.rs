@@ -34,7 +34,8 @@ impl Sample<'_> {
     /// Whether a mitigation applies to the request.
     pub(super) fn is_in(&self, (kind, target, _): &Choice) -> bool {
         let (scope, name) = target.split_once(':').unwrap_or(("", target));
-        let (route, mut tags) = (&*self.span.operation.name, self.span.tags.iter());
+        let route = &*self.span.operation.name;
+        let mut tags = self.span.tags.iter();
         match kind {
             SuggestionKind::Limit => name.split(',').any(|caller| Some(caller) == self.caller()),
             SuggestionKind::Disable => tags.any(|tag| tag.0 == Tag::Feature && *tag.1 == *name),

@@ -103,7 +103,8 @@ fn services_with_endless_names_displace_neither_other_services_nor_their_own_rou
         // The real routes appear when the window is already full.
         batch.spans.retain(|_| at >= 5);
         batch.spans.extend((0..120).map(|n| {
-            let (id, service) = (1 + n + 120 * at as u128, ["web", "a", "b"][n as usize % 3]);
+            let id = 1 + n + 120 * at as u128;
+            let service = ["web", "a", "b"][n as usize % 3];
             Span::request(id, Operation::new(service, &word(id)), at * SECOND, 1)
         }));
         window.add(batch);
@@ -146,7 +147,8 @@ fn reports_escape_the_strings_of_telemetry() {
     let hostile = Operation::new("shop", "<script>\n\u{1b}[a](b)");
     let rename = spans(|span| span.id == 4, |span| span.operation = hostile.clone());
     let incident = incident(slow, rename);
-    let (html, markdown) = (report::html(&incident), report::markdown(&incident));
+    let html = report::html(&incident);
+    let markdown = report::markdown(&incident);
     assert!(
         html.contains("&lt;script&gt;") && !html.contains("<script") && html.contains("<polyline")
     );
@@ -188,10 +190,8 @@ proptest! {
 
 #[test]
 fn one_service_cannot_use_all_series_and_log_templates() {
-    let (mut window, line) = (
-        Window::new(WindowConfig::default()),
-        &second(1, healthy).logs[0],
-    );
+    let mut window = Window::new(WindowConfig::default());
+    let line = &second(1, healthy).logs[0];
     let mut flood = Batch::default();
     for n in 0..2_000 {
         flood.points.push(point("noisy", &format!("m{n}"), 1, 1.0));
@@ -222,7 +222,8 @@ fn a_name_cannot_start_a_markdown_block() {
 
 #[test]
 fn a_caller_is_not_blamed_with_confidence_if_its_callee_is_cut_off() {
-    let (parent, callee) = ("missing parent", "spans of the callee");
+    let parent = "missing parent";
+    let callee = "spans of the callee";
     #[rustfmt::skip]
 let defects: [(Edit<'_>, _); 3] = [
         (&spans(|_| true, |span| span.parent = 0), parent),
@@ -255,7 +256,8 @@ fn the_name_of_a_service_cannot_end_the_string_of_a_query() {
 
 #[test]
 fn known_and_fresh_series_displace_others_and_floods_are_no_losses() {
-    let (mut window, cpu) = (Window::new(WindowConfig::default()), "process.cpu.time");
+    let mut window = Window::new(WindowConfig::default());
+    let cpu = "process.cpu.time";
     for (at, metric, pods) in [(0, "threads", 600), (1, cpu, 512), (200, "files", 600)] {
         let mut batch = Batch::default();
         for pod in 0..pods {

@@ -71,7 +71,9 @@ fn a_short_spike_is_no_shift_also_after_outliers() {
 
 #[test]
 fn a_resource_explains_only_the_time_that_it_can_produce() {
-    let (code, statement, gap): (Fault, Fault, Fault) = (slow_code, slow, slow_network);
+    let code: Fault = slow_code;
+    let statement: Fault = slow;
+    let gap: Fault = slow_network;
     #[rustfmt::skip]
     let cases = [
         (code, "shop", "process.cpu.utilization", 0.95, CpuLoad),
@@ -403,7 +405,8 @@ fn a_callee_that_responds_or_reports_late_is_not_down() {
 #[test]
 fn a_call_to_another_service_is_no_retry() {
     let calls = |at, batch: &mut Batch| {
-        let (pause, mut others) = (if at < ONSET { 20_000 } else { 200_000 }, Vec::new());
+        let pause = if at < ONSET { 20_000 } else { 200_000 };
+        let mut others = Vec::new();
         for span in &mut batch.spans {
             if span.id == 1 {
                 span.duration += pause;

@@ -37,7 +37,8 @@ pub(crate) fn explain_recording(recording: &Recording) -> Incident {
 fn a_resource_in_a_table_outweighs_the_latency_of_its_callers() {
     let table = |start: i64, factor: i64| {
         let rows = (start..start + 300).map(|at| {
-            let (latency, cpu) = ((20 + at % 3) * factor * factor, (5 + at % 2) * factor);
+            let latency = (20 + at % 3) * factor * factor;
+            let cpu = (5 + at % 2) * factor;
             format!("{at},{latency},{cpu},NaN,\n")
         });
         let header = "time,front-end_lat_90,carts-db_cpu,carts_mem,user_err";
@@ -45,7 +46,8 @@ fn a_resource_in_a_table_outweighs_the_latency_of_its_callers() {
     };
     // The normal period can be later than the fault, and the onset can be late.
     for (normal, onset) in [(700, None), (5_000, None), (700, Some(1_060))] {
-        let (normal, anomalous) = (table(normal, 1), table(1_000, 12));
+        let normal = table(normal, 1);
+        let anomalous = table(1_000, 12);
         let files = [("normal.csv", &*normal), ("anomalous.csv", &anomalous)];
         let incident = explain_files(&files, onset).unwrap();
         assert_eq!(incident.services, ["carts", "front-end"]);

@@ -90,7 +90,8 @@ impl Server {
                 change(request);
             });
             batch.spans.retain(|span| span.id >= 3);
-            let (trace, start) = (self.second as u128 + 1, self.second * SECOND);
+            let trace = self.second as u128 + 1;
+            let start = self.second * SECOND;
             batch.spans.push(Span {
                 weight: 60.0,
                 ..Span::request(trace, Operation::new("shop", "GET /"), start, 1)
@@ -481,7 +482,8 @@ fn other_services_cannot_use_all_open_incidents() {
         let mut batch = Batch::default();
         for n in 0..16 * 840 {
             // The onsets of one service are too far apart for one incident.
-            let (route, at) = (n / 4 % 4, n / 16 * SECOND / 4);
+            let route = n / 4 % 4;
+            let at = n / 16 * SECOND / 4;
             let name = Operation::new(&format!("s{}", n % services), &"/a".repeat(route as usize));
             let took = 900 + 90_000 * i64::from(at >= (40 + route * 44) * SECOND);
             (batch.spans).push(Span::request(n as u128 + 9_000, name, at, took));

@@ -65,7 +65,8 @@ fn each_recording_has_its_cause_with_and_without_the_onset() {
 fn each_recorded_fault_opens_one_incident() {
     for_each_recording(|name, label, batch| {
         for [gateway, others] in [[0, 0], [12, 12], [0, 60], [60, 0]] {
-            let (mut arrivals, mut at) = (Arrivals::default(), 0);
+            let mut arrivals = Arrivals::default();
+            let mut at = 0;
             for span in &batch.spans {
                 at = at.max((span.start + span.duration) / SECOND + 1);
                 let is_gateway = &*span.operation.service == "gateway";

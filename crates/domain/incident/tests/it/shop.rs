@@ -45,7 +45,8 @@ pub(crate) fn point(service: &str, metric: &str, second: i64, value: f64) -> Poi
 
 /// Returns the telemetry of one second.
 pub(crate) fn second(second: i64, change: impl Fn(&mut Request)) -> Batch {
-    let (entropy, mut batch) = (Entropy::seeded(second as u64), Batch::default());
+    let entropy = Entropy::seeded(second as u64);
+    let mut batch = Batch::default();
     batch.points.push(point("shop", "threads", second, 8.0));
     for number in 0..40 {
         let mut request = Request {

@@ -93,7 +93,8 @@ impl Trace {
         let Some(lag) = lag.filter(|lag| self.at + lag / 1e3 < SECONDS as f64) else {
             return;
         };
-        let (publisher, other) = (self.spans.len(), format!("{:032x}", !self.id));
+        let publisher = self.spans.len();
+        let other = format!("{:032x}", !self.id);
         let link = json!([{"traceId": format!("{:032x}", self.id), "spanId": format!("{publisher:016x}")}]);
         let consumer = self.span(
             "worker",
@@ -113,7 +114,8 @@ impl Trace {
 }
 
 fn telemetry(build: impl Fn(&mut Trace)) -> Batch {
-    let (entropy, mut text) = (Entropy::seeded(3), String::new());
+    let entropy = Entropy::seeded(3);
+    let mut text = String::new();
     for number in 0..5 * SECONDS {
         let noisy = |usual: f64| usual * (0.8 + entropy.below(400) as f64 / 1e3);
         let mut trace = Trace {

@@ -47,7 +47,8 @@ fn the_sample_keeps_rare_requests_and_the_exact_count() {
 #[tokio::test]
 async fn calls_of_another_task_become_nested_spans() {
     let (clock, time) = Clock::manual(Timestamp::from_micros(0));
-    let (tap, recorder) = (Tap::default(), Calls::new(clock.clone(), clock.monotonic()));
+    let tap = Tap::default();
+    let recorder = Calls::new(clock.clone(), clock.monotonic());
     let load = async move {
         let _statement = calls::begin(CallKind::Statement, "find");
         let wait = calls::begin(CallKind::Pool, "pool");
@@ -74,10 +75,8 @@ async fn calls_of_another_task_become_nested_spans() {
 
 #[test]
 fn counters_become_shares_and_survive_a_reset() {
-    let (mut scraper, mut batch) = (
-        Scraper::new("shop".into(), "a".into(), Entropy::seeded(1)),
-        Batch::default(),
-    );
+    let mut scraper = Scraper::new("shop".into(), "a".into(), Entropy::seeded(1));
+    let mut batch = Batch::default();
     for (at, hits, misses) in [(1, 10, 10), (2, 13, 11), (3, 0, 0), (4, 1, 1)] {
         let line = |result, count| {
             format!("stanchion_cache_reads_total{{cache=\"lists\",result=\"{result}\"}} {count}\n")

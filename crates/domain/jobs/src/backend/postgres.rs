@@ -121,7 +121,8 @@ impl JobStore for PostgresJobs {
         };
         // An application's transaction can hold a unique key for long. Duplicates that waited for it in the database would take all
         // connections, so they wait here.
-        let (clock, mut pause) = (self.store.clock(), Duration::from_millis(100));
+        let clock = self.store.clock();
+        let mut pause = Duration::from_millis(100);
         let end = clock.monotonic() + self.store.config().lock_timeout;
         let enqueued = loop {
             match self.commit("jobs_enqueue", enqueue()).await {

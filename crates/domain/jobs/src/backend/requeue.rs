@@ -31,7 +31,8 @@ pub(crate) fn plan(
     letters: Vec<DeadLetter>,
     requeue: &Requeue,
 ) -> Result<(Vec<RequeuedLetter>, Changed), StoreError> {
-    let (mut requeues, mut requeued) = (Vec::new(), Changed::default());
+    let mut requeues = Vec::new();
+    let mut requeued = Changed::default();
     let mut owners: HashMap<Vec<u8>, JobId> = HashMap::new();
     for letter in letters {
         let key = letter.unique_key.clone();

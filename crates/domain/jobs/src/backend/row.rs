@@ -268,7 +268,8 @@ pub(super) fn lost_lease(
 ) -> Result<(Ending, Rescued), StoreError> {
     let mut columns = Columns::of(row);
     let fence = columns.fence()?;
-    let (queue, kind) = (columns.queue()?, columns.kind()?);
+    let queue = columns.queue()?;
+    let kind = columns.kind()?;
     let policy = columns.policy()?;
     let lost = LostLease {
         policy: &policy,

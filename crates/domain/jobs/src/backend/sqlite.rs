@@ -202,7 +202,8 @@ impl JobStore for SqliteJobs {
         rules: RescueRules,
         limit: u32,
     ) -> Result<Vec<Rescued>, JobsError> {
-        let (clock, began) = (self.clock.clone(), self.clock.monotonic());
+        let clock = self.clock.clone();
+        let began = self.clock.monotonic();
         let rescue = move |connection: &Connection, now| {
             if !rules.is_in_time(began, clock.monotonic()) {
                 return Ok(None);
@@ -354,8 +355,10 @@ impl JobStore for SqliteJobs {
 
     async fn put_schedule(&self, row: ScheduleRow) -> Result<Option<Timestamp>, StoreError> {
         self.write("jobs_put_schedule", move |connection, now| {
-            let (in_total, own) = (MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER);
-            let (begin, now) = (row.fired.as_micros(), now.as_micros());
+            let in_total = MAX_SCHEDULES;
+            let own = MAX_SCHEDULES_PER_PRODUCER;
+            let begin = row.fired.as_micros();
+            let now = now.as_micros();
             let values = (
                 row.name,
                 row.definition,

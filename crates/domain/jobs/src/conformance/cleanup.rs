@@ -26,7 +26,8 @@ impl Subject {
 
     /// Runs all steps, and returns the changed jobs of each.
     async fn steps(&self, action: Action, filter: Filter, limit: u32) -> Vec<Vec<JobId>> {
-        let (mut selection, mut steps) = (by_filter(filter), Vec::new());
+        let mut selection = by_filter(filter);
+        let mut steps = Vec::new();
         while steps.is_empty() || selection.after.is_some() {
             assert!(steps.len() < 10, "the steps make no progress");
             let (changed, next) = self.step(&action, &selection, limit).await;

@@ -59,12 +59,14 @@ pub(super) async fn a_job_is_read_as_it_was_enqueued(subject: Subject) {
 pub(super) async fn a_unique_job_is_enqueued_once_by_two_servers(subject: Subject) {
     for round in 0..10 {
         let args = format!("round {round}");
-        let (one, two) = (unique(&subject, &args), unique(&subject, &args));
+        let one = unique(&subject, &args);
+        let two = unique(&subject, &args);
         let (first, second) = tokio::join!(
             subject.backend.enqueue(vec![one.clone()]),
             subject.other.enqueue(vec![two.clone()])
         );
-        let (first, second) = (first.expect("a result")[0], second.expect("a result")[0]);
+        let first = first.expect("a result")[0];
+        let second = second.expect("a result")[0];
         assert_eq!(first.id(), second.id());
         let (new, kept) = match first {
             Enqueued::New(id) => (id, two.id),

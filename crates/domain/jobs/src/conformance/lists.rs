@@ -13,7 +13,8 @@ pub(super) async fn pages_contain_every_job_once(subject: Subject) {
     for one in subject.claim(4, LONG).await {
         subject.end(one.fence, Outcome::Completed(None)).await;
     }
-    let (mut found, mut before) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut before = None;
     loop {
         let page = subject.backend.jobs(Filter::default(), before, 2).await;
         let page = page.expect("a page");
@@ -47,7 +48,8 @@ pub(super) async fn filters_are_exact(subject: Subject) {
         kind: kind("render"),
         ..subject.work("elsewhere")
     };
-    let (waiting, input) = (elsewhere.id, elsewhere.input);
+    let waiting = elsewhere.id;
+    let input = elsewhere.input;
     subject.enqueue(vec![elsewhere]).await;
     let letter = subject.dead_work("dead", Reason::Panic).await;
     let done = subject.enqueue_one("done").await;

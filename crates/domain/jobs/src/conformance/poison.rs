@@ -26,7 +26,8 @@ pub(super) async fn only_inputs_of_started_jobs_are_suspected(subject: Subject) 
     let mut request = subject.request(2, SHORT);
     request.starts = false;
     let claimed = subject.backend.claim(request).await.expect("claimed");
-    let (started, waited) = (&claimed[0], &claimed[1]);
+    let started = &claimed[0];
+    let waited = &claimed[1];
     subject.start(started).await;
     subject.crash(&claimed).await;
     assert!(subject.job(started.fence.job).await.alone);

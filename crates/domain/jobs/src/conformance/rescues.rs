@@ -29,10 +29,8 @@ pub(super) async fn an_expired_lease_is_rescued_once_and_is_no_failure(subject: 
 }
 
 pub(super) async fn a_renewed_lease_is_not_rescued(subject: Subject) {
-    let (kept, lost) = (
-        subject.enqueue_one("kept").await,
-        subject.enqueue_one("lost").await,
-    );
+    let kept = subject.enqueue_one("kept").await;
+    let lost = subject.enqueue_one("lost").await;
     let claimed = subject.claim(2, Duration::from_millis(100)).await;
     assert_eq!(ids(&claimed), [kept, lost]);
     assert_eq!(

@@ -31,7 +31,8 @@ pub(super) async fn a_tick_is_fired_once_by_two_servers(subject: Subject) {
     );
     for n in 1..=5 {
         let tick = Timestamp::from_micros(n * 60_000_000);
-        let (one, two) = (subject.work("tick"), subject.work("tick"));
+        let one = subject.work("tick");
+        let two = subject.work("tick");
         let ids = [one.id, two.id];
         let (first, second) = tokio::join!(
             subject.backend.fire("nightly", tick, one),
@@ -83,7 +84,8 @@ pub(super) async fn a_schedule_that_is_ahead_of_the_clock_starts_again(subject: 
 }
 
 pub(super) async fn stored_schedules_are_bounded_and_belong_to_their_producer(subject: Subject) {
-    let (begin, later) = (Timestamp::from_micros(1), Timestamp::from_micros(2));
+    let begin = Timestamp::from_micros(1);
+    let later = Timestamp::from_micros(2);
     for n in 0..MAX_SCHEDULES {
         let producer = (n / MAX_SCHEDULES_PER_PRODUCER).to_string();
         let stored = put(&subject, row(&format!("s{n}"), Some(&producer), begin));

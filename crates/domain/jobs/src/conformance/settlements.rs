@@ -127,7 +127,8 @@ pub(super) async fn attempt_numbers_only_increase(subject: Subject) {
         Outcome::GiveBack,
         dead(Reason::Error),
     ];
-    let (mut attempts, mut leases) = (Vec::new(), std::collections::HashSet::new());
+    let mut attempts = Vec::new();
+    let mut leases = std::collections::HashSet::new();
     for outcome in outcomes {
         let claimed = subject.claim_one().await;
         attempts.push(claimed.fence.attempt);

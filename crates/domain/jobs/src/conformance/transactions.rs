@@ -6,8 +6,10 @@ use crate::model::{Outcome, Reason, Settlement};
 use crate::states::State;
 
 pub(super) async fn a_job_is_enqueued_only_if_its_transaction_commits(subject: Subject) {
-    let (undone, done) = (subject.work("undone"), subject.work("done"));
-    let (undone_id, done_id) = (undone.id, done.id);
+    let undone = subject.work("undone");
+    let done = subject.work("done");
+    let undone_id = undone.id;
+    let done_id = done.id;
     let mut tx = subject.store.begin().await.expect("begun");
     let enqueued = subject.backend.enqueue_in(&mut tx, vec![undone]).await;
     enqueued.expect("enqueued");

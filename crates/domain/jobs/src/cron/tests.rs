@@ -138,7 +138,9 @@ fn daylight_saving_time_neither_drops_nor_repeats_a_fixed_time() {
         ("30 1,2 * * *", "2026-10-24T23:00:00Z", "23:30 00:30 01:30"),
     ] {
         let cron = Cron::parse(text).unwrap().in_time_zone("Europe/Berlin");
-        let (cron, mut fired, mut ticks) = (cron.unwrap(), at(from), Vec::new());
+        let cron = cron.unwrap();
+        let mut fired = at(from);
+        let mut ticks = Vec::new();
         for minute in 0..4 * 60 {
             let now = Timestamp::from_micros(at(from).as_micros() + minute * 60_000_000);
             if let Some(tick) = cron.due(fired, now) {

@@ -47,7 +47,8 @@ impl Args {
     /// # Errors
     /// [`Invalid::ArgsTooLarge`].
     pub fn compact(json: &RawValue) -> Result<Self, Invalid> {
-        let (mut in_string, mut is_escaped) = (false, false);
+        let mut in_string = false;
+        let mut is_escaped = false;
         let mut text = json.get().to_owned();
         text.retain(|character| {
             in_string ^= character == '"' && !is_escaped;

@@ -131,7 +131,8 @@ async fn end_all(parts: Parts, ends: Vec<Report>) -> Vec<Settled> {
         attempt.filter(|attempt| report.2.includes(&attempt.queue))
     };
     let settlement = |report: &Report| {
-        let (fence, end) = (report.0, &report.1);
+        let fence = report.0;
+        let end = &report.1;
         let attempt: &RunningAttempt = attempt_of(report)?;
         let decision = Decision {
             policy: &attempt.policy,

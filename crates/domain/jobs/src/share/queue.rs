@@ -83,7 +83,8 @@ impl QueueShares {
 
     /// Counts claimed jobs.
     pub(super) fn charge(&mut self, priority: Priority, jobs: usize, favored: Option<usize>) {
-        let (at, jobs) = (place(priority), u64::try_from(jobs).unwrap_or(u64::MAX));
+        let at = place(priority);
+        let jobs = u64::try_from(jobs).unwrap_or(u64::MAX);
         let free = if favored == Some(at) {
             FREE_PERMILLE
         } else {

@@ -76,7 +76,8 @@ impl Queues {
 
     /// Claims up to `max_jobs` jobs, with as many requests as the shares ask for. Returns the sources of the jobs.
     fn fill(&mut self, shares: &mut Shares, max_jobs: u32) -> Vec<Source> {
-        let (mut all, mut left) = (Vec::new(), max_jobs);
+        let mut all = Vec::new();
+        let mut left = max_jobs;
         while left > 0 {
             let request = shares.request(left, self.now);
             let claimed = self.claim(&request);
@@ -149,7 +150,8 @@ proptest! {
         let of_queue = claimed.len() as u64 / queues as u64;
         for source in sources(queues) {
             // The tolerance covers one turn of each priority and the last claim.
-            let (got, least) = (count(&claimed, &source) + leads[&source], of_queue * share(&source) / 1000);
+            let got = count(&claimed, &source) + leads[&source];
+            let least = of_queue * share(&source) / 1000;
             prop_assert!(got + 30 >= least, "{:?}: {} of {}", source, got, of_queue);
         }
     }

@@ -93,7 +93,8 @@ impl Held {
 
     /// Parses the arguments and starts the handler. Both are code of the application, which may panic.
     fn start(&self, shared: &Shared, context: Context) -> Result<HandlerFuture, AttemptEnd> {
-        let (claimed, handlers) = (&self.claimed, &shared.runner.handlers);
+        let claimed = &self.claimed;
+        let handlers = &shared.runner.handlers;
         let start = || handlers.start(&claimed.kind, &claimed.args, context);
         match panic::catch_unwind(AssertUnwindSafe(start)) {
             Ok(Some(Ok(attempt))) => Ok(attempt),

@@ -131,7 +131,8 @@ impl Claimer {
 
     /// Claims jobs for the free slots. Returns whether the next claim should follow at once.
     async fn claim(&mut self, free: FreeSlots) -> Result<bool, StoreError> {
-        let (shared, waiting) = (&self.shared, &mut self.waiting);
+        let shared = &self.shared;
+        let waiting = &mut self.waiting;
         let claims = Claims {
             job_store: &**shared.job_store(),
             clock: &shared.runner.clock,

@@ -32,7 +32,8 @@ impl Runner {
         let leases = Arc::new(HeldLeases::default());
         let lease_keeper = LeaseKeeper::start(&self, Arc::clone(&leases), stop.clone());
         let lease_keeper = lease_keeper.map_err(|error| JobsError::Thread(error.to_string()))?;
-        let (config, schedules) = (self.config.clone(), std::mem::take(&mut self.schedules));
+        let config = self.config.clone();
+        let schedules = std::mem::take(&mut self.schedules);
         let (ended, results) = mpsc::channel(config.concurrency.max(1));
         let shared = Arc::new(Shared::new(self, leases, ended));
         let closing = Closing::default();

@@ -34,9 +34,11 @@ pub(crate) async fn open(url: &str) -> Store {
 }
 
 async fn subject(url: &str) -> Subject {
-    let (store, other_store) = (open(url).await, open(url).await);
+    let store = open(url).await;
+    let other_store = open(url).await;
     store.ready().await.unwrap();
     other_store.ready().await.unwrap();
-    let (backend, other) = (open_jobs(&store), open_jobs(&other_store));
+    let backend = open_jobs(&store);
+    let other = open_jobs(&other_store);
     Subject::new(store, backend, other)
 }

@@ -58,7 +58,8 @@ fn jobs(default: u64) -> u64 {
 /// are more jobs than the default.
 async fn check(setup: Setup, producer: Arc<Producer>, faults: &[Fault], default: u64) {
     let jobs = jobs(default);
-    let (clock, began) = (Clock::system(), Clock::system().monotonic());
+    let clock = Clock::system();
+    let began = Clock::system().monotonic();
     let producing = tokio::spawn(Arc::clone(&producer).produce(setup.observer.clone(), jobs));
     for _ in 0..(jobs / default).max(1) {
         for fault in faults {

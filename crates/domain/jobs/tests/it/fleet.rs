@@ -44,7 +44,8 @@ struct Running {
 }
 
 fn start(fleet: Fleet) -> Running {
-    let (workers, stop) = (fleet.workers(), CancellationToken::new());
+    let workers = fleet.workers();
+    let stop = CancellationToken::new();
     let stopped = stop.clone();
     let task = tokio::spawn(async move { fleet.run(stopped).await.unwrap() });
     Running {
@@ -134,7 +135,8 @@ async fn processes_follow_a_load_step_on_sqlite() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_worker_is_replaced_and_its_jobs_finish() {
     let (subject, database) = databases::sqlite().await;
-    let (url, directory) = (database.url(), TempDir::new().unwrap());
+    let url = database.url();
+    let directory = TempDir::new().unwrap();
     let rules = Rules {
         max: 1,
         ..Rules::default()

@@ -66,7 +66,8 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 }
 
 fn outcome(number: usize) -> Outcome {
-    let (after, message) = (Duration::from_secs(3), String::new());
+    let after = Duration::from_secs(3);
+    let message = String::new();
     let dead = |reason| Outcome::Dead {
         reason,
         message: String::new(),
@@ -216,7 +217,8 @@ impl Queue {
                 backend.requeue(requeue).await.unwrap();
             }
             Step::Unpark => {
-                let (queue, kind) = (QueueName::new("q").unwrap(), Kind::new("k").unwrap());
+                let queue = QueueName::new("q").unwrap();
+                let kind = Kind::new("k").unwrap();
                 backend.unpark(vec![queue], vec![kind], 5).await.unwrap();
             }
             Step::WithFence { fence, call } => {
@@ -279,7 +281,8 @@ impl Queue {
             self.time.advance(LONG);
             self.step(Step::Rescue { limit: 100 }).await;
             self.step(Step::Unpark).await;
-            let (jobs, starts) = (9, true);
+            let jobs = 9;
+            let starts = true;
             self.step(Step::Claim { jobs, starts }).await;
             self.step(Step::ClaimSuspected).await;
             let running: Vec<usize> = (0..self.fences.len())

@@ -18,7 +18,8 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// result is dropped.
 async fn other_jobs_are_rescued<G>(subject: Subject, reject: impl AsyncFnOnce() -> G) {
     let jobs = ["bad", "good", "bad", "good"].map(|kind| {
-        let (id, args) = (JobId(subject.ids.next()), Args::of(&kind).unwrap());
+        let id = JobId(subject.ids.next());
+        let args = Args::of(&kind).unwrap();
         NewJob::new(id, Kind::new(kind).unwrap(), queue("main"), args)
     });
     subject.backend.enqueue(jobs.to_vec()).await.unwrap();

@@ -117,7 +117,8 @@ fn policies_and_start_times_are_bounded() {
 
 #[test]
 fn every_outcome_is_a_transition_of_a_running_job() {
-    let (message, after) = (String::new(), Duration::ZERO);
+    let message = String::new();
+    let after = Duration::ZERO;
     let reason = Reason::Error;
     let outcomes = [
         Outcome::Completed(None),

@@ -166,7 +166,8 @@ impl Leased {
         for some in keys.chunks(self.0.parallel) {
             let mut calls = JoinSet::new();
             for key in some {
-                let (inner, key) = (Arc::clone(&self.0), Arc::clone(key));
+                let inner = Arc::clone(&self.0);
+                let key = Arc::clone(key);
                 calls.spawn(async move {
                     let _turn = wait(key.turn.lock()).await?;
                     inner.withdraw(&key).await

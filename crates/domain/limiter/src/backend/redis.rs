@@ -159,7 +159,9 @@ impl Redis {
 
     /// Hash tag and key of a bucket. The same key of several limits has one hash tag, so that one script run can check them together.
     fn bucket(&self, limit: &Limit, key: &str, part: u16) -> (u16, BucketRef) {
-        let (prefix, name, parts) = (&self.config.prefix, limit.namespace(), self.parts(limit));
+        let prefix = &self.config.prefix;
+        let name = limit.namespace();
+        let parts = self.parts(limit);
         let divided = (parts > 1).then(|| limit.part(part % parts)).flatten();
         let (limit, part, name) = match &divided {
             Some(divided) => (divided, part % parts, format!("{name}/{}", part % parts)),
@@ -339,7 +341,8 @@ impl Backend for Redis {
         for (n, check) in checks.iter().enumerate() {
             let (tag, bucket) = self.bucket(check.limit(), check.key(), part);
             if check.cost() > bucket.shape.burst() {
-                let (cost, burst) = (check.cost(), bucket.shape.burst());
+                let cost = check.cost();
+                let burst = bucket.shape.burst();
                 return Err(LimiterError::CostAboveBurst { cost, burst });
             }
             tags.entry(tag).or_default().push((n, bucket));

@@ -47,7 +47,8 @@ impl WithLocal {
         } else {
             there.iter().map(Decision::not_asked).collect()
         };
-        let (mut local, mut shared) = (local.into_iter(), shared.into_iter());
+        let mut local = local.into_iter();
+        let mut shared = shared.into_iter();
         let decide = |check: &Check<'_>| {
             let decision = match check.limit().is_local() {
                 true => local.next(),

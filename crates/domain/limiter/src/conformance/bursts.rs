@@ -19,7 +19,8 @@ pub(super) async fn a_bucket_gives_its_burst_and_no_more(subject: Subject) {
 }
 
 pub(super) async fn keys_and_limits_have_buckets_of_their_own(subject: Subject) {
-    let (one, other) = (slow("one", 1), slow("other", 1));
+    let one = slow("one", 1);
+    let other = slow("other", 1);
     for (limit, key) in [(&one, "a"), (&one, "b"), (&other, "a")] {
         let asked = check(&*subject.backend, limit, key, 1).await;
         assert!(asked.allowed, "{} of {key}", limit.name());
@@ -28,14 +29,16 @@ pub(super) async fn keys_and_limits_have_buckets_of_their_own(subject: Subject) 
 }
 
 pub(super) async fn concurrent_calls_on_two_servers_get_no_more_than_the_burst(subject: Subject) {
-    let (first, second) = (slow("first", 25), slow("second", 1000));
+    let first = slow("first", 25);
+    let second = slow("second", 1000);
     let call = |n: u32| -> Boxed<u64> {
         let backend = if n.is_multiple_of(2) {
             Arc::clone(&subject.backend)
         } else {
             Arc::clone(&subject.other)
         };
-        let (first, second) = (first.clone(), second.clone());
+        let first = first.clone();
+        let second = second.clone();
         Box::pin(async move {
             let mut admitted = 0;
             for _ in 0..20 {

@@ -15,7 +15,8 @@ pub(super) async fn a_cost_of_zero_takes_nothing(subject: Subject) {
 }
 
 pub(super) async fn several_limits_take_all_tokens_or_none(subject: Subject) {
-    let (wide, narrow) = (slow("wide", 10), slow("narrow", 2));
+    let wide = slow("wide", 10);
+    let narrow = slow("narrow", 2);
     let checks = |cost| {
         let checks = [Check::new(&wide, "a", cost), Check::new(&narrow, "a", 1)];
         checks.map(|check| check.expect("a check"))

@@ -202,7 +202,8 @@ mod tests {
         // Seven tokens within 20 ms, after a long pause.
         let broken = history(&[(0, 1, 5), (9_000, 9_010, 3), (9_000, 9_020, 4)]);
         let excess = broken.excess(&limit);
-        let (since, until) = (Duration::from_secs(9), Duration::from_millis(9_020));
+        let since = Duration::from_secs(9);
+        let until = Duration::from_millis(9_020);
         assert_eq!(
             (excess.tokens, excess.since, excess.until),
             (1, since, until)

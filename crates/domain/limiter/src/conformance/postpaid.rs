@@ -52,7 +52,8 @@ pub(super) async fn a_debt_is_bounded(subject: Subject) {
 pub(super) async fn a_refund_pays_a_debt_and_a_reset_fills_the_bucket(subject: Subject) {
     let limit = slow("forgiven", 10);
     charge(&*subject.backend, &limit, 40).await;
-    let (refund, reset) = (Check::postpaid(&limit, "a", 33), Check::reset(&limit, "a"));
+    let refund = Check::postpaid(&limit, "a", 33);
+    let reset = Check::reset(&limit, "a");
     for (returned, remaining) in [(refund, 3), (reset, 10)] {
         subject.synchronize().await;
         let returned = subject.other.refund(returned.expect("a check"));

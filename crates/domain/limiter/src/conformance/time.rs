@@ -55,10 +55,12 @@ pub(super) async fn retry_after_holds_for_a_changed_limit_a_debt_and_a_higher_co
 }
 
 pub(super) async fn a_change_applies_from_its_moment(subject: Subject) {
-    let (before, after) = (Duration::from_mins(25), Duration::from_secs(25 * 60 + 45));
+    let before = Duration::from_mins(25);
+    let after = Duration::from_secs(25 * 60 + 45);
     // The raised limit gives 2.5 + 25.75 tokens, and the lowered one 25 + 2.575.
     for (name, from, to, tokens) in [("raised", 6, 60, 28), ("lowered", 60, 6, 27)] {
-        let (old, new) = (hourly(name, from, 1000), hourly(name, to, 1000));
+        let old = hourly(name, from, 1000);
+        let new = hourly(name, to, 1000);
         let history = LimitHistory::new(subject.clock.now(), old.shape());
         let old = old.with_history(Some(history));
         assert!(check(&*subject.backend, &old, "a", 1000).await.allowed);

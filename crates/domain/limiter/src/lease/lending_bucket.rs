@@ -193,7 +193,8 @@ impl LendingBucket {
     /// Content for a store.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        let (shape, (units, at_us)) = (self.shape, self.bucket.content());
+        let shape = self.shape;
+        let (units, at_us) = self.bucket.content();
         let numbers = [
             shape.units_per_token(),
             shape.units_per_micro(),

@@ -209,7 +209,8 @@ impl Limit {
     /// One of `by` equal shares of the limit. The first shares have the remainder of the burst.
     #[must_use]
     pub fn divided(&self, by: NonZeroU16, which: u16) -> Option<Self> {
-        let (by, which) = (u64::from(by.get()), u64::from(which));
+        let by = u64::from(by.get());
+        let which = u64::from(which);
         let period = self.rate.period().checked_mul(u32::try_from(by).ok()?)?;
         Some(Self {
             rate: Rate::new(self.rate.tokens(), period),

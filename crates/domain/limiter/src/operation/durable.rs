@@ -176,7 +176,9 @@ impl DurableBuckets {
         if let Some(known) = self.loaded.get(&bucket.key) {
             return known.clone();
         }
-        let (shape, origin, overflow) = (bucket.shape, &bucket.origin, bucket.overflow_key());
+        let shape = bucket.shape;
+        let origin = &bucket.origin;
+        let overflow = bucket.overflow_key();
         if !origin.is_override {
             self.follow(now_us, bucket, &overflow);
         }

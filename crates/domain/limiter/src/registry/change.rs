@@ -32,7 +32,8 @@ pub(super) struct LimitChange {
 impl LimitChange {
     /// Waits for other changes to finish.
     pub(super) async fn begin(store: &Store, name: &LimitName) -> Result<Self, StoreError> {
-        let (mut tx, name) = (store.begin().await?, name.to_string());
+        let mut tx = store.begin().await?;
+        let name = name.to_string();
         let next = Query::new("limit_next_version", NEXT_VERSION);
         let version = only(next.run_in(&mut tx, |row| row.get("version")).await?)?;
         let find = Query::new("limit_version", VERSION).bind(name.clone());
@@ -53,7 +54,8 @@ impl LimitChange {
         max_placed: usize,
         precondition: &Precondition,
     ) -> Result<(Stored, bool), RegistryError> {
-        let (current, is_new) = (self.current, self.current.is_none());
+        let current = self.current;
+        let is_new = self.current.is_none();
         if !precondition.allows(current) {
             return Err(RegistryError::Conflict { current });
         }

@@ -30,7 +30,8 @@ pub struct Override {
 
 impl Override {
     fn from_row(row: &Row<'_>) -> Result<Self, StoreError> {
-        let (name, key): (String, String) = (row.get("name")?, row.get("key")?);
+        let name: String = row.get("name")?;
+        let key: String = row.get("key")?;
         let numbers: [i64; 3] = [row.get("tokens")?, row.get("period_us")?, row.get("burst")?];
         let [tokens, period_us, burst] = numbers.map(|number| number.try_into().unwrap_or(0));
         let rate = Rate::new(tokens, Duration::from_micros(period_us));
@@ -68,7 +69,8 @@ impl Registry {
         key: &str,
         by: Option<&Limit>,
     ) -> Result<(), RegistryError> {
-        let (row, limiter) = (by.map(LimitRow::of).transpose()?, &self.0.limiter);
+        let row = by.map(LimitRow::of).transpose()?;
+        let limiter = &self.0.limiter;
         let change = LimitChange::begin(&self.0.store, name).await?;
         change.set_override(key, row, self.is_fixed(name)).await?;
         self.reload_soon().await;

@@ -38,7 +38,8 @@ pub(crate) fn daily(name: &str, burst: u64) -> Limit {
 
 /// Floods a backend that has room for three buckets of each limit.
 pub(crate) async fn assert_overflow_is_strict(backend: &dyn Backend, make_room: impl AsyncFn()) {
-    let (flooded, other) = (daily("flooded", 3), daily("other", 3));
+    let flooded = daily("flooded", 3);
+    let other = daily("other", 3);
     let mut admitted = 0;
     for host in 0..20 {
         admitted += u32::from(allows(backend, &flooded, &format!("10.1.{host}.1")).await);

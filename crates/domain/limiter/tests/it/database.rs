@@ -84,7 +84,8 @@ on_both_databases!(
 );
 
 async fn the_database_conforms(url: &str) {
-    let (here, there) = (store(url).await, store(url).await);
+    let here = store(url).await;
+    let there = store(url).await;
     let subject = async || {
         clear(&here).await;
         let aged = here.clone();
@@ -162,7 +163,8 @@ async fn drain(server: Leased, limit: Limit, history: Arc<History>) {
         if !allows(&server, &limit, "k").await {
             return;
         }
-        let (decided, cost) = (clock.boot(), 1);
+        let decided = clock.boot();
+        let cost = 1;
         history.add(Admission {
             sent,
             decided,
@@ -207,7 +209,8 @@ async fn only_rows_of_full_buckets_are_deleted(url: &str) {
     for first in (0..1_200).step_by(50) {
         let mut checks = tokio::task::JoinSet::new();
         for key in first..first + 50 {
-            let (database, quick) = (Arc::clone(&database), quick.clone());
+            let database = Arc::clone(&database);
+            let quick = quick.clone();
             checks.spawn(async move { allows(&*database, &quick, &key.to_string()).await });
         }
         assert!(checks.join_all().await.into_iter().all(|allowed| allowed));
@@ -234,15 +237,18 @@ async fn keys_beyond_the_bound_of_a_limit_share_a_bucket_until_others_are_full(u
 }
 
 async fn a_key_gets_one_burst_from_a_server_with_room_and_one_without(url: &str) {
-    let (here, there) = (store(url).await, store(url).await);
-    let (roomy, crowded) = (Database::new(&here, ROOM), Database::new(&there, 1));
+    let here = store(url).await;
+    let there = store(url).await;
+    let roomy = Database::new(&here, ROOM);
+    let crowded = Database::new(&there, 1);
     for round in 0..30 {
         let limit = daily(&format!("slow-{round}"), 1);
         assert!(allows(&crowded, &limit, "first").await);
         let both = tokio::join!(allows(&roomy, &limit, "k"), allows(&crowded, &limit, "k"));
         assert!(both.0 != both.1, "{both:?}");
     }
-    let (limit, late) = (daily("slow-0", 1), Database::new(&there, 1));
+    let limit = daily("slow-0", 1);
+    let late = Database::new(&there, 1);
     late.prune().await.expect("counted");
     assert!(allows(&late, &limit, "10.1.0.1").await && !allows(&late, &limit, "10.1.0.2").await);
 }
@@ -251,7 +257,9 @@ async fn registered_servers_are_counted(url: &str) {
     let store = store(url).await;
     let ids = Ids::new(Clock::system(), Entropy::system());
     let register = || Registration::new(&store, ids.next(), ServerCount::default());
-    let (first, second, crashed) = (register(), register(), register());
+    let first = register();
+    let second = register();
+    let crashed = register();
     for (server, count) in [(&first, 1), (&second, 2), (&crashed, 3), (&first, 3)] {
         assert_eq!(server.renew().await.expect("registered").get(), count);
     }

@@ -275,11 +275,13 @@ async fn a_response_during_an_outage_does_not_empty_the_shares() {
 async fn local_and_shared_limits_of_one_call_take_all_tokens_or_none() {
     let (clock, hand) = Clock::manual(Timestamp::default());
     let memory = || Arc::new(Memory::new(MemoryConfig::default(), clock.clone()));
-    let (here, there) = (memory(), memory());
+    let here = memory();
+    let there = memory();
     hand.advance(Duration::from_hours(24));
     let backend = WithLocal::new(here.clone(), there.clone());
     let local = Limit::new("local", Rate::per_second(1), 3).unwrap();
-    let (local, shared) = (local.kept_locally(true), limit(5));
+    let local = local.kept_locally(true);
+    let shared = limit(5);
     let checks = |costs: [u64; 2]| {
         let [first, second] = costs;
         let check = |limit, cost| Check::new(limit, "k", cost).unwrap();

@@ -66,7 +66,8 @@ async fn two_servers_conform_with_limits_that_are_too_small_for_leases() {
         eprintln!("{}", case.name);
         let world = World::new();
         // With ten servers, the bursts of all cases are too small.
-        let (one, other) = (world.server(10), world.server(10));
+        let one = world.server(10);
+        let other = world.server(10);
         (case.examine)(world.subject(Arc::new(one), Arc::new(other))).await;
         assert_eq!(world.store.granted(), 0, "{}", case.name);
     }

@@ -58,7 +58,8 @@ async fn memory_conforms() {
 #[tokio::test]
 async fn keys_beyond_the_bound_of_a_limit_share_a_bucket_until_others_are_full() {
     let (clock, hand) = Clock::manual(Timestamp::default());
-    let (buckets, shards) = (3, 1);
+    let buckets = 3;
+    let shards = 1;
     let memory = Memory::new(MemoryConfig { buckets, shards }, clock);
     assert_overflow_is_strict(&memory, async || hand.advance(Duration::from_secs(1))).await;
 }

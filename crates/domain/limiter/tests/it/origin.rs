@@ -33,7 +33,8 @@ fn limit(now: Timestamp, versions: &[(i64, u64)]) -> Limit {
 /// Checks a backend that started [`AGE`] ago.
 async fn assert_unused_buckets(backend: &dyn Backend, now: Timestamp) {
     let often = [(99, 2_400), (6, 1), (5, 2), (4, 1), (3, 2), (2, 1)];
-    let (twice, early) = ([(99, 24), (4, 48), (1, 1)], [(99, 2_400), (11, 24)]);
+    let twice = [(99, 24), (4, 48), (1, 1)];
+    let early = [(99, 2_400), (11, 24)];
     for (case, initial, versions, tokens) in [
         ("younger than the backend", Auto, &[(1, 1)][..], 100),
         ("older than the backend", Auto, &[(99, 24)], 10),

@@ -59,13 +59,15 @@ async fn start_epoch(backend: &dyn Backend) {
 fn aging(server: &Arc<Server>, prefix: String) -> Pass {
     let server = Arc::clone(server);
     Arc::new(move |time| {
-        let (server, prefix) = (Arc::clone(&server), prefix.clone());
+        let server = Arc::clone(&server);
+        let prefix = prefix.clone();
         Box::pin(async move { age(&server, &prefix, time).await })
     })
 }
 
 async fn subject(server: &Arc<Server>) -> Subject {
-    let (old, new) = (prefix(), prefix());
+    let old = prefix();
+    let new = prefix();
     let backend = Arc::new(connect(config(server, &old)).await);
     start_epoch(&*backend).await;
     age(server, &old, Duration::from_hours(24)).await;

@@ -59,7 +59,8 @@ on_both_databases!(
 
 async fn invalid_rows_are_skipped_and_can_be_deleted(url: &str) {
     let store = store(url).await;
-    let (registry, bad) = (registry(&store, Vec::new()), limit("bad", 1));
+    let registry = registry(&store, Vec::new());
+    let bad = limit("bad", 1);
     put(&registry, limit("good", 1)).await;
     put(&registry, bad.clone()).await;
     let set = async |by| registry.set_override(bad.name(), "k", by).await;
@@ -178,7 +179,8 @@ async fn one_of_several_concurrent_changes_succeeds(url: &str) {
     let (first, _) = put(&registry, limit("a", 1)).await;
     let requires_first = Precondition::OneOf(vec![first.version]);
     let changes = (2..10).map(|burst| {
-        let (registry, requires_first) = (registry.clone(), requires_first.clone());
+        let registry = registry.clone();
+        let requires_first = requires_first.clone();
         async move { registry.put(limit("a", burst), &requires_first).await }
     });
     let results = changes.collect::<JoinSet<_>>().join_all().await;
@@ -244,8 +246,10 @@ async fn limits_beyond_the_bound_are_rejected(url: &str) {
 
 async fn overrides_are_bounded_and_deleted_with_their_limit(url: &str) {
     let store = store(url).await;
-    let (here, there) = (registry(&store, Vec::new()), registry(&store, Vec::new()));
-    let (name, larger) = (named("mails"), limit("mails", 9));
+    let here = registry(&store, Vec::new());
+    let there = registry(&store, Vec::new());
+    let name = named("mails");
+    let larger = limit("mails", 9);
     let set = async |key| here.set_override(&name, key, Some(&larger)).await;
     assert_matches!(set("vip").await, Err(RegistryError::NotFound));
     put(&here, limit("mails", 1)).await;

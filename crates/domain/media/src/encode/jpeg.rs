@@ -6,7 +6,8 @@ use crate::raster::Raster;
 /// Encodes with 4:2:0 subsampling and optimized Huffman tables.
 pub(super) fn encode(raster: &Raster, quality: u8) -> Result<Vec<u8>, MediaError> {
     let side = |length: u32| u16::try_from(length).map_err(MediaError::failed);
-    let (width, height) = (side(raster.size.width)?, side(raster.size.height)?);
+    let width = side(raster.size.width)?;
+    let height = side(raster.size.height)?;
     let (pixels, _) = raster.pixels.as_chunks();
     let mut bytes = Vec::new();
     let mut encoder = Encoder::new(&mut bytes, quality);
@@ -59,7 +60,8 @@ impl ImageBuffer for Averaged<'_> {
         red.resize(end, 0);
         // The encoder reads the colors of the first of two rows. It repeats the last row of an image with an odd height.
         if y.is_multiple_of(2) || y + 1 == self.height {
-            let (upper, lower) = (self.row(y & !1), self.row((y | 1).min(self.height - 1)));
+            let upper = self.row(y & !1);
+            let lower = self.row((y | 1).min(self.height - 1));
             chroma(upper, lower, &mut blue[start..], &mut red[start..]);
         }
     }

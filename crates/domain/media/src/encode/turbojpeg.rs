@@ -5,7 +5,8 @@ use crate::raster::Raster;
 
 /// Encodes with 4:2:0 subsampling and optimized Huffman tables.
 pub(super) fn encode(raster: &Raster, quality: u8) -> Result<Vec<u8>, MediaError> {
-    let (width, height) = (raster.size.width as usize, raster.size.height as usize);
+    let width = raster.size.width as usize;
+    let height = raster.size.height as usize;
     let image = Image {
         pixels: raster.pixels.as_slice(),
         width,

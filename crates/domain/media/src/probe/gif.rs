@@ -86,7 +86,10 @@ fn block(
 /// Reads the descriptor of a frame and returns its flags. The canvas grows to contain the first frame.
 fn image(cursor: &mut Cursor<'_>, canvas: &mut Size, first: bool) -> Result<u8, MediaError> {
     let mut side = || Ok::<u32, MediaError>(cursor.le16()?.into());
-    let (left, top, width, height) = (side()?, side()?, side()?, side()?);
+    let left = side()?;
+    let top = side()?;
+    let width = side()?;
+    let height = side()?;
     if first {
         if width == 0 || height == 0 {
             return Err(cursor.malformed("its first frame is empty"));

@@ -46,7 +46,8 @@ pub(super) fn read(mut cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Heade
 }
 
 fn first(cursor: &mut Cursor<'_>, limits: &ImageLimits) -> Result<Chunks, MediaError> {
-    let (length, kind) = (cursor.be32()?, cursor.array()?);
+    let length = cursor.be32()?;
+    let kind = cursor.array()?;
     if length != 13 || &kind != b"IHDR" {
         return Err(cursor.malformed("the first chunk is not its header"));
     }

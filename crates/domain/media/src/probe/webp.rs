@@ -191,7 +191,8 @@ impl Chunks {
 
     fn first_frame(&mut self, cursor: &Cursor<'_>, body: &[u8]) -> Result<(), MediaError> {
         let mut inside = cursor.within(body);
-        let (x, y) = (inside.le24()? * 2, inside.le24()? * 2);
+        let x = inside.le24()? * 2;
+        let y = inside.le24()? * 2;
         let declared = Size {
             width: inside.le24()? + 1,
             height: inside.le24()? + 1,

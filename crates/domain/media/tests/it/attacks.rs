@@ -73,7 +73,9 @@ fn a_small_file_that_declares_60000_by_60000_pixels_is_rejected_by_its_header() 
     for image in [lying_jpeg, lying_png, lying_webp, lying_gif] {
         for extent in [Extent::Prefix, Extent::Whole] {
             let error = Pipeline::default().probe(&image, extent).unwrap_err();
-            let (width, height, max) = (60_000, 60_000, 50_000_000);
+            let width = 60_000;
+            let height = 60_000;
+            let max = 50_000_000;
             assert_eq!(error, MediaError::TooManyPixels { width, height, max });
         }
     }
@@ -89,7 +91,9 @@ fn a_side_of_zero_pixels_is_rejected() {
 
 #[test]
 fn more_than_50_megapixels_are_rejected() {
-    let (width, height, max) = (16_000, 16_000, 50_000_000);
+    let width = 16_000;
+    let height = 16_000;
+    let max = 50_000_000;
     let error = rejected(&png_declaring(width, height, &[]));
     assert_eq!(error, MediaError::TooManyPixels { width, height, max });
 }
@@ -209,7 +213,8 @@ fn a_large_jpeg_can_have_only_the_scans_of_ordinary_encoders() {
     ] {
         let image = empty_scans(side, components, &scans);
         let error = Pipeline::default().probe(&image, Extent::Whole).err();
-        let (width, height) = (side.into(), side.into());
+        let width = side.into();
+        let height = side.into();
         let expected = (!is_accepted).then_some(MediaError::TooManyScans { width, height });
         assert_eq!(error, expected, "{side} {scans:?}");
     }
@@ -270,7 +275,8 @@ fn an_unsupported_format_is_rejected_with_its_name() {
         ("ZIP", b"PK\x03\x04aaaaaaaaa"),
     ];
     for (name, bytes) in named {
-        let (name, error) = (name.to_owned(), rejected(bytes));
+        let name = name.to_owned();
+        let error = rejected(bytes);
         assert_eq!(error, MediaError::UnsupportedFormat { name });
         assert_eq!(error.class(), ErrorClass::UnsupportedType);
     }

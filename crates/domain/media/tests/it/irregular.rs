@@ -39,7 +39,8 @@ impl ImageBuffer for Unconverted {
 fn with_adobe(image: &[u8], transform: u8, ids: [u8; 3]) -> Vec<u8> {
     let marker = b"\xff\xd8\xff\xee\0\x0eAdobe\0\x64\0\0\0\0";
     let mut image = [marker, &[transform][..], &image[20..]].concat();
-    let (frame, scan) = (position(&image, 0xc0), position(&image, 0xda));
+    let frame = position(&image, 0xc0);
+    let scan = position(&image, 0xda);
     for (n, id) in ids.into_iter().enumerate() {
         image[frame + 10 + 3 * n] = id;
         image[scan + 5 + 2 * n] = id;
@@ -94,7 +95,8 @@ fn a_png_can_have_a_chunk_for_each_row() {
 #[test]
 fn a_gif_needs_only_its_first_frame() {
     let render = |image: &[u8]| renditions(image, Encoding::Jpeg);
-    let (still, animated) = (gif(60, 40, 1), gif(60, 40, 2));
+    let still = gif(60, 40, 1);
+    let animated = gif(60, 40, 2);
     let without_trailer = &still[..still.len() - 1];
     let on_canvas = |side| [&still[..6], &[side, 0, side, 0], &still[10..]].concat();
     for image in [

@@ -8,7 +8,8 @@ use crate::samples::*;
 
 /// Returns the stored position of a pixel for its position in the upright image, by the definition in the standard.
 fn stored(orientation: u16, (x, y): (u32, u32), (width, height): (u32, u32)) -> (u32, u32) {
-    let (right, bottom) = (width - 1 - x, height - 1 - y);
+    let right = width - 1 - x;
+    let bottom = height - 1 - y;
     match orientation {
         1 => (x, y),
         2 => (right, y),

@@ -163,7 +163,8 @@ fn webp_keeps_transparency_and_jpeg_shows_the_background() {
     for image in [png, transparent_webp(400, 300)] {
         let jpeg = pipeline.render(&image, Encoding::Jpeg).unwrap();
         let webp = pipeline.render(&image, Encoding::Webp).unwrap();
-        let (jpeg, webp) = (DecodedImage::of(&jpeg[1]), DecodedImage::of(&webp[1]));
+        let jpeg = DecodedImage::of(&jpeg[1]);
+        let webp = DecodedImage::of(&webp[1]);
         assert_near(jpeg.at(20, 75), &[0, 0, 250], 11);
         assert_near(jpeg.at(180, 75), &[200, 0, 0], 11);
         assert_eq!(webp.at(20, 75)[3], 0);
@@ -251,10 +252,12 @@ fn an_invalid_recipe_names_the_field() {
 
 #[test]
 fn chrominance_is_the_mean_of_neighbouring_pixels() {
-    let (red, blue) = ([220, 30, 30], [30, 30, 220]);
+    let red = [220, 30, 30];
+    let blue = [30, 30, 220];
     let columns: fn(u32, u32) -> u32 = |x, _| x;
     for stripe in [columns, |_, y| y] {
-        let (width, height) = (101, 75);
+        let width = 101;
+        let height = 75;
         let at = |x, y| if stripe(x, y) % 2 == 0 { red } else { blue };
         let rows = (0..height).flat_map(|y| (0..width).map(move |x| (x, y)));
         let pixels: Vec<u8> = rows.flat_map(|(x, y)| at(x, y)).collect();
@@ -267,7 +270,8 @@ fn chrominance_is_the_mean_of_neighbouring_pixels() {
                 let values = decoded.pixels.iter().skip(channel).step_by(3);
                 values.map(|&value| u32::from(value)).sum::<u32>()
             };
-            let (red, blue) = (sum(0), sum(2));
+            let red = sum(0);
+            let blue = sum(2);
             assert!(
                 red.abs_diff(blue) < (red + blue) / 20,
                 "{jpeg_codec:?}: {red} red, {blue} blue"

@@ -85,7 +85,8 @@ pub(crate) fn jpeg_of(
     let mut encoder = Encoder::new(&mut bytes, 92);
     encoder.set_sampling_factor(SamplingFactor::R_4_2_0);
     set(&mut encoder);
-    let (width, height) = (width.try_into().unwrap(), height.try_into().unwrap());
+    let width = width.try_into().unwrap();
+    let height = height.try_into().unwrap();
     encoder.encode(pixels, width, height, colors).unwrap();
     bytes
 }

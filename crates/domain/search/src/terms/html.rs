@@ -11,7 +11,8 @@ pub(super) fn without_markup(html: &str) -> Cow<'_, str> {
         return html.into();
     }
     let lower = html.to_ascii_lowercase();
-    let (mut text, mut rest) = (String::new(), lower.as_str());
+    let mut text = String::new();
+    let mut rest = lower.as_str();
     while let Some((before, tag)) = rest.split_once('<') {
         text.push_str(before);
         rest = tag;

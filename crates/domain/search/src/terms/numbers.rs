@@ -41,8 +41,9 @@ fn merge_by(words: Vec<Word>, rule: Rule) -> Vec<Word> {
         Gap::Space => word.symbol.is_none().then_some(' '),
         _ => word.symbol,
     };
-    let (mut merged, mut words, mut before) =
-        (Vec::<Word>::new(), words.into_iter().peekable(), None);
+    let mut merged = Vec::<Word>::new();
+    let mut words = words.into_iter().peekable();
+    let mut before = None;
     while let Some(next) = words.next() {
         let between = merged.last().and_then(|word| separator(word, &next));
         let after = words.peek().and_then(|third| separator(&next, third));
@@ -80,7 +81,8 @@ fn decimals(pair: &Pair<'_>) -> Option<&'static str> {
 
 /// Accepts `3/8`, but not the sizes `10/12`, the steel `18/10` or the season `24/25`.
 fn fraction(pair: &Pair<'_>) -> Option<&'static str> {
-    let (above, below): (u8, u8) = (pair.left.parse().ok()?, pair.right.parse().ok()?);
+    let above: u8 = pair.left.parse().ok()?;
+    let below: u8 = pair.right.parse().ok()?;
     let is_common = below < 8 || (below.is_power_of_two() && above % 2 == 1);
     (pair.separator == '/' && !pair.is_list && above < below && is_common).then_some("/")
 }
@@ -121,7 +123,9 @@ pub(super) fn dimensions(words: &[Word]) -> Vec<Vec<&str>> {
     let runs = words
         .iter()
         .flat_map(|word| word.runs().chain((word.symbol == Some('*')).then_some("x")));
-    let (mut all, mut values, mut has_times) = (Vec::new(), Vec::new(), false);
+    let mut all = Vec::new();
+    let mut values = Vec::new();
+    let mut has_times = false;
     let mut finish = |values: &mut Vec<_>| match values.len() {
         2..=MAX_DIMENSIONS => all.push(std::mem::take(values)),
         _ => values.clear(),

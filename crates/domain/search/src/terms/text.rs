@@ -176,7 +176,8 @@ impl Wanted {
     }
 
     fn word<'a>(word: &Word, pairs: impl Iterator<Item = &'a [Word]>, language: Language) -> Self {
-        let (text, parts) = (&word.text, word.parts());
+        let text = &word.text;
+        let parts = word.parts();
         let joined = pairs.filter(|pair| pair[0].can_join(&pair[1])).map(join);
         let spellings = joined
             .chain(word.transliterated.clone())

@@ -149,7 +149,8 @@ fn transliterate(text: &str) -> Option<String> {
 
 fn split_folded(text: &str) -> Vec<Word> {
     let mut words: Vec<Word> = Vec::new();
-    let (mut gap, mut length) = (Gap::Space, 0);
+    let mut gap = Gap::Space;
+    let mut length = 0;
     for (at, c) in text.char_indices() {
         let is_mark = gap == Gap::None && !c.is_ascii() && is_combining_mark(c);
         if !c.is_alphanumeric() && !is_mark {

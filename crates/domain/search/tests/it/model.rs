@@ -121,7 +121,8 @@ fn expected(catalog: &Catalog, query: &Query) -> Vec<String> {
 
 /// Replaces a group, or removes only its second variant if there are no new ones.
 fn change(writer: &mut Writer, catalog: &mut Catalog, group: usize, mut variants: Vec<Variant>) {
-    let (slug, old) = (group.to_string(), catalog.entry(group).or_default());
+    let slug = group.to_string();
+    let old = catalog.entry(group).or_default();
     if variants.is_empty() && old.len() > 1 {
         return writer.remove(old.remove(1).id);
     }
@@ -160,7 +161,8 @@ fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
     );
     for (name, values) in [("category", CATEGORIES), ("color", COLORS), ("size", SIZES)] {
         let total = |value: &&str| {
-            let (mut only, value) = (query.clone(), (*value).to_owned());
+            let mut only = query.clone();
+            let value = (*value).to_owned();
             let was_selected = match name {
                 "category" => only.category.replace(value.clone()) == Some(value.clone()),
                 _ => only
@@ -354,7 +356,8 @@ fn unknown_facets_and_prices_in_several_currencies_are_rejected() {
 #[test]
 fn shortcuts_for_large_results_agree_with_a_naive_model() {
     let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
-    let (mut ids, mut lamps) = (1.., Vec::new());
+    let mut ids = 1..;
+    let mut lamps = Vec::new();
     for group in 0..60_usize {
         let variants = ids.by_ref().take(group * 37 % 150 + 1).map(|id: usize| {
             let (name, description) = match id * 7_919 % 211 {

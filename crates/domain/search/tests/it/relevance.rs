@@ -96,7 +96,8 @@ fn searches_of_real_products_count_and_sort_only_complete_matches() {
     let (_source, bytes) = retail_products();
     let lines = serde_json::Deserializer::from_slice(&bytes).into_iter();
     let products = variants(&lines.collect::<Result<Vec<Value>, _>>().unwrap());
-    let (index, mut filled) = (index_with(Analyzer::default(), &products), 0);
+    let index = index_with(Analyzer::default(), &products);
+    let mut filled = 0;
     for product in products.iter().step_by(products.len() / 100) {
         let words = Vec::from_iter(
             product

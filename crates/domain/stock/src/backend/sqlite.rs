@@ -99,7 +99,9 @@ fn decide_on(
 #[async_trait]
 impl StockStore for SqliteLedger {
     async fn view(&self, batch: &Batch) -> Result<View, StoreError> {
-        let (batch, now, uncounted) = (batch.clone(), self.clock.now(), self.uncounted);
+        let batch = batch.clone();
+        let now = self.clock.now();
+        let uncounted = self.uncounted;
         let read = move |connection: &Connection| read::view(connection, now, &batch, uncounted);
         self.sales.read("stock_view", read).await
     }

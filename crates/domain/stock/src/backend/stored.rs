@@ -82,7 +82,8 @@ impl Stored {
             Self::Reserved { id, lines, ttl_us } => {
                 let found = reservations.iter().find(|reservation| reservation.id == id);
                 let found = found.ok_or_else(|| corrupt("an outcome without its reservation"))?;
-                let (reference, ttl) = (found.reference.clone(), Duration::from_micros(ttl_us));
+                let reference = found.reference.clone();
+                let ttl = Duration::from_micros(ttl_us);
                 let lines = lines.into_iter().map(HeldLine::from).collect();
                 Outcome::Reserved(Reservation {
                     locations: found.locations.clone(),

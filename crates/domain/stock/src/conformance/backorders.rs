@@ -105,10 +105,8 @@ pub(super) async fn backordered_units_are_given_up_first(subject: Subject) {
 
 pub(super) async fn a_lower_limit_stops_only_new_backorders(subject: Subject) {
     subject.allow_backorders("A", 5).await;
-    let (first, second) = (
-        subject.hold(&[("A", 3)]).await,
-        subject.hold(&[("A", 2)]).await,
-    );
+    let first = subject.hold(&[("A", 3)]).await;
+    let second = subject.hold(&[("A", 2)]).await;
     subject.allow_backorders("A", 0).await;
     assert_eq!(subject.stock.audit(10).await.expect("an audit"), []);
     subject.amend(second.id, &[("A", 1)]).await;

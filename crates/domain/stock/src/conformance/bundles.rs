@@ -53,7 +53,8 @@ pub(super) async fn the_last_units_are_sold_once_alone_or_in_bundles(subject: Su
         .await
         .expect("a bundle");
     let calls = (0..16).map(|n| {
-        let (stock, sku) = (subject.server(n), ["A", "KIT"][n / 2 % 2]);
+        let stock = subject.server(n);
+        let sku = ["A", "KIT"][n / 2 % 2];
         tokio::spawn(async move { stock.reserve(reserve(&[(sku, 1)]), None).await })
     });
     let results = Vec::from_iter(
@@ -74,10 +75,8 @@ pub(super) async fn a_reservation_keeps_the_components_that_it_was_made_with(sub
     subject.receive("A", 9).await;
     subject.receive("B", 9).await;
     subject.bundle("KIT", &[("A", 2)]).await.expect("a bundle");
-    let (kept, grown) = (
-        subject.hold(&[("KIT", 2)]).await.id,
-        subject.hold(&[("KIT", 1)]).await.id,
-    );
+    let kept = subject.hold(&[("KIT", 2)]).await.id;
+    let grown = subject.hold(&[("KIT", 1)]).await.id;
     subject
         .bundle("KIT", &[("A", 1), ("B", 3)])
         .await
@@ -177,7 +176,8 @@ pub(super) async fn only_one_of_two_edits_that_would_nest_bundles_succeeds(subje
     };
     for round in 0..6 {
         let [outer, inner, part] = ["OUTER", "INNER", "PART"].map(|name| format!("{name}-{round}"));
-        let (with_inner, with_part) = ([(&*inner, 1)], [(&*part, 1)]);
+        let with_inner = [(&*inner, 1)];
+        let with_part = [(&*part, 1)];
         match tokio::join!(
             subject.bundle(&outer, &with_inner),
             other.bundle(&inner, &with_part)

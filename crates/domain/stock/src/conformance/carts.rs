@@ -56,7 +56,8 @@ pub(super) async fn an_amendment_moves_only_the_difference_or_nothing(subject: S
         "not enough units: A: 4 requested, 3 available"
     );
     assert_eq!(subject.reservation(first.id).await.as_ref(), Some(&first));
-    let (key, ttl) = (key("more", 1), Some(stock.config().longest_ttl));
+    let key = key("more", 1);
+    let ttl = Some(stock.config().longest_ttl);
     let more = Amend {
         key,
         ttl,

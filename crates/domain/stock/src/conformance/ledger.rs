@@ -90,7 +90,8 @@ pub(super) async fn a_new_sku_is_created_once(subject: Subject) {
     for round in 0..4 {
         let sku = format!("NEW-{round}");
         let calls = (0..6).map(|n| {
-            let (stock, first) = (subject.server(n), adjust_at(0, &sku, 7));
+            let stock = subject.server(n);
+            let first = adjust_at(0, &sku, 7);
             tokio::spawn(async move { stock.adjust(first, None).await })
         });
         let responses = join_all(calls).await.into_iter();

@@ -52,10 +52,8 @@ pub(super) async fn a_reservation_ends_at_its_recorded_locations(subject: Subjec
     subject.open(&["berlin", "paris"]).await;
     subject.receive_at("A", "berlin", 2).await;
     subject.receive_at("A", "paris", 3).await;
-    let (split, other) = (
-        subject.hold(&[("A", 4)]).await,
-        subject.hold(&[("A", 1)]).await,
-    );
+    let split = subject.hold(&[("A", 4)]).await;
+    let other = subject.hold(&[("A", 1)]).await;
     subject.receive("A", 9).await;
     subject.open(&["paris", "berlin"]).await;
     let sold = subject
@@ -146,7 +144,8 @@ pub(super) async fn a_transfer_moves_only_available_units(subject: Subject) {
 pub(super) async fn a_count_needs_its_location_once_there_are_several(subject: Subject) {
     subject.open(&["berlin"]).await;
     let count = async |location: Option<&str>, on_hand, only_first| {
-        let (sku, location) = ("A".to_owned(), location.map(str::to_owned));
+        let sku = "A".to_owned();
+        let location = location.map(str::to_owned);
         subject
             .count(Count {
                 sku,
@@ -188,7 +187,8 @@ pub(super) async fn a_count_needs_its_location_once_there_are_several(subject: S
 pub(super) async fn locations_are_bounded_and_deleted_only_without_units(subject: Subject) {
     let locations = Locations::new(&subject.store);
     let put = async |n: usize| {
-        let (code, name) = (format!("store-{n}"), "Store".to_owned());
+        let code = format!("store-{n}");
+        let name = "Store".to_owned();
         locations
             .put(&Location {
                 code,

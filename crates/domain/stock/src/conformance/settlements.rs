@@ -56,7 +56,8 @@ pub(super) async fn a_commit_cannot_exceed_the_reservation(subject: Subject) {
 
 pub(super) async fn a_repeated_commit_or_release_gets_the_same_result(subject: Subject) {
     subject.receive("A", 10).await;
-    let (stock, other) = (&subject.stock, &subject.other);
+    let stock = &subject.stock;
+    let other = &subject.other;
     let first = subject.hold(&[("A", 2)]).await.id;
     let second = subject.hold(&[("A", 2)]).await.id;
     let sold = subject.commit(first).await;
@@ -95,7 +96,8 @@ pub(super) async fn exactly_one_of_commit_release_and_expiry_wins(subject: Subje
     subject.receive("A", 1_000).await;
     // Without this reservation the database would reject a second release, because less than nothing would be reserved.
     subject.hold(&[("A", 100)]).await;
-    let (stock, other) = (&subject.stock, &subject.other);
+    let stock = &subject.stock;
+    let other = &subject.other;
     let mut sold = 0;
     for round in 0..12 {
         let ttl = Duration::from_millis(round % 4).max(Duration::from_micros(1));

@@ -48,7 +48,8 @@ pub(super) async fn units_are_reserved_and_sold_in_one_transaction(subject: Subj
     let stock = &subject.stock;
     let mut tx = subject.store.begin().await.expect("begun");
     let reserved = stock.reserve(reserve(&[("A", 3)]), Some(&mut tx)).await;
-    let (id, part) = (reserved.expect("reserved").id, lines(&[("A", 2)]));
+    let id = reserved.expect("reserved").id;
+    let part = lines(&[("A", 2)]);
     let sold = stock.commit(id, Some(part), None, Some(&mut tx)).await;
     tx.commit().await.expect("committed");
     assert_eq!(sold.expect("committed").state, State::Committed);

@@ -46,8 +46,8 @@ impl Decider {
             .find(has_everything)
             .unwrap_or(locations);
         demand.iter().map(move |(&sku, &quantity)| {
-            let (mut lot, mut missing) =
-                (Lot::default(), self.in_stock(sku, locations).min(quantity));
+            let mut lot = Lot::default();
+            let mut missing = self.in_stock(sku, locations).min(quantity);
             lot.backorder(quantity - missing);
             for location in locations {
                 let some = self.in_stock(sku, &[location]).min(missing);

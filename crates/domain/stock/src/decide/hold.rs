@@ -231,7 +231,8 @@ impl Decider {
         spare: &BTreeMap<String, Lot>,
         locations: &[&str],
     ) -> Result<BTreeMap<&'a str, i64>, Refusal> {
-        let (mut demand, mut short) = (BTreeMap::<&str, i64>::new(), Vec::new());
+        let mut demand = BTreeMap::<&str, i64>::new();
+        let mut short = Vec::new();
         let spare = |sku: &str| spare.get(sku).map_or(0, Lot::quantity);
         let of_kind = |is_single| {
             lines
@@ -240,10 +241,8 @@ impl Decider {
         };
         for line in of_kind(true).chain(of_kind(false)) {
             let parts = || line.parts().iter().filter(|part| missing(part) > 0);
-            let (own, each) = (
-                |part: &HeldLine| part.quantity - missing(part),
-                |part: &HeldLine| part.quantity / line.quantity,
-            );
+            let own = |part: &HeldLine| part.quantity - missing(part);
+            let each = |part: &HeldLine| part.quantity / line.quantity;
             let possible = parts().map(|part| {
                 let sku = &*part.sku;
                 let free =

@@ -25,7 +25,8 @@ impl Decider {
             return Err(Refusal::HasUnits { current });
         }
         for component in components {
-            let (sku, row) = (component.sku.clone(), self.row_or_new(&component.sku));
+            let sku = component.sku.clone();
+            let row = self.row_or_new(&component.sku);
             if !row.components.is_empty() {
                 return Err(Refusal::NestedBundle { sku });
             }
@@ -53,7 +54,8 @@ impl Decider {
         to: Option<&str>,
         bundles: &[String],
     ) -> Result<Outcome, Refusal> {
-        let (moved, left) = (self.row_or_new(from), to.map(|to| self.row_or_new(to)));
+        let moved = self.row_or_new(from);
+        let left = to.map(|to| self.row_or_new(to));
         if let Some(current) = [&moved]
             .into_iter()
             .chain(&left)

@@ -90,7 +90,8 @@ impl Lot {
         if quantity >= self.quantity() {
             return std::mem::take(self);
         }
-        let (mut taken, mut missing) = (Self::default(), quantity);
+        let mut taken = Self::default();
+        let mut missing = quantity;
         self.in_stock.retain_mut(|allocation| {
             let some = allocation.quantity.min(missing);
             taken.add(&allocation.location, some);

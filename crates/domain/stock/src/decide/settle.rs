@@ -102,7 +102,8 @@ impl Decider {
 
     /// Plans the next version of a reservation. A batch writes each reservation once, in its last state.
     pub(super) fn update(&mut self, mut reservation: Reservation) -> Reservation {
-        let (id, expected) = (reservation.id, reservation.version);
+        let id = reservation.id;
+        let expected = reservation.version;
         reservation.version += 1;
         self.reservations.insert(id, reservation.clone());
         let updated = self.plan.updated.iter_mut().map(|(_, updated)| updated);

@@ -95,10 +95,12 @@ impl Stock {
         valid.retain(|(at, _)| results[*at] == Counted::Locked);
         // A stack, so that the counts of one SKU keep their order.
         let mut parts: Vec<Part<'_>> = valid.chunks(COUNT_CHUNK).rev().map(<[_]>::to_vec).collect();
-        let (mut waits, mut conflicts) = (Waits::default(), 0);
+        let mut waits = Waits::default();
+        let mut conflicts = 0;
         while let Some(part) = parts.pop() {
             let command = |(_, count): &(usize, &Count)| {
-                let (count, reason) = ((*count).clone(), reason.map(str::to_owned));
+                let count = (*count).clone();
+                let reason = reason.map(str::to_owned);
                 let action = Action::Count { count, reason };
                 Command::new(action, None)
             };
@@ -244,7 +246,8 @@ impl Stock {
     /// # Errors
     /// [`StockError::Store`].
     pub async fn holds(&self, row: &StockRow, location: &str) -> Result<Vec<Hold>, StockError> {
-        let (mut holds, mut cursor) = (Vec::<Hold>::new(), None);
+        let mut holds = Vec::<Hold>::new();
+        let mut cursor = None;
         for _ in 0..HOLD_PAGES {
             let page = self
                 .reservations_of(&row.sku, Some(State::Held), cursor, MAX_HOLDS)

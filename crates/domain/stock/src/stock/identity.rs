@@ -68,7 +68,8 @@ impl Stock {
         if to == Some(from) {
             return Ok(());
         }
-        let (backend, mut bundles) = (&self.engine.backend, Vec::new());
+        let backend = &self.engine.backend;
+        let mut bundles = Vec::new();
         for _ in 0..self.config().attempts.max(2) {
             let action = Action::Rename {
                 from: from.to_owned(),

@@ -80,7 +80,8 @@ impl Stock {
         cursor: Option<i64>,
         limit: u32,
     ) -> Result<Page<LedgerEntry, i64>, StockError> {
-        let (before, max_count) = (cursor.unwrap_or(i64::MAX), limit.saturating_add(1));
+        let before = cursor.unwrap_or(i64::MAX);
+        let max_count = limit.saturating_add(1);
         let entries = self
             .engine
             .backend
@@ -126,7 +127,8 @@ impl Stock {
         let found = self.engine.backend.reservations(scan).await?;
         let has_more = found.len() == max_count as usize;
         let rows = found.into_iter().map(|found| {
-            let (id, expires_at) = (found.id, found.expires_at);
+            let id = found.id;
+            let expires_at = found.expires_at;
             (ReservationCursor { id, expires_at }, in_state(found, state))
         });
         Ok(Page::of(rows, limit, has_more))

@@ -43,10 +43,12 @@ async fn open(url: &str, max_connections: u32) -> Store {
 }
 
 async fn subject(url: &str, strategy: Strategy) -> Subject {
-    let (store, elsewhere) = (open(url, 4).await, open(url, 4).await);
+    let store = open(url, 4).await;
+    let elsewhere = open(url, 4).await;
     store.ready().await.unwrap();
     elsewhere.ready().await.unwrap();
-    let (stock, other) = (stock(&store, strategy), stock(&elsewhere, strategy));
+    let other = stock(&elsewhere, strategy);
+    let stock = stock(&store, strategy);
     Subject {
         store,
         stock,
@@ -55,7 +57,8 @@ async fn subject(url: &str, strategy: Strategy) -> Subject {
 }
 
 fn stock(store: &Store, strategy: Strategy) -> Stock {
-    let (clock, entropy) = (Clock::system(), Entropy::system());
+    let clock = Clock::system();
+    let entropy = Entropy::system();
     let ids = stanchion_kernel::Ids::new(clock.clone(), entropy.clone());
     Stock::new(store, ids, clock, entropy, config(strategy))
 }

@@ -75,7 +75,8 @@ const UPDATES: &[(&str, bool)] = &[
 ];
 
 async fn receive_in_berlin(subject: &Subject, delta: i64) {
-    let (code, name) = ("berlin".to_owned(), "Berlin".to_owned());
+    let code = "berlin".to_owned();
+    let name = "Berlin".to_owned();
     let location = Some(code.clone());
     Locations::new(&subject.store)
         .put(&Location {
@@ -102,7 +103,8 @@ async fn execute(subject: &Subject, sql: &'static str) -> bool {
 async fn other_writers_cannot_break_a_bound(subject: Subject) {
     let stock = &subject.stock;
     let limit = async |limit| {
-        let (sku, backorder_limit) = ("A".to_owned(), Some(limit));
+        let sku = "A".to_owned();
+        let backorder_limit = Some(limit);
         stock
             .configure(
                 Configure {
@@ -153,7 +155,8 @@ async fn let_a_month_pass(subject: &Subject) {
 }
 
 async fn old_movements_become_opening_balances(subject: Subject) {
-    let (stock, retention) = (&subject.stock, Retention::new(&subject.store));
+    let stock = &subject.stock;
+    let retention = Retention::new(&subject.store);
     let hold = async |units| stock.reserve(reserve("A", units), None).await.unwrap().id;
     let apply = async || {
         let (one, other) = tokio::join!(
@@ -169,7 +172,10 @@ async fn old_movements_become_opening_balances(subject: Subject) {
     };
     receive(stock, "A", 2).await;
     receive_in_berlin(&subject, 9).await;
-    let (sold, keyed, late, held) = (hold(3).await, hold(1).await, hold(1).await, hold(1).await);
+    let sold = hold(3).await;
+    let keyed = hold(1).await;
+    let late = hold(1).await;
+    let held = hold(1).await;
     stock.commit(sold, None, None, None).await.unwrap();
     let key = IdempotencyKey {
         route: "release".to_owned(),

@@ -48,7 +48,9 @@ async fn buyers_of_a_thousand_other_skus_see_no_error_while_a_row_is_locked_for_
     let clock = Clock::system();
     let until = clock.monotonic() + Duration::from_secs(10);
     let buyers = (0..50).map(|buyer| {
-        let (stock, skus, clock) = (stock.clone(), Arc::clone(&skus), clock.clone());
+        let stock = stock.clone();
+        let skus = Arc::clone(&skus);
+        let clock = clock.clone();
         tokio::spawn(async move {
             let mut skus = skus.iter().cycle().skip(buyer * 20);
             let mut bought = 0;
@@ -96,7 +98,8 @@ async fn commands_on_a_locked_row_wait_for_its_lock_within_their_deadline() {
         lines: Lines::new(both.to_vec()).unwrap(),
         ..reserve("A", 1)
     };
-    let (first, second) = (subject.stock.clone(), subject.stock.clone());
+    let first = subject.stock.clone();
+    let second = subject.stock.clone();
     let reserved = tokio::spawn(async move { first.reserve(both, None).await });
     let released = tokio::spawn(async move { second.release(held.id, None, None).await });
     stanchion_testkit::hold("the lock of the row", Duration::from_millis(500)).await;

@@ -16,7 +16,8 @@ use crate::databases::{self, receive, reserve, reserve_briefly, wait_until_due};
 type Call = JoinHandle<Result<Reservation, StockError>>;
 
 fn call(stock: &Stock, sku: &str, quantity: i64) -> Call {
-    let (stock, request) = (stock.clone(), reserve(sku, quantity));
+    let stock = stock.clone();
+    let request = reserve(sku, quantity);
     tokio::spawn(async move { stock.reserve(request, None).await })
 }
 
@@ -201,7 +202,8 @@ async fn a_busy_queue_leaves_connections_for_other_calls_on_postgres() {
     let (_store, stock) = databases::on_one_connection(database.url(), Strategy::Batched).await;
     let over = Arc::new(AtomicBool::new(false));
     let client = |n: usize| {
-        let (stock, over) = (stock.clone(), Arc::clone(&over));
+        let stock = stock.clone();
+        let over = Arc::clone(&over);
         tokio::spawn(async move {
             while !over.load(Ordering::Relaxed) {
                 stock.reserve(reserve(skus[n % 4], 1), None).await.unwrap();

@@ -79,7 +79,8 @@ impl Inbox {
     }
 
     fn new_file(&self, record: &Value, time: &Value) -> Result<Option<NewFile>, String> {
-        let (bucket, object) = (&record["bucket"]["name"], &record["object"]);
+        let bucket = &record["bucket"]["name"];
+        let object = &record["object"];
         if self.bucket.as_ref().is_some_and(|inbox| bucket != inbox) {
             return Err(format!(
                 "the bucket {bucket} is not the one in `media.inbox`"

@@ -109,7 +109,8 @@ fn arguments_that_would_crash_a_worker_are_invalid() {
 #[test]
 fn only_copies_of_a_message_share_a_unique_key() {
     let key = |id, body: &str| decode(&mail(), id, body).unwrap()[0].unique.unwrap();
-    let (plain, other) = (r#"{"kind":"mail"}"#, r#"{"kind":"mail","args":2}"#);
+    let plain = r#"{"kind":"mail"}"#;
+    let other = r#"{"kind":"mail","args":2}"#;
     assert_eq!(key(Some("1"), plain), key(Some("1"), plain));
     assert_eq!(
         key(Some("1"), r#"{"kind":"mail","id":7}"#),
@@ -177,7 +178,8 @@ fn every_form_of_an_s3_notification_imports_the_same_file() {
     let object = |bucket, key| json!({"bucket": {"name": bucket}, "object": {"key": key, "sequencer": "0A1B"}});
     let direct = |name, bucket, key| json!({"Records": [{"eventName": name, "eventTime": "t", "s3": object(bucket, key)}]});
     let bridge = |name, key| json!({"source": "aws.s3", "detail-type": name, "time": "t", "detail": object("shop", key)});
-    let (put, key) = ("ObjectCreated:Put", "in/TS/M/gr%C3%BCn+%2B1.jpg");
+    let put = "ObjectCreated:Put";
+    let key = "in/TS/M/gr%C3%BCn+%2B1.jpg";
     let minio = direct(
         "s3:ObjectCreated:Copy",
         "shop",

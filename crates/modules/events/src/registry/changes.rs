@@ -57,7 +57,8 @@ impl Registry {
         input: WebhookInput,
         caller: &Caller,
     ) -> Result<(bool, Option<String>), Problem> {
-        let (host, name) = (&self.services.host, name.to_string());
+        let host = &self.services.host;
+        let name = name.to_string();
         let (new_origin, types, window) = self.validate(&input)?;
         types.authorize(caller)?;
         let start = host.store.newest_change().await?;
@@ -113,7 +114,8 @@ impl Registry {
     /// Returns the origin, the types and the window of an input, or all its errors.
     fn validate(&self, input: &WebhookInput) -> Result<(Option<String>, Types, u16), Problem> {
         let origin = input.url.as_deref().map(|url| self.origin(url));
-        let (origin, types) = (origin.transpose(), Types::new(&input.types));
+        let origin = origin.transpose();
+        let types = Types::new(&input.types);
         let window = Some(input.window.unwrap_or(DEFAULT_WINDOW))
             .filter(|window| (1..=MAX_WINDOW).contains(window))
             .ok_or_else(|| format!("must be from 1 to {MAX_WINDOW}"));

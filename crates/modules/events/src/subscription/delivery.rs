@@ -101,8 +101,10 @@ impl<'a> Delivery<'a> {
     /// Sends events until there is a gap. The cursor is then after the gap, and the next delivery starts with an empty window.
     pub(super) async fn run(mut self) {
         let store = &self.services.host.store;
-        let (mut hints, tick) = (store.listen(), TICK.min(store.config().feed_poll));
-        let (mut read_at, mut is_behind) = (self.now(), true);
+        let mut hints = store.listen();
+        let tick = TICK.min(store.config().feed_poll);
+        let mut read_at = self.now();
+        let mut is_behind = true;
         loop {
             if self.now() >= read_at + tick || (is_behind && self.can_read()) {
                 read_at = self.now();
@@ -221,7 +223,8 @@ impl<'a> Delivery<'a> {
 
     /// Fills the free places of the window. A webhook gets a request for each event, and a broker one batch at a time.
     fn start_requests(&mut self) {
-        let (spec, now) = (&self.subscription.spec, self.now());
+        let spec = &self.subscription.spec;
+        let now = self.now();
         if self.subscription.wait().is_some() {
             return;
         }
@@ -238,8 +241,8 @@ impl<'a> Delivery<'a> {
             let (numbers, events): (Vec<_>, Vec<_>) =
                 self.window.take(now, size).into_iter().unzip();
             if !events.is_empty() {
-                let (subscription, mut sender) =
-                    (Arc::clone(self.subscription), self.sender.take());
+                let subscription = Arc::clone(self.subscription);
+                let mut sender = self.sender.take();
                 self.requests.spawn(async move {
                     let sent = subscription.send_to_broker(&mut sender, &events).await;
                     (numbers.into_iter().zip(sent).collect(), sender)
@@ -305,7 +308,8 @@ async fn read_page(
     let Some(page) = host.store.changes(&from.position, PAGE).await? else {
         return Ok(None);
     };
-    let (incarnation, spec) = (from.position.incarnation(), &subscription.spec);
+    let incarnation = from.position.incarnation();
+    let spec = &subscription.spec;
     let item = |event, seq, committed_at| Item {
         event,
         seq,

@@ -81,7 +81,8 @@ impl Record {
     }
 
     fn read(row: &query::Row<'_>) -> Result<Self, StoreError> {
-        let (now, retry_at) = (row.time("read_at")?, row.optional_time("retry_at")?);
+        let now = row.time("read_at")?;
+        let retry_at = row.optional_time("retry_at")?;
         Ok(Self {
             name: row.lossy_text("name")?,
             id: row.lossy_text("id")?,

@@ -41,7 +41,8 @@ impl<C> Scout<C> {
         window: &Window<C>,
         has_room: bool,
     ) -> Vec<Item> {
-        let (mut picked, mut probes) = (Vec::new(), BTreeMap::new());
+        let mut picked = Vec::new();
+        let mut probes = BTreeMap::new();
         for mut item in page {
             let mut hasher = DefaultHasher::new();
             hasher.write(item.event.key.as_bytes());
@@ -90,7 +91,8 @@ mod tests {
 
     #[test]
     fn nothing_overtakes_a_skipped_event_of_its_subject() {
-        let (mut scout, mut window) = (Scout::new(()), Window::new());
+        let mut scout = Scout::new(());
+        let mut window = Window::new();
         window.push(item("created", "in the window"), &Arc::new(()));
         window.take(Duration::ZERO, 1);
         window.settle(Duration::ZERO, 0, Outcome::Rejected);

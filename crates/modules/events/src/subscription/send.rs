@@ -56,12 +56,14 @@ impl Subscription {
         event: &Event,
         timeout: Duration,
     ) -> (Attempt, Result<Reply, BrokerError>) {
-        let (spec, clock) = (&self.spec, self.clock());
+        let spec = &self.spec;
+        let clock = self.clock();
         let webhook = self.webhook.get_or_init(|| match &spec.defect {
             Some(defect) => Err(BrokerError::Config(defect.clone())),
             None => spec.endpoint.webhook(&spec.settings, spec.policy.as_ref()),
         });
-        let (time, start) = (clock.now(), clock.monotonic());
+        let time = clock.now();
+        let start = clock.monotonic();
         let reply = match webhook {
             Ok(webhook) => webhook.post(event, timeout).await,
             Err(error) => Err(error.clone()),

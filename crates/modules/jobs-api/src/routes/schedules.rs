@@ -60,7 +60,8 @@ pub(crate) async fn list_schedules(
     State(api): State<Arc<JobsApi>>,
     caller: Caller,
 ) -> Result<Json<ScheduleList>, Problem> {
-    let (own, now) = (only_producer(&caller), api.host.clock.now());
+    let own = only_producer(&caller);
+    let now = api.host.clock.now();
     let rows = api.schedules.configured.iter().cloned();
     let rows = rows.chain(api.schedules.stored().await?);
     let rows = rows.filter(|row| own.is_none() || row.producer == own);
@@ -125,7 +126,8 @@ pub(crate) async fn delete_schedule(
     caller: Caller,
 ) -> Result<StatusCode, Problem> {
     require_unconfigured(&api, &name)?;
-    let (job_store, own) = (api.jobs.job_store(), only_producer(&caller));
+    let job_store = api.jobs.job_store();
+    let own = only_producer(&caller);
     if is_in_other_queue(&api, &caller, &name).await?
         || !job_store.delete_schedule(name.to_string(), own).await?
     {

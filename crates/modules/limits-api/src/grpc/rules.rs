@@ -101,7 +101,8 @@ impl Rules {
             if rule.domain.is_empty() {
                 return Err(InvalidRules::Domain(number));
             }
-            let (domain, matcher) = (rule.domain.clone(), Matcher::new(rule, number)?);
+            let domain = rule.domain.clone();
+            let matcher = Matcher::new(rule, number)?;
             let before = domains.entry(domain).or_default();
             if before.iter().any(|other| other.entries == matcher.entries) {
                 return Err(InvalidRules::Twice(number));
@@ -371,8 +372,10 @@ mod tests {
                 let entry = |(key, value): &(String, String)| Entry { key: key.clone(), value: value.clone() };
                 pairs.iter().map(entry).collect()
             };
-            let (one, other) = (list(&one), list(&other));
-            let (a, b) = (bucket_key("d", 64, one.iter()), bucket_key("d", 64, other.iter()));
+            let one = list(&one);
+            let other = list(&other);
+            let a = bucket_key("d", 64, one.iter());
+            let b = bucket_key("d", 64, other.iter());
             prop_assert_eq!(a == b, one == other);
             prop_assert!((1..=MAX_KEY).contains(&a.len()));
         }

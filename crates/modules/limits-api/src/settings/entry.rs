@@ -228,7 +228,8 @@ impl FromStr for RateText {
 
 impl fmt::Display for RateText {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (tokens, seconds) = (self.0.tokens(), self.0.period().as_secs());
+        let tokens = self.0.tokens();
+        let seconds = self.0.period().as_secs();
         let period = PERIODS
             .iter()
             .rfind(|(_, period)| seconds.is_multiple_of(*period));

@@ -161,10 +161,8 @@ impl Actions {
         };
         // A refused mitigation must not take the lease from the other servers.
         self.mitigations.dry_run(mitigation, &origin)?;
-        let (asked, lifetime) = (
-            clock.boot(),
-            Duration::from_secs(self.ttl_seconds.into()) + TIMEOUT,
-        );
+        let asked = clock.boot();
+        let lifetime = Duration::from_secs(self.ttl_seconds.into()) + TIMEOUT;
         let fence = in_time(backend::acquire(
             &self.store,
             self.mitigations.server(),
@@ -236,8 +234,11 @@ mod tests {
                 Mitigations::open(&store, ids.clone(), MitigationsConfig::new(name)).await;
             Actions::new(store.clone(), mitigations.unwrap(), 60)
         };
-        let (mut first, second, id) = (server("a").await, server("b").await, ids.next());
-        let (kind, target) = (SuggestionKind::Disable, "search".to_owned());
+        let mut first = server("a").await;
+        let second = server("b").await;
+        let id = ids.next();
+        let kind = SuggestionKind::Disable;
+        let target = "search".to_owned();
         let start = Command::Start(
             id,
             Suggestion {

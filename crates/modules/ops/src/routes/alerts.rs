@@ -100,10 +100,8 @@ pub(crate) async fn investigate_alerts(
     let skipped = newest.len().saturating_sub(MAX_SERVICES);
     let mut items = Vec::new();
     for alert in newest.into_values().take(MAX_SERVICES) {
-        let (name, service) = (
-            alert.name.clone(),
-            alert.service.as_deref().map(str::to_owned),
-        );
+        let name = alert.name.clone();
+        let service = alert.service.as_deref().map(str::to_owned);
         let (outcome, incident) = ops.incidents.alert(alert).await;
         // Alertmanager discards the response.
         tracing::info!(

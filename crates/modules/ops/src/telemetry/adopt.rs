@@ -39,7 +39,8 @@ pub(super) fn adopt(span: &Span, context: &TraceContext) {
 pub(super) fn adopt_job(span: &Span, parent: &Traceparent) {
     let mut parts = parent.as_str().split('-').skip(1);
     let mut part = || parts.next().unwrap_or_default();
-    let (trace, caller) = (TraceId::from_hex(part()), SpanId::from_hex(part()));
+    let trace = TraceId::from_hex(part());
+    let caller = SpanId::from_hex(part());
     let sampled = u8::from_str_radix(part(), 16).is_ok_and(|flags| flags & 1 == 1);
     if let (Ok(trace), Ok(caller)) = (trace, caller) {
         set_parent(span, trace, caller, sampled, TraceState::default());

@@ -127,7 +127,8 @@ impl CatalogCache {
     where
         F: Future<Output = Result<T, Problem>> + Send,
     {
-        let (guard, caller) = (self.guard.clone(), caller.cloned());
+        let guard = self.guard.clone();
+        let caller = caller.cloned();
         async move {
             let slot = match &caller {
                 Some(caller) => guard.admit(class, caller).await?,

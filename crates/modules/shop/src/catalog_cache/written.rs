@@ -18,7 +18,8 @@ pub struct Written {
 
 impl From<Vec<Uuid>> for Written {
     fn from(ids: Vec<Uuid>) -> Self {
-        let (ids, slug) = (Some(ids), None);
+        let ids = Some(ids);
+        let slug = None;
         Self { ids, slug }
     }
 }
@@ -26,7 +27,8 @@ impl From<Vec<Uuid>> for Written {
 /// One product that stays in its group or leaves it; `None` for unknown products.
 impl From<Option<Uuid>> for Written {
     fn from(id: Option<Uuid>) -> Self {
-        let (ids, slug) = (id.map(|id| vec![id]), None);
+        let ids = id.map(|id| vec![id]);
+        let slug = None;
         Self { ids, slug }
     }
 }

@@ -57,7 +57,8 @@ impl Images {
 
 /// Reads and probes the original in `directory`.
 pub(super) async fn probe(pipeline: &Pipeline, directory: &Path) -> Result<ImageInfo, ShopError> {
-    let (pipeline, path) = (pipeline.clone(), directory.join(sandbox::ORIGINAL));
+    let pipeline = pipeline.clone();
+    let path = directory.join(sandbox::ORIGINAL);
     let probe = move || Ok(pipeline.probe(&std::fs::read(path)?, Extent::Whole)?);
     tokio::task::spawn_blocking(probe)
         .await

@@ -40,7 +40,8 @@ impl Images {
         };
         let has_all_formats =
             (self.settings.encodings.iter()).all(|encoding| has_format(encoding.extension()));
-        let (alt, position) = (image.alt, None);
+        let alt = image.alt;
+        let position = None;
         Ok(Some(ImageCopy {
             is_complete: image.state == ImageState::Ready && has_all_formats,
             edit: ImageEdit::new(ImagePatch { alt, position })?,

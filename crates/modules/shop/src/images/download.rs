@@ -76,7 +76,8 @@ impl Images {
     pub(crate) fn slot(&self, purpose: &'static str, url: &str) -> Result<Slot, ShopError> {
         let url = Url::parse(url).ok();
         let host = url.as_ref().and_then(Url::host_str).unwrap_or_default();
-        let (now, total) = (self.store.clock().monotonic(), self.settings.download_slots);
+        let now = self.store.clock().monotonic();
+        let total = self.settings.download_slots;
         let hosts = self.downloads.hosts.lock();
         let mut hosts = hosts.unwrap_or_else(PoisonError::into_inner);
         let used = |slot: &Slot| Arc::strong_count(slot) - 1;
@@ -128,7 +129,8 @@ impl Images {
         };
         let url = Url::parse(url).ok();
         let host = url.as_ref().and_then(Url::host_str).unwrap_or_default();
-        let (now, logged) = (self.store.clock().monotonic(), self.downloads.logged.lock());
+        let now = self.store.clock().monotonic();
+        let logged = self.downloads.logged.lock();
         let mut logged = logged.unwrap_or_else(PoisonError::into_inner);
         logged.retain(|_, at| now.saturating_sub(*at) < LOG_INTERVAL);
         let key = (host.to_owned(), cause.to_owned());
@@ -160,7 +162,8 @@ impl Images {
             let request = request.header(ACCEPT_ENCODING, "identity");
             let request = request.timeout(deadline.saturating_sub(clock.monotonic()));
             let response = request.send().await.map_err(|why| failed(&url, why))?;
-            let (status, location) = (response.status(), response.headers().get(LOCATION));
+            let status = response.status();
+            let location = response.headers().get(LOCATION);
             let next = location
                 .and_then(|location| url.join(str::from_utf8(location.as_bytes()).ok()?).ok());
             let reason = describe(&url, format_args!("the host responded with {status}"));

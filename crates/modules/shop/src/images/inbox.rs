@@ -154,7 +154,8 @@ impl Images {
 
 /// Returns those of the files with the bytes of a new file that no longer exist.
 async fn renamed(inbox: &Inbox, former_names: Vec<String>) -> Result<Vec<String>, Failure> {
-    let (mut renamed, mut copies) = (Vec::new(), 0);
+    let mut renamed = Vec::new();
+    let mut copies = 0;
     for key in former_names {
         match inbox.contains(&key).await? {
             true => copies += 1,

@@ -37,7 +37,8 @@ impl Images {
         let mut ticks = tokio::time::interval(min_age);
         loop {
             ticks.tick().await;
-            let (directory, now) = (self.settings.directory.clone(), self.store.clock().now());
+            let directory = self.settings.directory.clone();
+            let now = self.store.clock().now();
             let remove = move || remove(&directory, min_age, now);
             let removed = tokio::task::spawn_blocking(remove).await;
             match removed.map_err(std::io::Error::other).flatten() {

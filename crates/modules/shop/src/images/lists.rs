@@ -69,21 +69,25 @@ impl Products {
         products: &[ProductImages],
         dry_run: bool,
     ) -> Result<StatedImages, ShopError> {
-        let (catalog, jobs) = (self.catalog(), self.jobs());
+        let catalog = self.catalog();
+        let jobs = self.jobs();
         let skus: Vec<&str> = products
             .iter()
             .map(|product| product.sku.as_str())
             .collect();
         let lists = catalog.image_lists(None, &skus).await?.into_iter();
         let mut lists: HashMap<_, _> = lists.map(|list| (list.sku.clone(), list)).collect();
-        let (mut changed, mut urls_of_changed) = (Vec::new(), Vec::new());
-        let (mut stated, mut tally) = (StatedImages::default(), Tally::default());
+        let mut changed = Vec::new();
+        let mut urls_of_changed = Vec::new();
+        let mut stated = StatedImages::default();
+        let mut tally = Tally::default();
         for product in products {
             let old = lists.remove(&product.sku);
             let Some(mut list) = old.or_else(|| dry_run.then(ImageList::default)) else {
                 continue;
             };
-            let (mut urls, mut listed) = (Vec::new(), Vec::new());
+            let mut urls = Vec::new();
+            let mut listed = Vec::new();
             for image in &product.images {
                 if image.url.len() > MAX_URL_BYTES || urls.len() == self.max_images() {
                     stated.skipped += 1;
@@ -203,7 +207,8 @@ impl Images {
         let url = args.url.unwrap_or_default();
         let (_guard, mut shared) = self.known(&url).await?;
         // Neither a failed download nor a product without room keeps the other products from their lists.
-        let (source, mut result) = (source_of(&url), Ok(()));
+        let source = source_of(&url);
+        let mut result = Ok(());
         for product in args.products {
             let mut applied = self.apply_list(product, &source, shared.as_ref()).await;
             if matches!((&applied, &shared, &result), (Ok(true), None, Ok(()))) {
@@ -228,7 +233,8 @@ impl Images {
         shared: Option<&Shared>,
     ) -> Result<bool, ShopError> {
         self.products.check_writable()?;
-        let (catalog, mut tx) = (&self.catalog, self.store.begin().await?);
+        let catalog = &self.catalog;
+        let mut tx = self.store.begin().await?;
         let mut current = match catalog.lock_product(&mut tx, product).await {
             Err(CatalogError::NotFound) => return Ok(false),
             locked => locked?,
@@ -237,7 +243,8 @@ impl Images {
         let mut list = lists?.pop().unwrap_or_default();
         let before = list.downloaded.clone();
         let is_listed = list.listed.iter().any(|listed| listed.source == source);
-        let (is_lacking, mut added) = (is_listed && !before.contains_key(source), None);
+        let is_lacking = is_listed && !before.contains_key(source);
+        let mut added = None;
         if let Some(shared) = shared.filter(|_| is_lacking) {
             // A product that has these bytes already keeps its image, whatever its URL was.
             let image = self.add_shared(&mut tx, product, shared, true).await?;
@@ -306,6 +313,7 @@ impl Images {
 }
 
 fn edit(alt: Option<&String>, position: i64) -> Result<ImageEdit, CatalogError> {
-    let (alt, position) = (alt.cloned(), Some(position));
+    let alt = alt.cloned();
+    let position = Some(position);
     ImageEdit::new(ImagePatch { alt, position })
 }

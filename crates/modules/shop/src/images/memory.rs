@@ -75,7 +75,8 @@ mod tests {
 
     #[tokio::test]
     async fn senders_take_turns() {
-        let (budget, order) = (MemoryBudget::new(1), Mutex::new(String::new()));
+        let budget = MemoryBudget::new(1);
+        let order = Mutex::new(String::new());
         let work = async |sender| {
             let _reserved = budget.reserve(sender, 1).await;
             order.lock().await.push_str(sender);

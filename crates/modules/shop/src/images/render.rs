@@ -104,7 +104,8 @@ impl Images {
         encoding: Encoding,
         render: impl Future<Output = Result<T, Failure>>,
     ) -> Result<T, Failure> {
-        let (encoding, clock) = (encoding.extension(), self.store.clock());
+        let encoding = encoding.extension();
+        let clock = self.store.clock();
         let started = clock.monotonic();
         let rendered = render.await;
         let seconds = clock.monotonic().saturating_sub(started);

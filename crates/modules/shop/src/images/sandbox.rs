@@ -129,7 +129,8 @@ async fn start(
     if let Some(mut stdin) = child.stdin.take() {
         let _status_shows_a_crash = stdin.write_all(&request).await;
     }
-    let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
+    let stdout = child.stdout.take();
+    let stderr = child.stderr.take();
     let (stdout, stderr) = tokio::join!(read(stdout), read(stderr));
     Ok((child.wait().await?, stdout, stderr))
 }
@@ -172,7 +173,10 @@ mod tests {
     #[test]
     fn the_signal_and_the_last_line_decide_the_failure() {
         let ended = |raw, stderr: &str| failure(ExitStatus::from_raw(raw), stderr.as_bytes());
-        let (abort, kill, cpu, panicked) = (6, 9, 24, 101 << 8);
+        let abort = 6;
+        let kill = 9;
+        let cpu = 24;
+        let panicked = 101 << 8;
         let memory = "memory allocation of 400000000 bytes failed\n";
         assert!(
             matches!(ended(abort, memory), Failure::OutOfMemory(why) if why.contains("400000000"))

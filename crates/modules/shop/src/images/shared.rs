@@ -50,11 +50,14 @@ impl Images {
         shared: &Shared,
         is_listed: bool,
     ) -> Result<Uuid, ShopError> {
-        let (catalog, id, mut new) = (&self.catalog, self.jobs.next_id().0, shared.image.clone());
+        let catalog = &self.catalog;
+        let id = self.jobs.next_id().0;
+        let mut new = shared.image.clone();
         (new.id, new.product_id, new.is_listed) = (id, product_id, is_listed);
         let original = Key::Original(ContentHash(new.content_hash)).to_string();
         let added = catalog.add_image(Some(tx), new).await?;
-        let (images, max) = (added.product.images, self.settings.max_per_product);
+        let images = added.product.images;
+        let max = self.settings.max_per_product;
         if (images.iter()).any(|image| image.id == added.id && image.state == Ready) {
             return Ok(added.id);
         } else if added.id == id && !is_listed && images.len() > max {
@@ -128,7 +131,8 @@ impl Images {
         source: String,
     ) -> Result<Shared, Failure> {
         let mut renditions = Vec::new();
-        let (original, directory) = (upload.hash, upload.directory.path());
+        let original = upload.hash;
+        let directory = upload.directory.path();
         let mut files = vec![(object_key(Key::Original(original))?, ORIGINAL.to_owned())];
         for &encoding in &self.settings.encodings {
             let recipe = self.settings.pipeline.recipe.clone();
@@ -164,7 +168,8 @@ impl Images {
         let probed = pipeline.probe(&original, Extent::Whole)?;
         let hash = ContentHash::of(&original);
         let image = new_image(hash, original.len() as u64, &probed);
-        let (renderer, bytes) = (pipeline.clone(), original.clone());
+        let renderer = pipeline.clone();
+        let bytes = original.clone();
         let render = tokio::task::spawn_blocking(move || renderer.render(&bytes, Encoding::Jpeg));
         let mut files = vec![(object_key(Key::Original(hash))?, original)];
         let mut renditions = Vec::new();

@@ -21,7 +21,8 @@ impl Images {
     /// deletes unused files.
     pub async fn sweep(&self, interval: Duration) {
         let mut ticks = tokio::time::interval(interval);
-        let (mut orphan, mut pending) = (None, None);
+        let mut orphan = None;
+        let mut pending = None;
         let mut is_owner = true;
         // The first server of a new store claims it before a copy of the database can do so.
         self.report(self.claim().await, &mut is_owner);
@@ -99,7 +100,8 @@ impl Images {
             Ok(_) | Err(CatalogError::NotFound) => return Ok(()),
             Err(error) => return Err(error.into()),
         };
-        let (failed, renditions) = (ImageState::Failed, current.renditions);
+        let failed = ImageState::Failed;
+        let renditions = current.renditions;
         let updated = self
             .catalog
             .settle_image(Some(&mut tx), image, failed, renditions);
@@ -150,7 +152,8 @@ mod tests {
 
     #[tokio::test]
     async fn failed_images_do_not_stop_the_others() {
-        let (failing, handled) = (15, RefCell::new(Vec::new()));
+        let failing = 15;
+        let handled = RefCell::new(Vec::new());
         let handle = |image: Uuid| {
             let number = image.as_u128();
             let result = if number > failing {

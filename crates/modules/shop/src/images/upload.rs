@@ -196,7 +196,8 @@ impl Images {
         edit: &ImageEdit,
         trace: Option<Traceparent>,
     ) -> Result<(Uuid, bool), ShopError> {
-        let (JobId(id), hash) = (self.jobs.next_id(), ContentHash(image.content_hash));
+        let JobId(id) = self.jobs.next_id();
+        let hash = ContentHash(image.content_hash);
         let image = NewImage {
             id,
             product_id: product,

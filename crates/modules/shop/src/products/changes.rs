@@ -78,7 +78,8 @@ impl Products {
         precondition: &Precondition,
         edit: Option<Edit>,
     ) -> Result<Changed, ShopError> {
-        let (catalog, mut tx) = (self.catalog(), self.begin().await?);
+        let catalog = self.catalog();
+        let mut tx = self.begin().await?;
         // Most replacements keep the SKU and the components, and need not wait for the common lock.
         if let Some(edit @ Edit::Replace(_)) = &edit {
             if !reaches_stock(edit, Some(&catalog.lock_product(&mut tx, id).await?)) {
@@ -119,7 +120,8 @@ impl Products {
         precondition: &Precondition,
         edit: Option<Edit>,
     ) -> Result<Changed, ShopError> {
-        let (catalog, id) = (self.catalog(), before.id);
+        let catalog = self.catalog();
+        let id = before.id;
         let product = match edit {
             Some(edit) => Some(catalog.update(Some(tx), id, precondition, edit).await?),
             None => catalog
@@ -127,10 +129,8 @@ impl Products {
                 .await
                 .map(|_| None)?,
         };
-        let (sku, mut bundles) = (
-            product.as_ref().map(|product| product.sku.as_str()),
-            Vec::new(),
-        );
+        let sku = product.as_ref().map(|product| product.sku.as_str());
+        let mut bundles = Vec::new();
         if sku != Some(&before.sku) {
             if let Some(sku) = sku {
                 bundles = self.rename_component(tx, &before.sku, sku).await?;
@@ -184,7 +184,8 @@ impl Products {
         old: &str,
         new: &str,
     ) -> Result<Vec<Uuid>, ShopError> {
-        let (catalog, mut ids) = (self.catalog(), Vec::new());
+        let catalog = self.catalog();
+        let mut ids = Vec::new();
         for sku in self.stock().bundles_of(old, tx).await? {
             // The common lock keeps its SKU as it is, so its id can be read outside of the transaction.
             let Some(Product { id, .. }) = catalog

@@ -35,9 +35,12 @@ pub(super) struct Creations(Batcher<Creation, Result<Created, StoreError>>);
 
 impl Creations {
     pub(super) fn new(host: &Host, catalog: &Catalog) -> Self {
-        let (host, catalog) = (host.clone(), catalog.clone());
+        let host = host.clone();
+        let catalog = catalog.clone();
         Self(Batcher::new(MAX_BATCH, move |batch: Vec<Creation>| {
-            let (host, catalog, count) = (host.clone(), catalog.clone(), batch.len());
+            let host = host.clone();
+            let catalog = catalog.clone();
+            let count = batch.len();
             async move {
                 match create_all(&host, &catalog, batch).await {
                     Ok(created) => created.into_iter().map(Ok).collect(),
@@ -69,7 +72,8 @@ async fn create_all(
             .map(|creation| (creation.new, creation.once))
             .unzip();
         let products = catalog.create_all(Some(&mut tx), new).await?;
-        let (mut created, mut responses) = (Vec::new(), Vec::new());
+        let mut created = Vec::new();
+        let mut responses = Vec::new();
         for (product, once) in products.into_iter().zip(once) {
             let mut stored = None;
             if let Some((key, respond)) = once {

@@ -61,10 +61,8 @@ impl Products {
         variants.sort_unstable_by(|a, b| a.sku.cmp(&b.sku));
         let mut tx = self.begin().await?;
         for variant in variants {
-            let (unchanged, edit) = (
-                Precondition::OneOf(vec![variant.revision()]),
-                Edit::Patch(patch.clone()),
-            );
+            let unchanged = Precondition::OneOf(vec![variant.revision()]);
+            let edit = Edit::Patch(patch.clone());
             self.catalog()
                 .update(Some(&mut tx), variant.id, &unchanged, edit)
                 .await?;

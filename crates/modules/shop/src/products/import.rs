@@ -106,7 +106,8 @@ impl Import {
     pub async fn open(mut input: ImportInput, now: Timestamp) -> Result<Self, ImportFailure> {
         let start = read_start(&mut input.stream).await?;
         let format = shop_file::detect(&start).map_err(io::Error::from)?;
-        let (options, stream) = (input.options, Cursor::new(start).chain(input.stream));
+        let options = input.options;
+        let stream = Cursor::new(start).chain(input.stream);
         let refuse = |reason: &str| Err(ImportFailure::Options(reason.to_owned()));
         let currency = match (format, input.currency) {
             (format, _)
@@ -192,7 +193,8 @@ async fn spool(stream: impl AsyncRead + Unpin, directory: PathBuf) -> io::Result
     let of_disk = |error| io::Error::other(ShopError::File(error));
     let file = std::fs::create_dir_all(&directory).and_then(|()| tempfile::tempfile_in(directory));
     let mut file = tokio::fs::File::from_std(file.map_err(of_disk)?);
-    let (mut chunks, mut bytes) = (ReaderStream::with_capacity(stream, CHUNK_BYTES), 0);
+    let mut chunks = ReaderStream::with_capacity(stream, CHUNK_BYTES);
+    let mut bytes = 0;
     while let Some(chunk) = chunks.next().await.transpose()? {
         bytes += chunk.len() as u64;
         if bytes > MAX_SPOOLED_BYTES {
@@ -234,10 +236,8 @@ impl Products {
         Ok(Box::pin(async move {
             let mut outcome = match source {
                 Source::Lines(input) => {
-                    let (chunks, checked) = (
-                        ReaderStream::with_capacity(input, CHUNK_BYTES),
-                        Arc::clone(&target),
-                    );
+                    let chunks = ReaderStream::with_capacity(input, CHUNK_BYTES);
+                    let checked = Arc::clone(&target);
                     let input =
                         StreamReader::new(chunks.map(move |chunk| checked.check().and(chunk)));
                     inner
@@ -312,7 +312,8 @@ impl Target {
 
     /// Counts the stock of existing products, or foresees the results in a dry run.
     async fn count(&self, counts: &[Count]) -> Result<Vec<Counted>, CatalogError> {
-        let (sales, mut results) = (Sales::new(self.products.clone()), Vec::new());
+        let sales = Sales::new(self.products.clone());
+        let mut results = Vec::new();
         for counts in counts.chunks(COUNT_CHUNK) {
             if self.dry_run {
                 let counted = self.products.stock().preview_counts(counts).await;
@@ -362,7 +363,8 @@ impl ImportTarget for Target {
         patch: Value,
         on_hand: Option<i64>,
     ) -> Result<(), CatalogError> {
-        let (products, old) = (&self.products, &product.sku);
+        let products = &self.products;
+        let old = &product.sku;
         let row = products.stock().rows(vec![old.clone()]).await?.pop();
         if let Some(current) = row.clone().filter(|row| row.reserved > 0) {
             let until = None;
@@ -385,7 +387,8 @@ impl ImportTarget for Target {
                 let counted = counted.map_err(to_catalog)?;
                 counted.into_iter().flatten().try_for_each(applied)?;
             }
-            let (unchanged, edit) = (Precondition::same_stock(product), Edit::Patch(patch));
+            let unchanged = Precondition::same_stock(product);
+            let edit = Edit::Patch(patch);
             let changed = products.change_product(product.id, &unchanged, Some(edit));
             changed.await.map_err(to_catalog)?;
         }
@@ -460,7 +463,8 @@ impl ImportTarget for Target {
             .rows(stocks.iter().map(|stock| stock.sku.clone()).collect())
             .await?;
         let rows: HashMap<_, _> = rows.iter().map(|row| (&row.sku, row)).collect();
-        let (sales, mut results) = (Sales::new(self.products.clone()), Vec::new());
+        let sales = Sales::new(self.products.clone());
+        let mut results = Vec::new();
         for stock in stocks {
             let row = rows.get(&stock.sku);
             // The components of a bundle have limits of their own.

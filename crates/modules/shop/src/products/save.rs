@@ -212,7 +212,8 @@ impl Products {
         kept: Vec<&Product>,
         effects: &mut Effects,
     ) -> Result<(), ShopError> {
-        let (mut errors, mut seen) = (Vec::new(), HashSet::new());
+        let mut errors = Vec::new();
+        let mut seen = HashSet::new();
         for Step { before, listed } in steps(input, kept) {
             let patch = input.patch(slug, listed.map(|(_, variant)| variant));
             let write = async {
@@ -263,7 +264,8 @@ impl Products {
             })
             .unzip();
         let results = self.stock().count(&counts, Some("count"), Some(tx)).await?;
-        let (mut errors, mut changed) = (Vec::new(), Vec::new());
+        let mut errors = Vec::new();
+        let mut changed = Vec::new();
         for ((at, count), result) in places.into_iter().zip(counts).zip(results) {
             let location = count.location.as_deref().unwrap_or(DEFAULT_LOCATION);
             let (field, message) = match result {

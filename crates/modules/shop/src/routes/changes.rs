@@ -184,7 +184,8 @@ async fn wait(
         let took = shop.host.clock.monotonic().saturating_sub(started);
         if !items.is_empty() {
             // The client reads the changed products next.
-            let (ids, slug) = (products(&items), None);
+            let ids = products(&items);
+            let slug = None;
             shop.products
                 .cache()
                 .apply_write(Written { ids, slug })

@@ -146,7 +146,8 @@ fn parse(text: &str) -> Option<Wanted> {
         ("", count) => Some(Wanted::Last(number(count)?)),
         (first, "") => Some(Wanted::From(number(first)?)),
         (first, last) => {
-            let (first, last) = (number(first)?, number(last)?);
+            let first = number(first)?;
+            let last = number(last)?;
             (first <= last).then(|| Wanted::Between(first, last.saturating_add(1)))
         }
     }

@@ -167,7 +167,8 @@ pub(crate) async fn search_products(
     let parameters = SearchParameters::parse_storefront(parameters)?;
     parameters.check_switches(&shop)?;
     let SearchParameters { query, cursor } = parameters;
-    let (search, latest) = (&shop.search, need_for_latest(&caller, &request));
+    let search = &shop.search;
+    let latest = need_for_latest(&caller, &request);
     let category = query.category.clone();
     let found = search.search(&caller, latest, query, cursor.as_deref());
     let found = found.await?;

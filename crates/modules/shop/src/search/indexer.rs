@@ -156,7 +156,8 @@ impl Drop for LastReference {
 impl<'a> Indexer<'a> {
     /// Continues with the index on disk.
     async fn open(search: &'a Inner, location: &Arc<Location>) -> Result<Self, Failure> {
-        let (location, analyzer) = (Arc::clone(location), search.analyzer.clone());
+        let location = Arc::clone(location);
+        let analyzer = search.analyzer.clone();
         let opened = blocking(move || Writer::open(&location, analyzer)).await?;
         let store = &search.products.host().store;
         let usable = opened.and_then(|(writer, note)| {
@@ -182,10 +183,12 @@ impl<'a> Indexer<'a> {
             Err(StoreError::ReadOnly(_)) => ClientPosition::UNKNOWN,
             position => position?,
         };
-        let (location, analyzer) = (Arc::clone(location), search.analyzer.clone());
+        let location = Arc::clone(location);
+        let analyzer = search.analyzer.clone();
         let writer = blocking(move || Writer::create(&location, analyzer)).await?;
         let mut indexer = Self::new(search, writer, position.clone());
-        let (mut chunks, mut built) = (pin!(search.products.catalog().scan()), 0);
+        let mut chunks = pin!(search.products.catalog().scan());
+        let mut built = 0;
         while let Some(products) = chunks.try_next().await? {
             built += products.len();
             if built % PROGRESS < products.len() {
@@ -247,8 +250,10 @@ impl<'a> Indexer<'a> {
 
     /// Writes a page of changes to the index. It can be repeated after an error, because it writes the present state of each product.
     async fn write_changes(&mut self, page: &Page) -> Result<(), Failure> {
-        let (mut ids, mut levels) = (BTreeSet::new(), Vec::new());
-        let (mut has_categories, mut has_popularity) = (false, false);
+        let mut ids = BTreeSet::new();
+        let mut levels = Vec::new();
+        let mut has_categories = false;
+        let mut has_popularity = false;
         for change in page.entries.iter().map(|entry| &entry.change) {
             let key = &change.key;
             match (&*change.topic, key.parse::<Uuid>()) {
@@ -280,7 +285,8 @@ impl<'a> Indexer<'a> {
     /// Replaces products and their whole groups. Returns whether the featured products may have changed.
     async fn replace(&mut self, ids: &[Uuid]) -> Result<bool, Failure> {
         let catalog = self.search.products.catalog();
-        let (mut slugs, mut affects_featured) = (BTreeSet::new(), false);
+        let mut slugs = BTreeSet::new();
+        let mut affects_featured = false;
         for ids in ids.chunks(PRODUCTS).map(<[_]>::to_vec) {
             let mut products = catalog.products(&ids).await?;
             // `track_stock` of a component affects its bundles.
@@ -324,7 +330,8 @@ impl<'a> Indexer<'a> {
     async fn load_side_data(&mut self) -> Result<(), Failure> {
         self.load_categories().await?;
         self.load_popularity().await?;
-        let (stock, mut after) = (self.search.products.stock().backend(), String::new());
+        let stock = self.search.products.stock().backend();
+        let mut after = String::new();
         loop {
             let rows = stock.rows_after(&after, PAGE as u32).await?;
             let Some(last) = rows.last() else {

@@ -40,7 +40,8 @@ section! {
 impl CacheSection {
     /// Returns the settings of the Redis in which servers share values of this `format`; `None` if there is none.
     pub fn redis_config(&self, format: &str) -> Option<RedisConfig> {
-        let (urls, sentinel) = (&self.redis_urls, self.redis_sentinel.as_deref());
+        let urls = &self.redis_urls;
+        let sentinel = self.redis_sentinel.as_deref();
         (!urls.is_empty()).then(|| RedisConfig {
             place: RedisAddress::new(urls, sentinel, self.redis_cluster),
             prefix: self.redis_prefix.clone(),

@@ -53,7 +53,8 @@ pub(crate) async fn prune(stock: Stock) {
 
 /// Removes the part of the ledger that is older than `keep`, forever. It pauses while the switch `read-only` is enabled.
 pub(crate) async fn retain(products: Products, keep: Duration) {
-    let (host, retention) = (products.host(), Retention::new(&products.host().store));
+    let host = products.host();
+    let retention = Retention::new(&products.host().store);
     loop {
         let mut pause = PRUNE_INTERVAL;
         if !host.guard.mitigations.switch(&Switch::ReadOnly).is_enabled {

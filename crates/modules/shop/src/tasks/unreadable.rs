@@ -17,10 +17,8 @@ const INTERVAL: Duration = Duration::from_secs(2);
 ///
 /// A manual change is not in the change feed. Without the purge, the caches and search indexes of all servers would keep the old state.
 pub(crate) async fn watch((store, catalog): (Store, Catalog)) {
-    let (count, mut purged) = (
-        gauge!("stanchion_catalog_unreadable_products"),
-        BTreeSet::new(),
-    );
+    let count = gauge!("stanchion_catalog_unreadable_products");
+    let mut purged = BTreeSet::new();
     loop {
         count.set(catalog.known_unreadable().len() as f64);
         if let Err(error) = purge_changes(&store, &catalog, &mut purged).await {

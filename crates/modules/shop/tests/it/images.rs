@@ -131,10 +131,8 @@ async fn an_image_fails_if_its_job_ends_without_a_result() {
 #[tokio::test]
 async fn files_are_deleted_after_their_last_image() {
     let shop = Shop::with(without_grace()).await;
-    let (first, second) = (
-        shop.product("A-1", "active").await,
-        shop.product("A-2", "active").await,
-    );
+    let first = shop.product("A-1", "active").await;
+    let second = shop.product("A-2", "active").await;
     let id = upload(&shop, first.id, 1).await.unwrap();
     upload(&shop, second.id, 1).await.unwrap();
     assert_eq!(shop.stored_files().len(), 1, "both images share a file");
@@ -200,7 +198,8 @@ async fn the_same_bytes_replace_an_image_whose_job_was_cancelled() {
 async fn an_upload_without_http_obeys_read_only_and_reaches_the_cache() {
     let shop = Shop::open().await;
     let product = shop.product("A-1", "active").await;
-    let (cache, followed) = (shop.products.cache(), shop.products.cache().clone());
+    let cache = shop.products.cache();
+    let followed = shop.products.cache().clone();
     let _following = AbortOnDropHandle::new(tokio::spawn(async move { followed.follow().await }));
     let read = || async {
         cache

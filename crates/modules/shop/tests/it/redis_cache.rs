@@ -30,7 +30,8 @@ struct Server {
 
 impl Server {
     async fn start(url: &str, place: RedisAddress) -> Self {
-        let (clock, entropy) = (Clock::system(), Entropy::system());
+        let clock = Clock::system();
+        let entropy = Entropy::system();
         let store = Store::open(StoreConfig::new(url), clock.clone(), entropy.clone());
         let store = store.await.unwrap();
         let migrations = [
@@ -41,7 +42,8 @@ impl Server {
         store.migrate(&migrations).await.unwrap();
         store.ready().await.unwrap();
         let catalog = Catalog::new(&store, Ids::new(clock, entropy.clone()));
-        let (section, redis) = (CacheSection::default(), Redis::new(config(place)).unwrap());
+        let section = CacheSection::default();
+        let redis = Redis::new(config(place)).unwrap();
         let host = Host::open(store.clone(), HostConfig::default(), Default::default());
         let host = host.await.unwrap();
         let cache = CatalogCache::new(&host, catalog.clone(), &entropy, &section, Some(&redis));
@@ -164,7 +166,8 @@ async fn a_new_server_uses_the_values_of_others_until_the_database_is_replaced()
     let mut searches = 0..;
     let is_shared = || {
         let search = searches.next().map(|n: u32| n.to_string()).unwrap();
-        let (a, b) = (&a, &b);
+        let a = &a;
+        let b = &b;
         async move {
             a.list(&search).await;
             b.list(&search).await == Source::Shared

@@ -196,7 +196,8 @@ async fn a_locked_product_delays_or_fails_only_its_own_count() {
         shop.catalog.lock_skus(&mut tx, &[sku], true).await.unwrap();
         tx
     };
-    let (mut brief, _stuck) = (lock("LATE").await, lock("STUCK").await);
+    let mut brief = lock("LATE").await;
+    let _stuck = lock("STUCK").await;
     let delete = shop
         .catalog
         .delete(Some(&mut brief), deleted, &Precondition::Exists);

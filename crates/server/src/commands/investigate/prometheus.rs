@@ -61,7 +61,8 @@ async fn read_all(url: &Url, period: &Period) -> anyhow::Result<Metrics> {
     let client = stanchion_http_client::for_url(url.as_str())
         .connect_timeout(CONNECT_TIMEOUT)
         .build()?;
-    let (start, end) = (period.start / SECOND, period.end / SECOND);
+    let start = period.start / SECOND;
+    let end = period.end / SECOND;
     let step = MIN_STEP
         .max((end - start + MAX_STEPS - 1) / MAX_STEPS)
         .to_string();
@@ -103,7 +104,8 @@ async fn read_all(url: &Url, period: &Period) -> anyhow::Result<Metrics> {
 
 async fn fetch<T: DeserializeOwned>(request: reqwest::RequestBuilder) -> anyhow::Result<T> {
     let mut response = request.send().await.map_err(reqwest::Error::without_url)?;
-    let (status, mut body) = (response.status(), Vec::new());
+    let status = response.status();
+    let mut body = Vec::new();
     ensure!(
         !matches!(status.as_u16(), 401 | 403),
         "the response is {status}: put a valid user and password into the URL"

@@ -48,7 +48,8 @@ pub(super) fn result(body: &Value) -> Vec<String> {
         ));
     }
     let names = |field| each(body, field, text).join(", ");
-    let (confirmed, unconfirmed) = (names("confirmed_by"), names("unconfirmed"));
+    let confirmed = names("confirmed_by");
+    let unconfirmed = names("unconfirmed");
     if confirmed.is_empty() {
         lines.push("dry run: nothing was changed".to_owned());
         return lines;
@@ -65,7 +66,8 @@ pub(super) fn result(body: &Value) -> Vec<String> {
 
 pub(super) fn mitigations(body: &Value) -> Vec<String> {
     let mut lines = each(body, "items", |item| {
-        let (left, affected) = (&item["remaining_seconds"], &item["affected_requests"]);
+        let left = &item["remaining_seconds"];
+        let affected = &item["affected_requests"];
         format!(
             "{}; {left} s left, {affected} requests in the last minute",
             change(item)
@@ -107,7 +109,8 @@ pub(super) fn history(body: &Value) -> Vec<String> {
 fn change(item: &Value) -> String {
     let [name, switch, scope, author, reason] =
         ["name", "switch", "scope", "author", "reason"].map(|field| text(&item[field]));
-    let (ttl, rate) = (&item["ttl_seconds"], &item["requests_per_second"]);
+    let ttl = &item["ttl_seconds"];
+    let rate = &item["requests_per_second"];
     let action = match item["action"].as_str() {
         Some("end_mitigation") => format!("{name}: ended"),
         Some("set_switch") => format!("{switch} {} permanently", value(item)),

@@ -51,7 +51,8 @@ pub(super) fn list_and_end(
 ) -> Result<Vec<Revived>, StoreError> {
     let mut statement = file.prepare(REVIVED)?;
     let rows = statement.query_map((now.as_micros(), RenderImage::KIND), |row| {
-        let (state, name): (String, String) = (row.get(0)?, row.get(1)?);
+        let state: String = row.get(0)?;
+        let name: String = row.get(1)?;
         // SQLite accepts names that are not UTF-8, and one of them must not prevent a restore.
         let description = String::from_utf8_lossy(row.get_ref(2)?.as_bytes()?).into_owned();
         let ended = End::from_str(&state, false).is_ok_and(|end| ends.contains(&end));

@@ -244,7 +244,8 @@ async fn unusual_descriptors_do_not_affect_the_other_limits() {
 
 #[tokio::test]
 async fn a_request_beyond_a_bound_is_refused_without_an_error() {
-    let (service, config) = (Service::start().await, RateLimitConfig::default());
+    let service = Service::start().await;
+    let config = RateLimitConfig::default();
     for descriptors in [
         vec![address(&"x".repeat(config.max_message_bytes))],
         vec![descriptor(&[]); config.max_descriptors + 1],

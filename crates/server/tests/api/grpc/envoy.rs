@@ -37,7 +37,8 @@ impl EnvoyProxy {
         let page_port = page.local_addr().unwrap().port();
         let router = Router::new().route("/", get(|| async { "the page" }));
         let page = tokio::spawn(page.serve(router, CancellationToken::new()));
-        let (port, admin_port) = (free_port(), free_port());
+        let port = free_port();
+        let admin_port = free_port();
         for (old, new) in [
             (10_000, port),
             (9_901, admin_port),

@@ -93,7 +93,8 @@ impl Service {
         let listener = Listener::bind(loopback, &HttpConfig::default()).await;
         let listener = listener.unwrap();
         let address = listener.local_addr().unwrap();
-        let (draining, stop) = (CancellationToken::new(), CancellationToken::new());
+        let draining = CancellationToken::new();
+        let stop = CancellationToken::new();
         let served = tokio::spawn(service.serve(listener, draining.clone(), stop.clone()));
         Self {
             address,

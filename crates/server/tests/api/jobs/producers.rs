@@ -60,7 +60,8 @@ async fn missed(client: &Client, mut row: ScheduleRow) -> Value {
 }
 
 async fn a_schedule_belongs_to_its_key_and_enqueues_its_job(client: Client) {
-    let (world, own) = (&client.world, &client.worker);
+    let world = &client.world;
+    let own = &client.worker;
     let job = |more| json!({"job": merged(json!({"kind": "greet", "queue": "mail"}), &more)});
     for (more, pointer) in [
         (json!({"cron": "* * 30 2 *"}), "/cron"),

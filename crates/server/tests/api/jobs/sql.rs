@@ -149,7 +149,8 @@ fn edge_cases() -> Vec<Value> {
 #[ignore = "needs PostgreSQL"]
 async fn the_function_accepts_and_stores_the_same_jobs_as_the_route() {
     let application = Application::start().await;
-    let (client, mut connection) = (&application.client, application.connect().await);
+    let client = &application.client;
+    let mut connection = application.connect().await;
     let stored = async |id: &str| {
         let columns = "queue, kind, priority, state, args, max_attempts, max_lost_leases, timeout_us, backoff_base_us, backoff_cap_us, \
             jitter, CASE WHEN run_at > '2999-01-01' THEN run_at::text ELSE (run_at - created_at)::text END";
@@ -174,7 +175,8 @@ async fn the_function_accepts_and_stores_the_same_jobs_as_the_route() {
 #[ignore = "needs PostgreSQL"]
 async fn the_function_and_the_route_share_their_unique_keys() {
     let application = Application::start().await;
-    let (client, mut connection) = (&application.client, application.connect().await);
+    let client = &application.client;
+    let mut connection = application.connect().await;
     let body = |key: &str, scope: &str| json!({"kind": "greet", "queue": "mail", "unique": {"key": key, "scope": scope}});
     for (scope, is_remembered) in [("remembered", true), ("unfinished", false)] {
         let body = body(&format!("Grüße {scope}"), scope);
@@ -196,7 +198,8 @@ async fn the_function_and_the_route_share_their_unique_keys() {
 #[ignore = "needs PostgreSQL"]
 async fn a_role_can_only_enqueue_and_is_recorded_as_the_producer() {
     let application = Application::start().await;
-    let (role, mut connection) = (&application.role, application.connect().await);
+    let role = &application.role;
+    let mut connection = application.connect().await;
     for table in ["jobs", "history", "uniques", "schedules"] {
         for verb in ["SELECT", "DELETE"] {
             let sql = format!("{verb} FROM stanchion_jobs.{table}");
@@ -260,7 +263,8 @@ async fn a_role_can_only_enqueue_and_is_recorded_as_the_producer() {
 async fn an_open_transaction_stalls_nothing_and_its_job_is_next_after_the_commit() {
     let application = Application::start().await;
     let client = &application.client;
-    let (mut slow, mut other) = (application.connect().await, application.connect().await);
+    let mut slow = application.connect().await;
+    let mut other = application.connect().await;
     let unique = |key: &str| format!("{GREET}, unique_key => '{key}'");
     execute(&mut slow, "BEGIN").await.unwrap();
     enqueue(&mut slow, &unique("slow")).await.unwrap();
@@ -322,10 +326,8 @@ async fn a_locked_job_does_not_stall_a_cleanup() {
             ids[0]
         );
         execute(&mut connection, &lock).await.unwrap();
-        let (path, body) = (
-            format!("/v1/jobs/{action}"),
-            json!({"filter": {"queue": "mail"}}),
-        );
+        let path = format!("/v1/jobs/{action}");
+        let body = json!({"filter": {"queue": "mail"}});
         let step = client.post_as_admin(&path, body).ok().await;
         assert_eq!(step["jobs"], json!([ids[1]]));
         assert_eq!(

@@ -147,7 +147,8 @@ async fn a_limited_key_can_name_only_its_own_queue(client: Client) {
 }
 
 async fn a_limited_key_reaches_no_schedule_or_switch_of_another_queue(client: Client) {
-    let (key, admin) = (billing(&client).await, client.world.key(&Scope::ALL).await);
+    let key = billing(&client).await;
+    let admin = client.world.key(&Scope::ALL).await;
     let put = |key: &str, path: &str, body: Value| {
         let request = client.world.request(Method::PUT, path);
         request.bearer_auth(key).json(&body)

@@ -26,7 +26,8 @@ async fn pages_of_large_jobs_end_early(client: Client) {
         expected.push(client.enqueue(json!({"args": "x".repeat(60_000)})).await);
     }
     expected.reverse();
-    let (mut found, mut path) = (Vec::new(), "/v1/jobs?limit=200".to_owned());
+    let mut found = Vec::new();
+    let mut path = "/v1/jobs?limit=200".to_owned();
     loop {
         let page = client.get(&path).await;
         assert!(page.to_string().len() < 1_100_000);

@@ -43,7 +43,8 @@ impl Random {
 }
 
 fn shopify(dice: &mut Random, n: usize) -> Vec<Row> {
-    let (variants, has_colors) = (1 + dice.roll(3), dice.roll(2) == 1);
+    let variants = 1 + dice.roll(3);
+    let has_colors = dice.roll(2) == 1;
     let mut rows = Vec::new();
     for at in 0..variants {
         let (title, product) = match at {
@@ -73,11 +74,10 @@ fn shopify(dice: &mut Random, n: usize) -> Vec<Row> {
 }
 
 fn woocommerce(dice: &mut Random, n: usize) -> Vec<Row> {
-    let (id, variations) = (10 * n + 10, [0, 0, 2, 3][dice.roll(4)]);
-    let (prices, image) = (
-        "20|20|30|,|15,||2001-01-01|2999-01-01,||2002-01-01",
-        format!("https://images.invalid/{n}-"),
-    );
+    let id = 10 * n + 10;
+    let variations = [0, 0, 2, 3][dice.roll(4)];
+    let prices = "20|20|30|,|15,||2001-01-01|2999-01-01,||2002-01-01";
+    let image = format!("https://images.invalid/{n}-");
     let (kind, attributes, own_prices) = match variations {
         0 => ("simple|simple|external", "Maker,|Acme,,", prices),
         _ => ("variable", "Size,0;1;2,Color,Red;Blue", ",,,"),
@@ -145,7 +145,8 @@ async fn check(header: &str, identifying: usize, product: Generator) {
             assert_eq!(found.len(), expected.len(), "{whole}\n\n{last}");
         };
         for _ in 0..SUBSETS {
-            let (kept, rarity) = ([0, 1, 3, identifying][dice.roll(4)], 2 + dice.roll(3));
+            let kept = [0, 1, 3, identifying][dice.roll(4)];
+            let rarity = 2 + dice.roll(3);
             let mut columns = all.clone();
             columns.retain(|at| dice.roll(rarity) == 0 || *at < kept);
             let subset = file(header, &products, &columns);

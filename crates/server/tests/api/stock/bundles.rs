@@ -152,10 +152,8 @@ async fn invalid_bundles_change_nothing(shop: Shop) {
             .await;
     }
     let contains = |sku| json!({"components": one_line(sku, 1)});
-    let (nested, limit) = (
-        kit("SET", &one_line("KIT", 1)),
-        json!({"backorder_limit": 1}),
-    );
+    let nested = kit("SET", &one_line("KIT", 1));
+    let limit = json!({"backorder_limit": 1});
     let delivery = json!({"delta": 1});
     for (response, reason) in [
         (

@@ -40,7 +40,8 @@ async fn a_retry_shows_the_present_state_of_its_reservation(shop: Shop) {
             .created()
             .await
     };
-    let (short, sold) = (reserve("short", 1).await, reserve("sold", 600).await);
+    let short = reserve("short", 1).await;
+    let sold = reserve("sold", 600).await;
     let path = format!("/v1/reservations/{}/commit", id_of(&sold));
     let sold = shop.post(&path, None, json!({})).ok().await;
     assert_eq!(reserve("sold", 600).await, sold);

@@ -40,7 +40,8 @@ async fn an_untracked_product_is_always_available(shop: Shop) {
 }
 
 async fn two_encodings_of_a_sku_are_the_same_sku(shop: Shop) {
-    let (composed, sku) = ("\u{dc}", "U\u{308}");
+    let composed = "\u{dc}";
+    let sku = "U\u{308}";
     shop.edit_product("LAMP", json!({"sku": sku})).ok().await;
     let lines = [sku, composed].map(|sku| json!({"sku": sku}));
     let imported = shop.post_ndjson("/v1/products/import", &lines).await;

@@ -150,7 +150,8 @@ impl Shop {
 
     /// Reads a list in pages of one item, and returns one field of each item.
     pub(super) async fn list_field(&self, path: &str, field: &str) -> Value {
-        let (mut all, mut cursor) = (Vec::new(), String::new());
+        let mut all = Vec::new();
+        let mut cursor = String::new();
         loop {
             let page = self.get(&format!("{path}&limit=1{cursor}")).ok().await;
             all.extend(

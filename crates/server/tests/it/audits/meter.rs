@@ -37,7 +37,9 @@ impl Meter {
     /// Runs a process. Returns whether it succeeded, and its standard output.
     pub(super) async fn run(&self, process: Process) -> (bool, String) {
         let clock = Clock::system();
-        let (started, peak, postgres_peak) = (clock.monotonic(), Cell::new(0), Cell::new(0));
+        let started = clock.monotonic();
+        let peak = Cell::new(0);
+        let postgres_peak = Cell::new(0);
         // Whether the kernel hands out huge pages depends on the machine and the moment, and changes the peak by about 16 MiB.
         let running = process.env("MIMALLOC_ALLOW_THP", "0").start();
         let pid = running.pid();
@@ -52,7 +54,8 @@ impl Meter {
         let (status, ()) = tokio::join!(running.wait(DEADLINE), watched);
         let took = clock.monotonic().saturating_sub(started);
         let mib = |bytes: u64| bytes >> 20;
-        let (peak, postgres_peak) = (peak.get(), postgres_peak.get());
+        let peak = peak.get();
+        let postgres_peak = postgres_peak.get();
         eprintln!(
             "{}: peak {} MiB, {} MiB in PostgreSQL, {took:.1?}",
             self.description,

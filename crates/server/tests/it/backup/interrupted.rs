@@ -158,7 +158,8 @@ async fn an_interrupted_backup_leaves_nothing_and_can_be_repeated(shop: Shop) {
 
 /// Opens a database like a server that creates missing ones.
 async fn use_database(url: &str) -> Result<Store, StoreError> {
-    let (clock, entropy) = (Clock::system(), Entropy::system());
+    let clock = Clock::system();
+    let entropy = Entropy::system();
     let store = Store::open(StoreConfig::new(url), clock, entropy).await?;
     store.migrate(&[MIGRATIONS]).await?;
     store.ready().await?;
@@ -187,7 +188,8 @@ fn make_unreadable(path: &Path) {
 }
 
 async fn unreadable_objects_are_reported_and_the_others_are_copied(shop: Shop) {
-    let (directory, source) = (shop.directory.path(), (&shop.store, &shop.objects));
+    let directory = shop.directory.path();
+    let source = (&shop.store, &shop.objects);
     let new = |name: &str| NewArchive::open(shop.path(name).to_str().unwrap(), &[], directory);
     let mut missing = Vec::new();
     let mut on_event = |event| missing.extend(missing_key(event));
@@ -251,7 +253,8 @@ async fn the_next_release_restores_its_data_from_a_backup_of_this_one(shop: Shop
         Ok(())
     };
     let backup = Archive::open(shop.path("monday").to_str().unwrap(), &[]).unwrap();
-    let (directory, mut ignore) = (shop.directory.path(), drop);
+    let directory = shop.directory.path();
+    let mut ignore = drop;
     let checked = backup.restore(None, &next, directory, read, &mut ignore);
     checked.await.unwrap();
 }

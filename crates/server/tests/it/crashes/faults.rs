@@ -66,7 +66,8 @@ impl FaultPlan {
         };
         eprintln!("STANCHION_CRASH_SEED={seed}");
         let dice = Entropy::seeded(seed);
-        let (mut kills, mut losses) = (KILLS, LOSSES);
+        let mut kills = KILLS;
+        let mut losses = LOSSES;
         shuffle(&mut kills, &dice);
         shuffle(&mut losses, &dice);
         let in_turn = losses.into_iter().zip(kills).flat_map(<[_; 2]>::from);

@@ -106,7 +106,8 @@ impl Shop {
             .send()
             .await
             .ok()?;
-        let (status, text) = (response.status().as_u16(), response.text().await.ok()?);
+        let status = response.status().as_u16();
+        let text = response.text().await.ok()?;
         Some((status, serde_json::from_str(text.lines().last()?).ok()?))
     }
 

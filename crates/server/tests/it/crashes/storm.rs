@@ -62,17 +62,16 @@ fn components(recipe: &[(&str, i64)]) -> Value {
 
 impl Storm {
     async fn open(shop: Arc<Shop>) -> Arc<Self> {
-        let (server, mut kits) = (shop.servers[0].read().await, Vec::new());
+        let server = shop.servers[0].read().await;
+        let mut kits = Vec::new();
         for (priority, code) in LOCATIONS.into_iter().enumerate() {
             let location = json!({"name": code, "priority": priority});
             server.put(&format!("/v1/locations/{code}"), location).await;
         }
         for (sku, limit) in PARTS {
             server.product(sku).await;
-            let (path, limit) = (
-                format!("/v1/stock/{sku}"),
-                json!({"backorder_limit": limit}),
-            );
+            let path = format!("/v1/stock/{sku}");
+            let limit = json!({"backorder_limit": limit});
             server.ok(reqwest::Method::PATCH, &path, limit).await;
         }
         for (sku, recipe) in KITS.into_iter().zip(RECIPES) {

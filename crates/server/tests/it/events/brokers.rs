@@ -76,6 +76,7 @@ async fn slow_a_source_lets_go_of_its_messages_while_the_database_refuses_them()
 }
 
 async fn start(kind: BrokerKind) -> Broker {
-    let (tls, proxy) = (false, true);
+    let tls = false;
+    let proxy = true;
     Broker::start(kind, BrokerOptions { tls, proxy }).await
 }

@@ -23,7 +23,8 @@ async fn a_file_in_the_inbox_waits_for_its_product_and_becomes_an_image() {
     let hook = Webhook::start().await;
     let config = format!("media.inbox = 'file:inbox'\n{}", hook.section("all", "*"));
     let shop = Shop::on_sqlite(&config).await;
-    let (inbox, key) = (shop.directory.path().join("inbox"), "A-1/Grün 50% #1.jpg");
+    let inbox = shop.directory.path().join("inbox");
+    let key = "A-1/Grün 50% #1.jpg";
     std::fs::create_dir_all(inbox.join("A-1")).expect("a directory");
     let lamp = product_image(1).expect("an image");
     std::fs::write(inbox.join(key), lamp).expect("a file");

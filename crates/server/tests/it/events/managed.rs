@@ -45,7 +45,8 @@ fn is_signed(request: &Request, secret: &Value) -> bool {
     let header = |name: &str| request.headers[name].to_str().expect("ASCII");
     let key = BASE64_STANDARD.decode(&secret.as_str().expect("a secret")["whsec_".len()..]);
     let key = hmac::Key::new(hmac::HMAC_SHA256, &key.expect("Base64"));
-    let (id, time) = (header("webhook-id"), header("webhook-timestamp"));
+    let id = header("webhook-id");
+    let time = header("webhook-timestamp");
     let tag = hmac::sign(&key, format!("{id}.{time}.{}", request.event).as_bytes());
     header("webhook-signature").contains(&format!("v1,{}", BASE64_STANDARD.encode(tag)))
 }
@@ -65,7 +66,8 @@ async fn signers(server: &Server, hook: &Webhook, secrets: &[&Value]) -> Vec<boo
 async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(
     start: impl AsyncFn(&str) -> Shop,
 ) {
-    let (old, new) = (Webhook::start().await, Webhook::start().await);
+    let old = Webhook::start().await;
+    let new = Webhook::start().await;
     let shop = start(ALLOWED).await;
     let other = shop.serve(shop.command()).await;
     shop.product("EARLIER").await;
@@ -125,11 +127,13 @@ async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(
 
 #[tokio::test]
 async fn old_secrets_sign_until_the_overlap_ends() {
-    let (shop, hook) = (Shop::on_sqlite(ALLOWED).await, Webhook::start().await);
+    let shop = Shop::on_sqlite(ALLOWED).await;
+    let hook = Webhook::start().await;
     let rotate = async |body| action(&shop, "rotate-secret", body).await["secret"].take();
     let first = create(&shop, &hook, "product.*").await;
     // The response to the first rotation could be lost, so a second one keeps the secret that is in use.
-    let (second, third) = (rotate(Value::Null).await, rotate(Value::Null).await);
+    let second = rotate(Value::Null).await;
+    let third = rotate(Value::Null).await;
     let secrets = [&first, &second, &third];
     assert_eq!(signers(&shop, &hook, &secrets).await, [true; 3]);
     let fourth = rotate(json!({"overlap_seconds": 1})).await;
@@ -151,8 +155,10 @@ async fn old_secrets_sign_until_the_overlap_ends() {
 }
 
 async fn a_replay_sends_events_again_and_skips_none(start: impl AsyncFn(&str) -> Shop) {
-    let (shop, hook) = (start(ALLOWED).await, Webhook::start().await);
-    let (clock, path) = (Clock::system(), format!("{ERP}/replay"));
+    let shop = start(ALLOWED).await;
+    let hook = Webhook::start().await;
+    let clock = Clock::system();
+    let path = format!("{ERP}/replay");
     let count = |id: &str| {
         hook.accepted()
             .iter()
@@ -191,7 +197,8 @@ async fn a_replay_sends_events_again_and_skips_none(start: impl AsyncFn(&str) ->
 
 #[tokio::test]
 async fn only_public_and_allowed_addresses_are_called() {
-    let (proxy, hook) = (Webhook::start().await, Webhook::start().await);
+    let proxy = Webhook::start().await;
+    let hook = Webhook::start().await;
     let variables = vec![("http_proxy".to_owned(), proxy.url.clone())];
     let shop = Shop::start("media.allowed_networks = ['127.0.0.0/8']", None, variables).await;
     let own = format!("{}/demo/webhook", shop.base);
@@ -270,7 +277,8 @@ async fn a_caller_needs_the_scopes_of_the_types_and_cannot_change_the_configurat
     );
 
     create(&shop, &hook, "stock.*").await;
-    let (products, none) = (input(&hook.url, "product.*"), json!({}));
+    let products = input(&hook.url, "product.*");
+    let none = json!({});
     let since = json!({"since": Clock::system().now()});
     for (method, path, body, on_configured) in [
         ("GET", "", &none, 200),
@@ -328,7 +336,8 @@ async fn the_number_of_subscriptions_is_bounded(start: impl AsyncFn(&str) -> Sho
 }
 
 async fn a_restored_webhook_is_paused_and_needs_its_auth_secret(start: impl AsyncFn(&str) -> Shop) {
-    let (mut shop, hook) = (start(ALLOWED).await, Webhook::start().await);
+    let mut shop = start(ALLOWED).await;
+    let hook = Webhook::start().await;
     let secret = create(&shop, &hook, "product.*").await;
     succeed(shop.command().args(["backup", "monday"])).await;
     shop.server.stop().await;

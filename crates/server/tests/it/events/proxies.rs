@@ -25,7 +25,8 @@ fn hosts(proxy: &Webhook) -> Vec<String> {
 #[tokio::test]
 async fn only_remote_urls_of_the_operator_go_through_the_proxy() {
     let (proxy, variables) = proxy().await;
-    let (local, issuer) = (Webhook::start().await, Webhook::start().await);
+    let local = Webhook::start().await;
+    let issuer = Webhook::start().await;
     let remote = local.section("remote", "product.*");
     let config = [
         format!(

@@ -86,7 +86,8 @@ async fn a_wrong_subscription_is_reported_without_its_secrets() {
 
 #[tokio::test]
 async fn a_subscription_can_come_from_the_environment() {
-    let (directory, hook) = (TempDir::new().expect("a directory"), Webhook::start().await);
+    let directory = TempDir::new().expect("a directory");
+    let hook = Webhook::start().await;
     let check = configured(&directory, "")
         .env("STANCHION_SUBSCRIPTIONS__MY_SHOP__URL", &hook.url)
         .env("STANCHION_SUBSCRIPTIONS__MY_SHOP__SECRETS", SECRET);

@@ -116,7 +116,8 @@ impl Webhook {
         let accept: Rule = Box::new(|_| Some(204));
         let state = Arc::new(Mutex::new((accept, Vec::new())));
         let retry_after = Arc::new(Mutex::new(None::<u32>));
-        let (shared, wait) = (Arc::clone(&state), Arc::clone(&retry_after));
+        let shared = Arc::clone(&state);
+        let wait = Arc::clone(&retry_after);
         let handle = async move |headers: HeaderMap, body: String| {
             let event = serde_json::from_str(&body).unwrap_or_default();
             let status = {

@@ -55,7 +55,8 @@ async fn subscription(shop: &Shop, condition: impl Fn(&Value) -> bool) -> Value 
 }
 
 async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
-    let (all, stock) = (Webhook::start().await, Webhook::start().await);
+    let all = Webhook::start().await;
+    let stock = Webhook::start().await;
     let shop = start(&(all.section("all", "*") + &stock.section("stock", "stock.*"))).await;
     let id = shop.product("A-1").await;
     let event = all.event("product.created", &id).await;
@@ -336,7 +337,8 @@ async fn a_slow_response_takes_one_place_of_the_window_and_holds_up_only_its_sub
 async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
     start: impl AsyncFn(&str) -> Shop,
 ) {
-    let (hanging, other) = (Webhook::start().await, Webhook::start().await);
+    let hanging = Webhook::start().await;
+    let other = Webhook::start().await;
     hanging.respond(|_| None);
     let mut shop =
         start(&(hanging.section("hanging", "*") + &other.section("other", "stock.*"))).await;
@@ -364,7 +366,8 @@ async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
 async fn a_restored_copy_is_paused_and_then_reports_a_gap(start: impl AsyncFn(&str) -> Shop) {
     let hook = Webhook::start().await;
     let mut shop = start(&hook.section("shop", "product.*")).await;
-    let (typo, off) = ("/v1/switches/subscription.shpo", json!({"enabled": false}));
+    let typo = "/v1/switches/subscription.shpo";
+    let off = json!({"enabled": false});
     assert_eq!(shop.call(Method::PUT, typo, &off).await.0, 404);
     shop.set_switch("subscription.shop", false).await;
     hold(

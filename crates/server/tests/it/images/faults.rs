@@ -15,7 +15,8 @@ use crate::process::{DEADLINE, succeed};
 
 /// Returns an image that takes some seconds to render.
 fn large(seed: u8) -> Vec<u8> {
-    let (width, height) = (6_000_u16, 4_000_u16);
+    let width = 6_000_u16;
+    let height = 4_000_u16;
     let length = usize::from(width) * usize::from(height) * 3;
     let pattern: Vec<u8> = (0..251).map(|n| n ^ seed).collect();
     let mut pixels = pattern.repeat(length.div_ceil(pattern.len()));
@@ -186,7 +187,8 @@ async fn enqueue(client: &ImagesClient, args: &Value) -> String {
 #[tokio::test]
 async fn a_job_cannot_render_another_original_or_size_or_a_deleted_image() {
     let mut client = ImagesClient::with_setting("STANCHION_JOBS__EMBEDDED_WORKER", "false").await;
-    let (kept, deleted) = (client.product("A-1").await, client.product("A-2").await);
+    let kept = client.product("A-1").await;
+    let deleted = client.product("A-2").await;
     let mut waiting = Vec::new();
     for (product, seed) in [(&kept, 9), (&deleted, 10)] {
         let taken = client.upload(product, lamp(seed)).await;

@@ -130,8 +130,10 @@ async fn an_image_that_cannot_be_rendered_fails_and_can_be_retried() {
     let client = ImagesClient::with_setting("STANCHION_MEDIA__DECODE_UPLOADS", "false").await;
     let product = client.product("A-1").await;
     let taken = client.upload(&product, png_with_missing_rows()).await;
-    let (image, job) = (taken["image_id"].as_str(), taken["job_id"].as_str());
-    let (image, job) = (image.expect("an id"), job.expect("an id"));
+    let image = taken["image_id"].as_str();
+    let job = taken["job_id"].as_str();
+    let image = image.expect("an id");
+    let job = job.expect("an id");
     let dead = client.job_in_state(job, "dead").await;
     assert_eq!(dead["reason"], "permanent");
     assert_eq!(dead["attempt"], 1);

@@ -58,7 +58,8 @@ async fn a_form_creates_all_its_images_or_none() {
             .map(|item| item[name].clone())
             .collect()
     };
-    let (first, second) = (jpeg(60, 40), png(30, 20));
+    let first = jpeg(60, 40);
+    let second = png(30, 20);
     let (status, problem) = send(&[&vec![b'a'; 3_000_000], &jpeg(9, 9), &first[..300]]).await;
     assert_eq!(status, 415);
     assert_eq!(

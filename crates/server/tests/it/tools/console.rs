@@ -43,7 +43,8 @@ impl Visit {
 
     async fn finish(self) {
         let status = self.browser.wait(JOURNEY).await;
-        let (errors, log) = (self.browser.stderr(), self.server.running.stderr());
+        let errors = self.browser.stderr();
+        let log = self.server.running.stderr();
         assert!(status.success(), "{errors}\n{log}");
     }
 }

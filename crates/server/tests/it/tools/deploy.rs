@@ -150,11 +150,13 @@ async fn probe(probe: &Value, metrics: &str, api: &str) -> u16 {
 #[tokio::test]
 #[ignore = "needs the tools that check deployment files"]
 async fn the_worker_of_the_manifest_is_ready_only_while_it_can_claim_jobs_on_postgres() {
-    let (site, pod) = (cluster().await, pod("stanchion-worker"));
+    let site = cluster().await;
+    let pod = pod("stanchion-worker");
     let container = &pod["containers"][0];
     let worker = process(container, &site).start();
     let metrics = worker.wait_for_line("/metrics", DEADLINE).await;
-    let (database, name) = (site.postgres(), site.postgres().name());
+    let database = site.postgres();
+    let name = site.postgres().name();
     for (read_only, expected) in [("off", 200), ("on", 503), ("off", 200)] {
         let change = format!(
             "BEGIN READ WRITE; ALTER DATABASE {name} SET default_transaction_read_only = {read_only}; COMMIT; \
@@ -173,7 +175,8 @@ async fn the_worker_of_the_manifest_is_ready_only_while_it_can_claim_jobs_on_pos
 #[tokio::test]
 #[ignore = "needs the tools that check deployment files"]
 async fn the_cron_job_of_the_manifest_makes_a_backup_on_postgres() {
-    let (site, job) = (cluster().await, resource("CronJob", "stanchion-backup"));
+    let site = cluster().await;
+    let job = resource("CronJob", "stanchion-backup");
     let container = &job["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"][0];
     assert_contains(&succeed(process(container, &site)).await, "backed up");
 }
@@ -181,7 +184,8 @@ async fn the_cron_job_of_the_manifest_makes_a_backup_on_postgres() {
 #[tokio::test]
 #[ignore = "needs the tools that check deployment files"]
 async fn shoppers_behind_the_ingress_have_separate_limits_on_postgres() {
-    let (site, pod) = (cluster().await, pod("stanchion"));
+    let site = cluster().await;
+    let pod = pod("stanchion");
     let policy = resource("NetworkPolicy", "stanchion")["spec"]["ingress"].take();
     let ingress = json!({ "matchLabels": { "kubernetes.io/metadata.name": "ingress" } });
     assert_eq!(policy[0]["from"], json!([{ "namespaceSelector": ingress }]));
@@ -211,7 +215,8 @@ async fn shoppers_behind_the_ingress_have_separate_limits_on_postgres() {
 #[tokio::test]
 #[ignore = "needs the tools that check deployment files"]
 async fn a_server_passes_the_probes_of_the_manifest_and_stops_in_time_on_postgres() {
-    let (site, pod) = (cluster().await, pod("stanchion"));
+    let site = cluster().await;
+    let pod = pod("stanchion");
     let container = &pod["containers"][0];
     let server = Server::start(process(container, &site)).await;
     let metrics = server.logs("/metrics").await;

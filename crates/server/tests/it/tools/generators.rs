@@ -76,7 +76,8 @@ impl Project {
             .env("JAVA_TOOL_OPTIONS", JAVA_OPTIONS);
         let running = process.start();
         let status = running.wait(BUILD).await;
-        let (output, errors) = (running.stdout(), running.stderr());
+        let output = running.stdout();
+        let errors = running.stderr();
         assert!(status.success(), "{output}{errors}");
         (output, errors)
     }

@@ -124,7 +124,8 @@ async fn a_rolling_restart_behind_haproxy_fails_no_request() {
     let directory = directory.path();
     let key = new_key(stanchion(directory), "catalog:write").await;
     let certificate = Certificate::for_loopback();
-    let (ports, https) = ([free_port(), free_port()], free_port());
+    let ports = [free_port(), free_port()];
+    let https = free_port();
     let mut servers = [
         start_server(directory, ports[0]).await,
         start_server(directory, ports[1]).await,

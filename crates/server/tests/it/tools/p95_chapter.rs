@@ -35,7 +35,8 @@ async fn the_commands_of_the_p95_chapter_find_a_trace_and_repair_the_incident() 
     };
     let [find_lines, mitigate, end]: [String; 3] = blocks("sh").try_into().expect("3 scripts");
     let [locks, explain, repair]: [String; 3] = blocks("sql").try_into().expect("3 statements");
-    let (database, popular) = (site.postgres(), "/v1/products?sort=popular");
+    let database = site.postgres();
+    let popular = "/v1/products?sort=popular";
 
     let index = "SELECT pg_get_indexdef('stanchion_catalog.products_by_popularity'::regclass)";
     let original = database.psql(index).await;

@@ -44,7 +44,8 @@ fn tool(site: &Site, name: &str, line: &str) -> Process {
 
 /// Starts a Prometheus with half an hour of [`SERIES`], and returns its address.
 async fn start_prometheus(site: &Site) -> (Running, String) {
-    let (address, mut text) = (free_address().to_string(), String::new());
+    let address = free_address().to_string();
+    let mut text = String::new();
     for (name, labels, values) in SERIES {
         let mut value = 0.0;
         for step in 0..=60 {
@@ -123,7 +124,8 @@ async fn routes_and_the_service_graph_become_series_whose_queries_return_their_v
 async fn metrics_are_read_from_prometheus() {
     let site = Site::new();
     let (_prometheus, address) = start_prometheus(&site).await;
-    let (url, end) = (format!("http://user:hunter2@{address}"), START + 1_800);
+    let url = format!("http://user:hunter2@{address}");
+    let end = START + 1_800;
     let line = format!("investigate --json --prometheus {url} --since 30m --until {end}");
     let investigate = || site.command(&[]).args(line.split(' '));
     let output = succeed(investigate()).await;
@@ -165,7 +167,8 @@ async fn an_alert_of_alertmanager_starts_an_investigation() {
         200
     );
     let start = Timestamp::from_micros(Clock::system().now().as_micros() - 30_000_000);
-    let (site, address) = (&receiver.site, free_address());
+    let site = &receiver.site;
+    let address = free_address();
     let key = new_key(site.command(&[]), "telemetry:write").await;
     let webhook = json!({"url": format!("{}/v1/alerts", receiver.base), "http_config": {"authorization": {"credentials": key}}});
     let config = json!({"route": {"receiver": "a", "group_wait": "0s"}, "receivers": [{"name": "a", "webhook_configs": [webhook]}]});

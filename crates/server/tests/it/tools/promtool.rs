@@ -11,7 +11,8 @@ use crate::site::Site;
 
 /// Runs `deploy/prometheus/FILE.test.yml` with these rules. Returns whether the tests pass, and their output.
 fn test_rules(file: &str, rules: &str) -> (bool, String) {
-    let (site, tests) = (Site::new(), format!("{file}.test.yml"));
+    let site = Site::new();
+    let tests = format!("{file}.test.yml");
     site.write(&format!("{file}.rules.yml"), rules);
     site.write(&tests, read(&format!("deploy/prometheus/{tests}")));
     let tests = site.path().join(tests);
@@ -50,7 +51,8 @@ fn the_tests_of_the_alerts_pass_and_fail_for_each_wrong_rule() {
 #[tokio::test]
 #[ignore = "needs promtool"]
 async fn the_queries_of_the_runbook_are_valid_and_documented() {
-    let (chapter, site) = (read("docs/reference/incidents.md"), Site::new());
+    let chapter = read("docs/reference/incidents.md");
+    let site = Site::new();
     let rules = stanchion_incident::ingest::Scraper::queries()
         .inspect(|query| assert!(chapter.contains(query), "{query} is not in the chapter"))
         .chain(p95_chapter::blocks("promql"))

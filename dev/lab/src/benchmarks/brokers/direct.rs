@@ -27,9 +27,11 @@ pub(super) async fn measure(bench: &Bench) -> Result<f64> {
     bench.row(what, measured, "clients must retry".to_owned(), None);
     drop(shop);
 
-    let (mut highest, warm_up) = (0.0, bench.messages / 10);
+    let mut highest = 0.0;
+    let warm_up = bench.messages / 10;
     for (is_unique, with) in [(false, "without"), (true, "with")] {
-        let (mut best, mut all) = (0.0, Vec::new());
+        let mut best = 0.0;
+        let mut all = Vec::new();
         for clients in [1, 2, 4] {
             let shop = Shop::start(bench, Database::Postgresql, Vec::new()).await?;
             bulk(&shop, 0..warm_up, is_unique, clients).await?;

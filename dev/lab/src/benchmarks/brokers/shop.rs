@@ -35,9 +35,11 @@ impl<'a> Shop<'a> {
         database: Database,
         variables: Vec<(&'a str, &'a str)>,
     ) -> Result<Self> {
-        let (postgres, directory) = (&bench.postgres, bench.directory.path());
+        let postgres = &bench.postgres;
+        let directory = bench.directory.path();
         let database = database.empty(postgres, directory).await?;
-        let (binary, url) = (&bench.binary, &database.url);
+        let binary = &bench.binary;
+        let url = &database.url;
         Ok(Self {
             server: binary.serve_with(url, &[], &variables).await?,
             key: binary.create_key(url, SCOPES).await?,
@@ -50,7 +52,8 @@ impl<'a> Shop<'a> {
     /// Kills the server and starts it again at once. Its metrics start at zero.
     pub(super) async fn crash(&mut self) -> Result<()> {
         self.server.sigkill();
-        let (binary, url) = (&self.bench.binary, &self.database.url);
+        let binary = &self.bench.binary;
+        let url = &self.database.url;
         self.server = binary.serve_with(url, &[], &self.variables).await?;
         Ok(())
     }
@@ -67,7 +70,8 @@ impl<'a> Shop<'a> {
     }
 
     pub(super) async fn set_switch(&self, name: &str, enabled: bool) -> Result<()> {
-        let (path, body) = (format!("/v1/switches/{name}"), json!({"enabled": enabled}));
+        let path = format!("/v1/switches/{name}");
+        let body = json!({"enabled": enabled});
         self.call("PUT", &path, &body.to_string()).await.map(drop)
     }
 

@@ -62,7 +62,8 @@ pub(super) async fn measure(
 
     let _warm_up = source.intake(messages / 10).await?;
     let rate = source.intake(messages).await?;
-    let (what, ratio) = (format!("{name}, intake"), rate / bulk_rate);
+    let what = format!("{name}, intake");
+    let ratio = rate / bulk_rate;
     let beside = format!("{ratio:.2} × {bulk_rate:.0}/s of bulk requests");
     let target = Some(("≥ 0.5 ×", ratio >= 0.5));
     bench.row(&what, format!("{rate:.0}/s"), beside, target);
@@ -111,12 +112,14 @@ impl Source<'_> {
     /// Kills a process during an intake, and returns the seconds until the next job and the number of redeliveries. Fails unless each
     /// message has become exactly one job.
     async fn crash(&mut self, crash: Crash, messages: u64) -> Result<(f64, f64)> {
-        let (bench, kill_at) = (self.shop.bench, number(self.published + messages / 5));
+        let bench = self.shop.bench;
+        let kill_at = number(self.published + messages / 5);
         self.fill(messages).await?;
         let [mut known] = self.shop.server.metrics([DUPLICATE]).await?;
         self.shop.set_switch(SWITCH, true).await?;
         let mut enqueued = self.shop.reach(ENQUEUED, kill_at).await?;
-        let (total, killed_at) = (number(self.published), bench.clock.monotonic());
+        let total = number(self.published);
+        let killed_at = bench.clock.monotonic();
         ensure!(enqueued < total, "the kill is late; raise --messages");
         let mut start = killed_at;
         match crash {
@@ -145,7 +148,8 @@ impl Source<'_> {
             hold("the intake continues", Duration::from_millis(250)).await;
         }
         hold("a redelivery can come last", Duration::from_secs(1)).await;
-        let (jobs, messages) = (self.shop.jobs().await?, self.published);
+        let jobs = self.shop.jobs().await?;
+        let messages = self.published;
         ensure!(jobs == messages, "{jobs} jobs for {messages} messages");
         Ok(())
     }

@@ -51,7 +51,8 @@ pub(super) async fn measure(bench: &Bench, database: Database) -> anyhow::Result
 }
 
 async fn measure_case(bench: &Bench, database: Database, case: &Case) -> anyhow::Result<()> {
-    let (delay, total) = (case.delay, WARM_UP + case.backlog);
+    let delay = case.delay;
+    let total = WARM_UP + case.backlog;
     let accept = move |_event: String| async move {
         if !delay.is_zero() {
             tokio::time::sleep(delay).await;

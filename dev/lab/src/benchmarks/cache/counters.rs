@@ -169,9 +169,11 @@ where
     let latencies = Arc::new(Mutex::new(Latencies::new()));
     let mut clients = JoinSet::new();
     for client in 0..CLIENTS {
-        let (latencies, count) = (Arc::clone(&latencies), count.clone());
+        let latencies = Arc::clone(&latencies);
+        let count = count.clone();
         clients.spawn(async move {
-            let (clock, mut acknowledged) = (Clock::system(), 0);
+            let clock = Clock::system();
+            let mut acknowledged = 0;
             loop {
                 let began = clock.monotonic();
                 if let Err(error) = count(client).await {

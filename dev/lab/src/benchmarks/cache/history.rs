@@ -101,7 +101,8 @@ mod tests {
 
     #[test]
     fn a_read_is_stale_if_it_misses_a_write_that_was_acknowledged_before() {
-        let (history, ms) = (History::new(1, 2), Duration::from_millis);
+        let history = History::new(1, 2);
+        let ms = Duration::from_millis;
         let early = history.begin(0, 0, ms(1));
         history.acknowledge(0, 0, 1, ms(2));
         history.acknowledge(1, 0, 2, ms(5));
@@ -118,7 +119,8 @@ mod tests {
 
     #[test]
     fn the_age_of_a_stale_read_begins_with_the_first_acknowledgement_of_a_newer_version() {
-        let (history, ms) = (History::new(1, 1), Duration::from_millis);
+        let history = History::new(1, 1);
+        let ms = Duration::from_millis;
         // Version 1 has no acknowledgement.
         history.acknowledge(0, 0, 3, ms(2));
         history.acknowledge(0, 0, 2, ms(5));

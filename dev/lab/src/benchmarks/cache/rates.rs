@@ -29,7 +29,8 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
         let server = binary.serve(&empty.url, &[]).await?;
         let key = binary.create_key(&empty.url, "catalog:read").await?;
         let (cached, theirs) = read_by_id(&server, &key, options.seconds).await?;
-        let (ratio, theirs) = (ratio(&cached, &theirs), Summary::of(&theirs).rate());
+        let ratio = ratio(&cached, &theirs);
+        let theirs = Summary::of(&theirs).rate();
         report.row(
             &format!("product from the cache, {}", database.title()),
             Summary::of(&cached).rate(),
@@ -52,7 +53,8 @@ async fn read_by_id(
     let nginx = Nginx::start(&get_body(server.address(), &one).await?).await?;
     let quoted: String = ids.iter().map(|id| format!("\"{id}\",")).collect();
     let script = BY_ID.replace("IDS", &quoted);
-    let (mut cached, mut theirs) = (Vec::new(), Vec::new());
+    let mut cached = Vec::new();
+    let mut theirs = Vec::new();
     for _ in 0..ROUNDS {
         for (rates, base) in [(&mut cached, &server.base), (&mut theirs, &nginx.base)] {
             let load = wrk::run_without_errors(&Plan {

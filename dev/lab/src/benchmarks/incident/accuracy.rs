@@ -207,14 +207,16 @@ fn accuracy(places: &[Option<usize>]) -> (f64, f64) {
 impl Run<'_> {
     async fn train_ticket(&mut self, day: &Path) -> anyhow::Result<()> {
         let unpack = |name: &str| {
-            let (directory, mut tar) = (TempDir::new()?, Command::new("tar"));
+            let directory = TempDir::new()?;
+            let mut tar = Command::new("tar");
             tar.arg("xf")
                 .arg(day.join(name))
                 .arg("-C")
                 .arg(directory.path());
             tool::text(&mut tar, "tar").map(|_| directory)
         };
-        let (faults, normal) = (unpack("faults.tar.xz")?, unpack("normal.tar.xz")?);
+        let faults = unpack("faults.tar.xz")?;
+        let normal = unpack("normal.tar.xz")?;
         let case = |fault: &Value| {
             let time = fault["inject_time"].as_str()?.replace(' ', "T");
             let kind = fault["inject_type"].as_str()?;
@@ -244,10 +246,8 @@ impl Run<'_> {
         part: &str,
         number: u32,
     ) -> anyhow::Result<()> {
-        let (scenario, issue) = (
-            data.join(format!("{traffic}_traffic")),
-            format!("{part}/issue_{number}"),
-        );
+        let scenario = data.join(format!("{traffic}_traffic"));
+        let issue = format!("{part}/issue_{number}");
         let label: Value = read_json(&scenario.join(&issue).join("target.json"))?;
         let symptom = label["target"]["metric"].as_str().context("no metric")?;
         let onset = label["target"]["timestamp"].as_f64().context("no time")? as i64;

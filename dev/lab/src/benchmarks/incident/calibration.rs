@@ -88,10 +88,8 @@ pub(super) fn add_targets(report: &mut Report, name: &str, claims: &[&Claim]) {
         };
         claims.iter().filter(matches).count()
     };
-    let (high, right) = (
-        count(|confidence, _| confidence.is_high()),
-        count(|_, is_right| is_right),
-    );
+    let high = count(|confidence, _| confidence.is_high());
+    let right = count(|_, is_right| is_right);
     let both = count(|confidence, is_right| confidence.is_high() && is_right);
     report.row(
         name,

@@ -81,7 +81,8 @@ pub(super) async fn measure(
     } else {
         &options.drills
     };
-    let (mut right, mut delays) = (0, Vec::new());
+    let mut right = 0;
+    let mut delays = Vec::new();
     for group in drills.chunk_by(|one, other| *one < Drill::HotSku && *other < Drill::HotSku) {
         let results = join_all(
             group
@@ -90,7 +91,8 @@ pub(super) async fn measure(
         )
         .await;
         for (drill, found) in group.iter().zip(results) {
-            let (name, truth) = (drill.name(), drill.truth());
+            let name = drill.name();
+            let truth = drill.truth();
             let (measured, beside) = match found {
                 Ok(found) => {
                     let claims = truth.score(&found.finding);
@@ -158,10 +160,8 @@ async fn first_incident(shop: &Shop, onset: Timestamp) -> Found {
             .as_array()
             .and_then(|items| items.last()?["id"].as_str())
         {
-            let (path, delay) = (
-                format!("/v1/incidents/{id}"),
-                Clock::system().now().since(onset),
-            );
+            let path = format!("/v1/incidents/{id}");
+            let delay = Clock::system().now().since(onset);
             let finding: Finding = serde_json::from_value(shop.call("GET", &path, "").await?)?;
             anyhow::ensure!(
                 finding

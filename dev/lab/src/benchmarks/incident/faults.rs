@@ -62,10 +62,8 @@ async fn delay(proxy: &Proxy) -> anyhow::Result<()> {
 
 async fn on_postgres(drill: Drill, binary: &Binary) -> Found {
     let postgres = Postgres::start(PostgresOptions::default()).await;
-    let (database, proxy) = (
-        postgres.empty_database().await,
-        Proxy::start(("127.0.0.1", postgres.port())),
-    );
+    let database = postgres.empty_database().await;
+    let proxy = Proxy::start(("127.0.0.1", postgres.port()));
     let url = database.url().replace(
         &format!(":{}/", postgres.port()),
         &format!(":{}/", proxy.addr().port()),
@@ -104,10 +102,8 @@ async fn invalidate(shop: &Shop) -> anyhow::Result<()> {
 /// Another application occupies the connections of a shared PgBouncer.
 async fn exhausted_pooler(binary: &Binary) -> Found {
     let postgres = Postgres::start(PostgresOptions::default()).await;
-    let (database, pooler) = (
-        postgres.empty_database().await,
-        PgBouncer::start(&postgres, 4).await,
-    );
+    let database = postgres.empty_database().await;
+    let pooler = PgBouncer::start(&postgres, 4).await;
     let url = pooler.url(database.url());
     let variables = [
         ("STANCHION_DATABASE__POOLER", "transaction"),
@@ -153,7 +149,8 @@ async fn poison_images(binary: &Binary) -> Found {
     ];
     let shop = Shop::start(binary, None, &variables).await?;
     let jpeg = |side: u16| {
-        let (mut file, pixels) = (Vec::new(), vec![128; 3 * usize::from(side).pow(2)]);
+        let mut file = Vec::new();
+        let pixels = vec![128; 3 * usize::from(side).pow(2)];
         let mut encoder = jpeg_encoder::Encoder::new(&mut file, 50);
         encoder.set_progressive(true);
         encoder
@@ -233,7 +230,8 @@ async fn enabled_search(binary: &Binary) -> Found {
 /// A Java service calls the catalog, and sends its telemetry with the OpenTelemetry agent.
 async fn storefront(drill: Drill, binary: &Binary) -> Found {
     let shop = Shop::start(binary, None, &[]).await?;
-    let (directory, port) = (shop.directory.path(), free_port().to_string());
+    let directory = shop.directory.path();
+    let port = free_port().to_string();
     build_storefront(directory)?;
     let java = Process::new("java")
         .cwd(directory)

@@ -118,7 +118,9 @@ pub(super) async fn measure(
     report: &mut Report,
     calibration: &mut Calibration,
 ) -> anyhow::Result<()> {
-    let (mut detected, mut known, mut untraced) = (Vec::new(), Vec::new(), Vec::new());
+    let mut detected = Vec::new();
+    let mut known = Vec::new();
+    let mut untraced = Vec::new();
     for case in cases {
         let text = case.text()?;
         let others = text
@@ -208,7 +210,8 @@ fn by_group(results: &[Scored]) -> BTreeMap<Group, Vec<&Scored>> {
 /// Adds the accuracy and the reliability of the confidence, separately for training results.
 pub(super) fn summarize(report: &mut Report, mode: &str, results: &[Scored]) {
     for (group, results) in by_group(results) {
-        let (name, all) = (format!("{mode}, {}", group.name()), results.len());
+        let name = format!("{mode}, {}", group.name());
+        let all = results.len();
         let [services, causes] =
             [0, 1].map(|index| Vec::from_iter(results.iter().map(|result| &result.claims[index])));
         let [right_services, right] =
@@ -315,11 +318,9 @@ mod tests {
                 load(directory.path(), Some(draw))?[0].score(&from_value(json!({"cause": cause}))?),
             );
         }
-        let (table, expected) = (
-            draws(&results),
-            "| fault | draw 2 (busy, training) | draw 3 (quiet, held out) |\n|---|---|---|\n\
-            | outage | right (high) | **slow-code in cart** (high) |\n",
-        );
+        let table = draws(&results);
+        let expected = "| fault | draw 2 (busy, training) | draw 3 (quiet, held out) |\n|---|---|---|\n\
+            | outage | right (high) | **slow-code in cart** (high) |\n";
         assert!(table.ends_with(expected), "{table}");
         Ok(())
     }

@@ -60,8 +60,11 @@ pub(super) async fn measure(
         let cases = cases.iter().zip(&parsed);
         try_join_all(cases.map(|(case, exports)| replay(binary, case, exports, delay)))
     };
-    let (punctual, late) = (all(0).await?, all(LATE_SECONDS).await?);
-    let (mut scores, mut failures, mut delays) = (Vec::new(), Vec::new(), Vec::new());
+    let punctual = all(0).await?;
+    let late = all(LATE_SECONDS).await?;
+    let mut scores = Vec::new();
+    let mut failures = Vec::new();
+    let mut delays = Vec::new();
     let mut quiet = Vec::new();
     for ((case, punctual), late) in cases.iter().zip(punctual).zip(late) {
         scores.push(case.score(&punctual.finding));
@@ -85,11 +88,10 @@ pub(super) async fn measure(
         ("late spans add only their delay", delays),
         ("no incident without a fault", quiet),
     ] {
-        let (met, all) = (results.iter().filter(|met| **met).count(), results.len());
-        let (name, result) = (
-            format!("live, draw {draw} and otel-shop: {name}"),
-            format!("{met} of {all}"),
-        );
+        let met = results.iter().filter(|met| **met).count();
+        let all = results.len();
+        let name = format!("live, draw {draw} and otel-shop: {name}");
+        let result = format!("{met} of {all}");
         report.row(&name, result, String::new(), "all", Some(met == all));
     }
     Ok(())
@@ -101,7 +103,8 @@ async fn replay(
     exports: &[Export<'_>],
     span_delay: i64,
 ) -> anyhow::Result<Outcome> {
-    let (directory, otlp) = (TempDir::new()?, format!("127.0.0.1:{}", free_port()));
+    let directory = TempDir::new()?;
+    let otlp = format!("127.0.0.1:{}", free_port());
     let database = format!("sqlite:{}/replay.db", directory.path().display());
     let variables = [("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", &*otlp)];
     let server = binary.serve_with(&database, &[], &variables).await?;
@@ -120,7 +123,8 @@ async fn replay(
     let now = || Clock::system().now().as_micros();
     let start = exports.first().map_or(0, |export| export.at);
     let offset = now() - start;
-    let (mut queue, mut outcome) = (queue.into_iter().peekable(), Outcome::default());
+    let mut queue = queue.into_iter().peekable();
+    let mut outcome = Outcome::default();
     // The replay ends with the recording, because the following silence is not a part of it.
     while queue.peek().is_some() && outcome.seconds.is_none() {
         tokio::time::sleep(Duration::from_secs(1)).await;

@@ -28,7 +28,8 @@ impl Shop {
         database: Option<&str>,
         variables: &[(&str, &str)],
     ) -> anyhow::Result<Self> {
-        let (directory, otlp) = (TempDir::new()?, format!("127.0.0.1:{}", free_port()));
+        let directory = TempDir::new()?;
+        let otlp = format!("127.0.0.1:{}", free_port());
         let sqlite = format!("sqlite:{}/shop.db", directory.path().display());
         let database = database.unwrap_or(&sqlite);
         // The server rejects the demo images, because their rendering would disturb the baseline.
@@ -70,7 +71,8 @@ impl Shop {
 
     /// Creates a `POST` request with the admin key.
     pub(super) fn post(&self, path: &str, media_type: &str, body: &[u8]) -> Vec<u8> {
-        let (key, length) = (&self.key, body.len());
+        let key = &self.key;
+        let length = body.len();
         let head = format!(
             "POST {path} HTTP/1.1\r\nhost: lab\r\nauthorization: Bearer {key}\r\ncontent-type: {media_type}\r\ncontent-length: {length}\r\n\r\n"
         );
@@ -95,14 +97,13 @@ pub(super) async fn arrive(
     per_second: u32,
     request: impl Fn(u32) -> Vec<u8>,
 ) -> anyhow::Result<()> {
-    let (mut ticks, mut open) = (
-        tokio::time::interval(Duration::from_secs(1) / per_second),
-        tokio::task::JoinSet::new(),
-    );
+    let mut ticks = tokio::time::interval(Duration::from_secs(1) / per_second);
+    let mut open = tokio::task::JoinSet::new();
     for number in 0.. {
         ticks.tick().await;
         while open.try_join_next().is_some() {}
-        let (address, request) = (address.to_owned(), request(number));
+        let address = address.to_owned();
+        let request = request(number);
         if open.len() < 200 {
             open.spawn(async move { Connection::open(&address).await?.status(&request).await });
         }

@@ -86,7 +86,8 @@ impl Cost {
     pub(super) fn per_job(&self, jobs: u64) -> String {
         let (here, server) = used(self.pid);
         let micros = |seconds: f64| 1e6 * seconds / number(jobs.max(1));
-        let (here, server) = (micros(here - self.here), micros(server - self.server));
+        let here = micros(here - self.here);
+        let server = micros(server - self.server);
         match self.pid {
             Some(_) => {
                 format!("{here:.0} µs of CPU time per job here, {server:.0} µs in PostgreSQL")
@@ -138,7 +139,8 @@ impl Working {
         handlers: Handlers,
         config: WorkerConfig,
     ) -> anyhow::Result<Self> {
-        let (clock, entropy) = (Clock::system(), Entropy::system());
+        let clock = Clock::system();
+        let entropy = Entropy::system();
         let runner = Runner::new(
             stanchion_jobs::open(store),
             handlers,

@@ -65,7 +65,8 @@ impl Flow {
 
     /// Measures the completed jobs per second.
     async fn rate(&self, seconds: u32) -> f64 {
-        let (before, began) = (self.completed(), self.clock.monotonic());
+        let before = self.completed();
+        let began = self.clock.monotonic();
         tokio::time::sleep(Duration::from_secs(seconds.into())).await;
         let took = self.clock.monotonic() - began;
         number(self.completed() - before) / took.as_secs_f64()
@@ -113,7 +114,8 @@ async fn sustained(
 ) -> anyhow::Result<(Summary, String)> {
     let setup = Setup::open(bench, database).await?;
     let flow = Flow::start(&setup, settings).await?;
-    let (cost, before) = (setup.cost(), flow.completed());
+    let cost = setup.cost();
+    let before = flow.completed();
     let rate = Summary::of(&flow.rates(bench.seconds).await);
     let cost = cost.per_job(flow.completed() - before);
     flow.stop().await?;

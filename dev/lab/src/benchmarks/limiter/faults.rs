@@ -221,7 +221,9 @@ async fn result(
     let until = fleet.begins() + BEFORE + AFTER;
     let done = fleet.done().await?;
     let since = done.entries.iter().filter(|entry| entry.sent >= at);
-    let (mut calls, mut decided, mut admitted) = (0, 0, Vec::new());
+    let mut calls = 0;
+    let mut decided = 0;
+    let mut admitted = Vec::new();
     for entry in since {
         calls += 1;
         decided += u64::from(entry.outcome != Outcome::Failed);

@@ -168,7 +168,8 @@ impl Entry {
             Outcome::Denied => 'd',
             Outcome::Failed => 'f',
         };
-        let (sent, decided) = (self.sent.as_nanos(), self.decided.as_nanos());
+        let sent = self.sent.as_nanos();
+        let decided = self.decided.as_nanos();
         format!("{outcome} {sent} {decided}\n")
     }
 

@@ -140,7 +140,8 @@ fn leases(redis: Redis, plan: &Plan, clock: Clock) -> anyhow::Result<Arc<dyn Bac
     };
     let ids = Ids::new(clock.clone(), Entropy::system());
     let leased = Leased::new(Arc::new(redis), config, clock, ids)?;
-    let (returning, every) = (leased.clone(), plan.lease / RETURNS_PER_LIFETIME);
+    let returning = leased.clone();
+    let every = plan.lease / RETURNS_PER_LIFETIME;
     // The task ends with the process.
     tokio::spawn(async move {
         loop {

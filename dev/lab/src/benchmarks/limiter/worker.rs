@@ -174,7 +174,9 @@ async fn flood(server: &Server, plan: &Plan, clients: usize) -> anyhow::Result<V
     let tallies = tallies.collect::<anyhow::Result<Vec<_>>>()?;
     let mut running = JoinSet::new();
     for tally in &tallies {
-        let (server, tally, ends) = (server.clone(), Arc::clone(tally), plan.ends());
+        let server = server.clone();
+        let tally = Arc::clone(tally);
+        let ends = plan.ends();
         running.spawn(async move {
             let mut in_turn = 0;
             while server.clock.boot() < ends {
@@ -205,14 +207,17 @@ async fn flood(server: &Server, plan: &Plan, clients: usize) -> anyhow::Result<V
 async fn paced(server: &Server, plan: &Plan, per_second: u64) -> anyhow::Result<Vec<Arc<Tally>>> {
     let tally = Tally::new()?;
     let permits = Arc::new(Semaphore::new(MAX_OUTSTANDING as usize));
-    let (caller, counted, gate) = (server.clone(), Arc::clone(&tally), Arc::clone(&permits));
+    let caller = server.clone();
+    let counted = Arc::clone(&tally);
+    let gate = Arc::clone(&permits);
     let plan = plan.clone();
     let runtime = Handle::current();
     // The timers of the runtime have a resolution of a millisecond, so calls would come in groups.
     let asking = tokio::task::spawn_blocking(move || -> anyhow::Result<Log> {
         let _entered = runtime.enter();
         let mut log = Log::create(&plan.log, std::slice::from_ref(&counted))?;
-        let (mut called, mut flushed) = (0, Duration::ZERO);
+        let mut called = 0;
+        let mut flushed = Duration::ZERO;
         loop {
             std::thread::park_timeout(PACE);
             let now = caller.clock.boot();
@@ -250,7 +255,8 @@ fn begin(server: &Server, tally: &Arc<Tally>, permits: &Arc<Semaphore>) {
         server.record(tally, server.clock.boot(), Err(error));
         return;
     };
-    let (server, tally) = (server.clone(), Arc::clone(tally));
+    let server = server.clone();
+    let tally = Arc::clone(tally);
     tokio::spawn(async move {
         server.call(&tally).await;
         drop(permit);
@@ -265,7 +271,8 @@ struct Log {
 
 impl Log {
     fn create(path: &Path, tallies: &[Arc<Tally>]) -> anyhow::Result<Self> {
-        let (file, tallies) = (File::create(path)?, tallies.to_vec());
+        let file = File::create(path)?;
+        let tallies = tallies.to_vec();
         Ok(Self { file, tallies })
     }
 

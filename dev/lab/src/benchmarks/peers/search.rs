@@ -75,7 +75,8 @@ impl Search<'_> {
             server.base.clone() + &self.data.search_path(),
             peer.url(attributes),
         ];
-        let (mut rates, mut p99) = ([vec![], vec![]], [vec![], vec![]]);
+        let mut rates = [vec![], vec![]];
+        let mut p99 = [vec![], vec![]];
         for round in 0..=ROUNDS {
             for (at, url) in urls.iter().enumerate() {
                 // The first round only fills the page cache.
@@ -96,7 +97,8 @@ impl Search<'_> {
         );
         let beside = format!("{:.1} ms of {PEER}", median(&p99[1]));
         let p99 = median(&p99[0]);
-        let (measured, met) = (format!("{p99:.1} ms"), Some(p99 <= P99_TARGET_MS));
+        let measured = format!("{p99:.1} ms");
+        let met = Some(p99 <= P99_TARGET_MS);
         self.report
             .row("p99 with five facets", measured, beside, "≤ 10 ms", met);
         Ok(())

@@ -44,10 +44,8 @@ struct Day<'a> {
 }
 
 pub(super) async fn measure(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<()> {
-    let (queries, path) = (
-        std::fs::read_to_string(&shop.data.queries)?,
-        shop.data.search_path(),
-    );
+    let queries = std::fs::read_to_string(&shop.data.queries)?;
+    let path = shop.data.search_path();
     let search = |text: &str| {
         let escaped = text.bytes().map(|byte| format!("%{byte:02X}"));
         format!("{path}&q={}", escaped.collect::<String>())
@@ -62,7 +60,9 @@ pub(super) async fn measure(shop: &Shop<'_>, report: &mut Report) -> anyhow::Res
         random: Entropy::system(),
     };
     day.run(FIRST_RATE).await?;
-    let (mut rate, mut failures, mut best) = (FIRST_RATE, 0, (0, String::new()));
+    let mut rate = FIRST_RATE;
+    let mut failures = 0;
+    let mut best = (0, String::new());
     while failures < 2 {
         match day.run(rate).await {
             Ok((true, p99)) => (best, rate, failures) = ((rate, p99), rate + rate / 4, 0),
@@ -89,7 +89,8 @@ impl Day<'_> {
         let connections = (0..CONNECTIONS).map(|_| Connection::open(self.shop.server.address()));
         let connections = try_join_all(connections).await?;
         let clock = Clock::system();
-        let (start, next) = (clock.monotonic(), AtomicU32::new(0));
+        let start = clock.monotonic();
+        let next = AtomicU32::new(0);
         let shopper = async |mut connection: Connection| {
             let mut times = Vec::new();
             loop {
@@ -97,10 +98,8 @@ impl Day<'_> {
                 if number >= rate * self.shop.seconds {
                     return anyhow::Ok(times);
                 }
-                let (due, action) = (
-                    start + Duration::from_secs(number.into()) / rate,
-                    *self.pick(&self.actions),
-                );
+                let due = start + Duration::from_secs(number.into()) / rate;
+                let action = *self.pick(&self.actions);
                 sleep(due.saturating_sub(clock.monotonic())).await;
                 self.act(&mut connection, action).await?;
                 times.push((action, clock.monotonic().saturating_sub(due)));
@@ -109,7 +108,8 @@ impl Day<'_> {
         let times = try_join_all(connections.into_iter().map(shopper))
             .await?
             .concat();
-        let (mut is_fast, mut text) = (true, "p99 in ms:".to_owned());
+        let mut is_fast = true;
+        let mut text = "p99 in ms:".to_owned();
         for (action, name, _) in MIX {
             let mut latencies = Latencies::new();
             let own = times.iter().filter(|(other, _)| *other == action);

@@ -73,7 +73,9 @@ pub(super) async fn measure(
     );
     for journey in JOURNEYS {
         let plain_sql = postgres.zip(journey.plain_sql);
-        let (mut ours, mut p99, mut theirs) = (Vec::new(), Vec::new(), Vec::new());
+        let mut ours = Vec::new();
+        let mut p99 = Vec::new();
+        let mut theirs = Vec::new();
         load(shop, journey.function, CONNECTIONS, 1).await?;
         for _ in 0..ROUNDS {
             let load = load(shop, journey.function, CONNECTIONS, shop.seconds).await?;
@@ -118,10 +120,8 @@ async fn across_locations(shop: &Shop<'_>, report: &mut Report) -> anyhow::Resul
     let mut counts = String::new();
     for code in LOCATIONS {
         // A lower number comes first, so that the units of `default` are the last resort.
-        let (path, body) = (
-            format!("/v1/locations/{code}"),
-            format!(r#"{{"name":"{code}","priority":-1}}"#),
-        );
+        let path = format!("/v1/locations/{code}");
+        let body = format!(r#"{{"name":"{code}","priority":-1}}"#);
         shop.server.call("PUT", &path, &shop.writer, &body).await?;
     }
     for (index, Product { sku, .. }) in spread.iter().enumerate() {
@@ -135,7 +135,8 @@ async fn across_locations(shop: &Shop<'_>, report: &mut Report) -> anyhow::Resul
         }
     }
     shop.count(&counts).await?;
-    let (mut ours, mut usual) = (Vec::new(), Vec::new());
+    let mut ours = Vec::new();
+    let mut usual = Vec::new();
     for _ in 0..ROUNDS {
         for (products, rates) in [(&spread, &mut ours), (&plain, &mut usual)] {
             let load = load_with(shop, products, "cart", CONNECTIONS, shop.seconds).await?;

@@ -62,7 +62,8 @@ impl Spread {
 impl fmt::Display for Cell {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let database = self.database.title().to_lowercase();
-        let (spread, method) = (self.spread.name(), self.method.as_str());
+        let spread = self.spread.name();
+        let method = self.method.as_str();
         write!(f, "{database}/{spread}/{}/{method}", self.clients)
     }
 }

@@ -68,7 +68,8 @@ impl Ledger {
     async fn stock(&self, connections: usize, config: StockConfig) -> anyhow::Result<Stock> {
         let store = self.store(connections).await?;
         store.ready().await?;
-        let (clock, entropy) = (Clock::system(), Entropy::system());
+        let clock = Clock::system();
+        let entropy = Entropy::system();
         let ids = Ids::new(clock.clone(), entropy.clone());
         Ok(Stock::new(&store, ids, clock, entropy, config))
     }
@@ -87,7 +88,8 @@ impl Ledger {
         let stock = self.stock(clients, config).await?;
         let skus = Arc::clone(&self.skus);
         let call = move |share: f64| {
-            let (stock, skus) = (stock.clone(), Arc::clone(&skus));
+            let stock = stock.clone();
+            let skus = Arc::clone(&skus);
             async move { reserve(&stock, skus.at(share)).await }
         };
         bench.load(clients, call).await

@@ -18,7 +18,8 @@ pub(super) fn text(cells: &Cells) -> String {
         for spread in Spread::ALL {
             let table = table(cells, database, spread);
             if !table.is_empty() {
-                let (database, spread) = (database.title(), spread.title());
+                let database = database.title();
+                let spread = spread.title();
                 let _ = write!(text, "\n### {database}, {spread}\n\n{TABLE}{table}");
             }
         }
@@ -45,7 +46,8 @@ fn table(cells: &Cells, database: Database, spread: Spread) -> String {
 }
 
 fn line(cell: Cell, measured: &Measured) -> String {
-    let (name, clients) = (cell.method.as_str(), cell.clients);
+    let name = cell.method.as_str();
+    let clients = cell.clients;
     let Measured {
         per_second,
         p50_ms,

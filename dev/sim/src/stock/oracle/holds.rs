@@ -48,7 +48,8 @@ impl Cart<'_> {
             .iter()
             .map(|line| (&*line.sku, line.quantity, self.recipe(&line.sku)));
         require_equal("the lines", &Vec::from_iter(found), &wanted.collect())?;
-        let (before, after) = (placed(self.old), placed(new));
+        let before = placed(self.old);
+        let after = placed(new);
         let growth = self.growth(&[]);
         let mut parcels = BTreeSet::new();
         for (&sku, &growth) in &growth {

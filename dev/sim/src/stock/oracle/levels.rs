@@ -141,7 +141,8 @@ impl Model {
         delta: i64,
         reason: Option<&str>,
     ) -> Decided<Outcome> {
-        let (sku, mut kind) = (current.sku.clone(), MovementKind::Received);
+        let sku = current.sku.clone();
+        let mut kind = MovementKind::Received;
         if delta < 0 {
             require_available(current, location, -delta)?;
             kind = MovementKind::Adjusted;

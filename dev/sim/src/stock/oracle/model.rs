@@ -107,7 +107,8 @@ impl Model {
         else {
             return None;
         };
-        let (now, required) = (self.reservations.get(&seen.id)?, (*if_version)?);
+        let now = self.reservations.get(&seen.id)?;
+        let required = (*if_version)?;
         let is_changed = match (now.state, action) {
             (State::Held, _) => at < now.expires_at && required != now.version,
             (

@@ -6,7 +6,8 @@ const SEEDS: u64 = 300;
 #[test]
 fn the_oracle_detects_every_wrong_limiter_within_a_few_seeds() {
     for defect in Wrong::ALL {
-        let (store, wrong) = (defect.store(), Some(defect));
+        let store = defect.store();
+        let wrong = Some(defect);
         let is_detected = |seed| check(&Simulation { seed, store, wrong }.run()).is_err();
         assert!(
             (0..SEEDS).any(is_detected),

@@ -240,7 +240,8 @@ impl World {
     /// A value that the server accepts although it is outdated, or from another history of the database.
     fn wrong_value(&self, variant: Variant) -> Option<(u64, u64, Changes)> {
         let server = self.server.as_ref()?;
-        let (range, contents) = (&server.range, self.database.contents());
+        let range = &server.range;
+        let contents = self.database.contents();
         let is_trusted = !server.has_unknown || variant == Variant::AcceptedAfterAFailedRead;
         // Before the server has noticed a restore, it returns values of the lost history.
         if !server.is_followed || !is_trusted || range.incarnation != self.database.incarnation {

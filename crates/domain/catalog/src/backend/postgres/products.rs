@@ -116,7 +116,8 @@ impl CatalogStore for PostgresCatalog {
     }
 
     async fn find_unreadable(&self, limit: usize) -> Result<Vec<Unreadable>, CatalogError> {
-        let (mut found, mut after) = (Vec::new(), Uuid::nil());
+        let mut found = Vec::new();
+        let mut after = Uuid::nil();
         while found.len() < limit {
             let statement = BY_ID.postgres(&[]);
             let page = self.page(statement.name, sqlx::query(statement.sql).bind(after));
@@ -315,7 +316,8 @@ async fn replace_in_savepoint(
     connection: &mut PgConnection,
     new: Prepared,
 ) -> Result<Vec<PgRow>, CatalogError> {
-    let (mut savepoint, new) = (connection.begin().await?, [new]);
+    let mut savepoint = connection.begin().await?;
+    let new = [new];
     add_categories(&mut savepoint, &new).await?;
     match write(&mut savepoint, "replace", &new).await {
         Ok(rows) => {

@@ -234,7 +234,8 @@ impl ImageRecords for SqliteCatalog {
         let read = move |connection: &Connection| {
             let mut statement = connection.prepare_cached(INBOX)?;
             let images = statement.query_and_then([product.as_bytes()], |row| {
-                let (id, origin) = (Uuid::from_bytes(row.get(0)?), row.get(3).ok());
+                let id = Uuid::from_bytes(row.get(0)?);
+                let origin = row.get(3).ok();
                 Ok(InboxImage::from_row((id, row.get(1)?, row.get(2)?, origin)))
             })?;
             images.collect()

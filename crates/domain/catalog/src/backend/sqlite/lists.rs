@@ -37,7 +37,8 @@ impl SqliteCatalog {
         query: &CheckedQuery,
         after: Option<&Position>,
     ) -> Result<Vec<Listed>, CatalogError> {
-        let (query, after) = (query.clone(), after.cloned());
+        let query = query.clone();
+        let after = after.cloned();
         let read = move |connection: &Connection| {
             let list = |status: &Status| list_status(connection, &query, *status, after.as_ref());
             let lists: Result<_, CatalogError> = query.statuses.iter().map(list).collect();

@@ -242,9 +242,12 @@ impl CatalogStore for SqliteCatalog {
         let batch: Arc<[Prepared]> = batch.into();
         let mut versions = Vec::new();
         while versions.len() < batch.len() {
-            let (all, done, clock) = (Arc::clone(&batch), versions.len(), self.clock.clone());
+            let all = Arc::clone(&batch);
+            let done = versions.len();
+            let clock = self.clock.clone();
             let write = move |connection: &Connection| -> Result<Vec<_>, CatalogError> {
-                let (now, until) = (clock.now(), clock.monotonic() + UPSERT_TIME);
+                let now = clock.now();
+                let until = clock.monotonic() + UPSERT_TIME;
                 add_categories(connection, now, &all[done..])?;
                 let next =
                     (done..all.len()).take_while(|at| *at == done || clock.monotonic() < until);
@@ -287,7 +290,8 @@ impl SqliteCatalog {
         self.store.begin().await?.rollback().await?;
         tokio::time::sleep(UPSERT_PAUSE).await;
         let mut tx = self.store.begin().await?;
-        let (mut versions, until) = (Vec::new(), self.clock.monotonic() + UPSERT_TIME);
+        let mut versions = Vec::new();
+        let until = self.clock.monotonic() + UPSERT_TIME;
         for start in (done..batch.len()).step_by(UPSERT_STEP) {
             let all = Arc::clone(batch);
             let step = self.write(Some(&mut tx), "product_upsert", move |connection, now| {
@@ -345,7 +349,8 @@ fn upsert(
     now: Timestamp,
     new: &Prepared,
 ) -> Result<Option<i64>, CatalogError> {
-    let (id, version) = (*new.id.as_bytes(), new.version);
+    let id = *new.id.as_bytes();
+    let version = new.version;
     let stored: Option<([u8; 16], i64)> = one(connection, BY_SKU, [&new.product.sku], |row| {
         Ok::<_, rusqlite::Error>((row.get(0)?, row.get(1)?))
     })?;

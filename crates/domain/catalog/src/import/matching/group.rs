@@ -189,7 +189,8 @@ impl<'a> Group<'a> {
     /// Matches a row with a SKU, which it gets only if the SKU is free or its own already.
     fn with_sku(&self, at: usize) -> Found {
         let row = &self.rows[at];
-        let (identity, sku) = (&row.identity, &row.sku);
+        let identity = &row.identity;
+        let sku = &row.sku;
         let has_sku =
             |member: &&Stored| member.sku == *sku || member.original_sku.as_ref() == Some(sku);
         let holders = Vec::from_iter(self.members.iter().filter(has_sku));

@@ -83,7 +83,8 @@ pub(super) fn damage(cell: &str, stored: &str) -> Option<&'static str> {
     let ascii =
         |text: &str| text.replace(|c: char| !c.is_ascii() || c == '?' || c.is_whitespace(), "");
     let losses = |text: &str| text.matches(['?', '\u{FFFD}']).count();
-    let (new, old) = (ascii(cell), ascii(stored));
+    let new = ascii(cell);
+    let old = ascii(stored);
     if cell.chars().count() > MAX_CELL && new.len() < old.len() && old.starts_with(&new) {
         return Some("looks cut off by the spreadsheet: remove this column");
     }
@@ -97,7 +98,8 @@ pub(super) fn damage(cell: &str, stored: &str) -> Option<&'static str> {
 
 /// Writes minor units as a decimal number. Three decimals are protected, because in many countries `1.299` is more than a thousand.
 pub(super) fn write_amount(amount: i64, decimals: u32) -> String {
-    let (unit, width) = (10_i64.pow(decimals), decimals as usize);
+    let unit = 10_i64.pow(decimals);
+    let width = decimals as usize;
     match decimals {
         0 => protect(amount.to_string()),
         _ if decimals > 2 || amount / unit > 999_999_999 => {

@@ -81,7 +81,8 @@ impl SheetRow {
         }
         let sets_stock = self.quantity()?.is_some() && options.set_stock;
         let stored = json!(current.map(Product::with_private_fields));
-        let (mut patch, mut errors) = (json!({}), Vec::new());
+        let mut patch = json!({});
+        let mut errors = Vec::new();
         for (column, cell) in &self.cells {
             if let Err(message) = set(&mut patch, column, cell, value(&stored, column)) {
                 errors.push(error(column, message));
@@ -154,10 +155,8 @@ impl SheetRow {
             }
             (None, None) => return Ok(()),
         };
-        let (decimals, base) = (
-            currency::decimals(currency),
-            current.filter(|_| old == Some(currency)),
-        );
+        let decimals = currency::decimals(currency);
+        let base = current.filter(|_| old == Some(currency));
         let amount = |column| {
             let invalid = || {
                 error(

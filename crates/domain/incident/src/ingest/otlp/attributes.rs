@@ -118,7 +118,8 @@ pub(super) fn statement(name: &str, attributes: &[KeyValue]) -> Name {
 /// Replaces strings, numbers and lists of them by `?`, and removes comments.
 fn without_literals(sql: &str, system: &str) -> String {
     let is_word = |c: char| c.is_alphanumeric() || c == '_';
-    let (mut text, mut rest) = (String::new(), sql);
+    let mut text = String::new();
+    let mut rest = sql;
     while let Some(next) = rest.chars().next().filter(|_| text.len() < 220) {
         let tail = &rest[next.len_utf8()..];
         let after = |end: &str| tail.split_once(end).map_or("", |(_, rest)| rest);

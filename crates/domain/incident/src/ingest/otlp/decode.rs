@@ -170,7 +170,8 @@ impl Process {
             if temporality == DELTA {
                 value = of_delta(value, end.saturating_sub(start));
             }
-            let (key, at) = (self.series(&name, attributes), micros(end));
+            let key = self.series(&name, attributes);
+            let at = micros(end);
             points.push(Point { key, at, value });
         };
         for numbers in metric.gauge.iter().chain(&metric.sum) {
@@ -227,7 +228,8 @@ impl Process {
 /// Files a metric of the service graph under the service that it describes, instead of the collector that has sent it.
 fn graph_series(metric: &str, attributes: &[KeyValue]) -> Option<SeriesKey> {
     let ending = metric.strip_prefix(SERVICE_GRAPH.strip_suffix("_total")?)?;
-    let (client, server) = (text(attributes, "client")?, text(attributes, "server")?);
+    let client = text(attributes, "client")?;
+    let server = text(attributes, "server")?;
     let (service, metric, other) = match ending {
         "" | "_total" => (client, SERVICE_GRAPH, server),
         "_failed" | "_failed_total" => (server, "failures_per_second", client),

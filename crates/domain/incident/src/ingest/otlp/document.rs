@@ -37,7 +37,8 @@ impl Document {
         let single = single.map(|(spans, processes)| vec![jaeger::Trace { spans, processes }]);
         let convert = |all: Vec<_>| all.into_iter().flat_map(jaeger::Trace::resources).collect();
         let spans = self.resource_spans.or(self.data.or(single).map(convert));
-        let (metrics, logs) = (self.resource_metrics, self.resource_logs);
+        let metrics = self.resource_metrics;
+        let logs = self.resource_logs;
         (spans.is_some() || metrics.is_some() || logs.is_some()).then(|| JsonRequest {
             resource_spans: spans.unwrap_or_default(),
             resource_metrics: metrics.unwrap_or_default(),

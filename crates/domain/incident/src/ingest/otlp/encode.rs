@@ -98,10 +98,8 @@ fn span(span: &Span) -> messages::Span {
 }
 
 fn metric(point: &Point) -> Metric {
-    let (attributes, time_unix_nano) = (
-        attributes([("subject", &*point.key.labels)], 1.0),
-        nanos(point.at),
-    );
+    let attributes = attributes([("subject", &*point.key.labels)], 1.0);
+    let time_unix_nano = nanos(point.at);
     let numbers = |value| {
         vec![NumberPoint {
             time_unix_nano,

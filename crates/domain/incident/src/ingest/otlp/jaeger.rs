@@ -69,7 +69,8 @@ struct Tag {
 impl Trace {
     /// Groups the spans by process. A span of an unknown process has no resource.
     pub(super) fn resources(self) -> impl Iterator<Item = ResourceSpans> {
-        let (mut groups, mut processes) = (BTreeMap::<_, Vec<_>>::new(), self.processes);
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        let mut processes = self.processes;
         for span in self.spans {
             let group = groups.entry(span.process.clone()).or_default();
             group.push(span.message());
@@ -83,7 +84,8 @@ impl Trace {
 
 impl Process {
     fn resource(mut self) -> Resource {
-        let (key, value) = ("service.name".to_owned(), self.service_name.into());
+        let key = "service.name".to_owned();
+        let value = self.service_name.into();
         self.tags.push(Tag { key, value });
         let attributes = attributes(self.tags);
         Resource { attributes }

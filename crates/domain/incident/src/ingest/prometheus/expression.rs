@@ -82,7 +82,8 @@ impl Scope<'_> {
                 share(self.sum(&failed.join(" or ")), rate(counter, ""))
             }
             Expression::OwnErrors(requests, admitted) => {
-                let (all, failed) = (rate(requests, ""), rate(requests, "status=~\"5..\""));
+                let all = rate(requests, "");
+                let failed = rate(requests, "status=~\"5..\"");
                 let admitted = rate(admitted, "");
                 share(
                     format!("clamp_min({failed} - clamp_min({all} - {admitted}, 0), 0)"),

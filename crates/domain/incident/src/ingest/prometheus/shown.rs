@@ -14,7 +14,8 @@ impl Window {
             return signal.promql();
         }
         if &*key.metric == SERVICE_GRAPH {
-            let (client, server) = (key.service.quoted(), key.labels.quoted());
+            let client = key.service.quoted();
+            let server = key.labels.quoted();
             return format!("sum(rate({SERVICE_GRAPH}{{client={client},server={server}}}[5m]))");
         }
         // Prometheus appends the unit and the type. It usually replaces dots with underscores, and a dot in a pattern matches both.

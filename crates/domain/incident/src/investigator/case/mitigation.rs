@@ -38,7 +38,8 @@ impl Trial {
 }
 
 fn effect(suggestion: &Suggestion) -> String {
-    let (target, rate) = (&suggestion.target, suggestion.per_second);
+    let target = &suggestion.target;
+    let rate = suggestion.per_second;
     match suggestion.kind {
         SuggestionKind::Shed | SuggestionKind::Limit => {
             format!("limits {target} to {rate} per second on each server")
@@ -58,7 +59,8 @@ impl Case {
 
     /// Records the starts and ends of mitigations since the onset, and announces those of its own.
     pub(super) fn follow(&mut self, all: &[ActiveMitigation], now: Micros) {
-        let (id, mut active) = (Some(self.incident.id), all.to_vec());
+        let id = Some(self.incident.id);
+        let mut active = all.to_vec();
         active.retain(|mitigation| {
             mitigation.incident == id || mitigation.since >= self.question.incident.start
         });

@@ -96,11 +96,13 @@ impl Found {
     fn end(&self, quota: &Quota) -> Option<End> {
         let is_of_quota =
             |job: &&Claimed| job.queue == quota.queue && job.priority == quota.priority;
-        let (mut jobs, mut position) = (0, None);
+        let mut jobs = 0;
+        let mut position = None;
         for job in self.jobs.iter().filter(is_of_quota) {
             jobs += 1;
             if !self.returned.contains(&job.fence.job) {
-                let (time, id) = (job.run_at, job.fence.job.0);
+                let time = job.run_at;
+                let id = job.fence.job.0;
                 position = position.max(Some(Position { time, id }));
             }
         }
@@ -236,7 +238,9 @@ pub(super) async fn hold(
 
 /// Columns for `unnest`.
 pub(super) fn columns(fences: impl Iterator<Item = Fence>) -> (Vec<Uuid>, Vec<i32>, Vec<Uuid>) {
-    let (mut ids, mut attempts, mut leases) = (Vec::new(), Vec::new(), Vec::new());
+    let mut ids = Vec::new();
+    let mut attempts = Vec::new();
+    let mut leases = Vec::new();
     for fence in fences {
         ids.push(fence.job.0);
         attempts.push(number(fence.attempt));

@@ -27,7 +27,8 @@ pub(super) async fn depth(
         .bind(levels)
         .bind(starts.collect::<Vec<OffsetDateTime>>())
         .bind(running.to_datetime());
-    let (mut counts, mut ends) = (Vec::new(), Vec::new());
+    let mut counts = Vec::new();
+    let mut ends = Vec::new();
     let mut next_running: Option<Timestamp> = None;
     for row in &query.fetch_all(connection).await? {
         let mut columns = Columns::of(row);

@@ -377,7 +377,8 @@ mod tests {
     }
 
     fn position(seconds: i64) -> Position {
-        let (time, id) = (at(seconds), Uuid::from_u128(1));
+        let time = at(seconds);
+        let id = Uuid::from_u128(1);
         Position { time, id }
     }
 
@@ -488,7 +489,8 @@ mod tests {
     /// Searches one round in an index with a cost for each second of the last ten minutes. Returns the ranges and the time that
     /// the round took.
     fn round(search: &mut Search, cost: Duration) -> (Vec<(Timestamp, Timestamp)>, Duration) {
-        let (now, timeout) = (at(100_000), 10 * SECOND);
+        let now = at(100_000);
+        let timeout = 10 * SECOND;
         let began = search.next;
         let mut ranges = Vec::new();
         loop {

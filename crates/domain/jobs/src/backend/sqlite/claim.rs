@@ -125,12 +125,14 @@ pub(super) fn claim_suspected(
         return Ok(None);
     };
     if room(connection, holder, Some(group_limit))? == 0 {
-        let (worker, lease) = (holder.worker.as_str(), micros(holder.lease_for));
+        let worker = holder.worker.as_str();
+        let lease = micros(holder.lease_for);
         let mut reserve = connection.prepare_cached(RESERVE)?;
         reserve.execute((id, worker, now.as_micros(), lease))?;
         return Ok(None);
     }
-    let (id, input) = (Uuid::from_bytes(id), InputHash(input));
+    let id = Uuid::from_bytes(id);
+    let input = InputHash(input);
     let crashes = crashes(connection, input)?.unwrap_or_default();
     let claimed = take(connection, now, holder, None, (id, crashes))?;
     Ok(Some(claimed))
@@ -235,7 +237,8 @@ pub(super) fn renew(
     lease_for: Duration,
     heartbeats: &[Heartbeat],
 ) -> Result<Vec<LeaseStatus>, StoreError> {
-    let (until, now) = (now.saturating_add(lease_for).as_micros(), now.as_micros());
+    let until = now.saturating_add(lease_for).as_micros();
+    let now = now.as_micros();
     let mut renew = connection.prepare_cached(RENEW)?;
     let mut statuses = Vec::with_capacity(heartbeats.len());
     for heartbeat in heartbeats {

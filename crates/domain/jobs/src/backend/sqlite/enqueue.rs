@@ -29,7 +29,8 @@ fn insert(connection: &Connection, now: Timestamp, job: &NewJob) -> Result<Enque
         let mut take_key = connection.prepare_cached(TAKE_KEY)?;
         take_key.execute((unique.key, job.id.0.as_bytes()))?;
     }
-    let (policy, priority) = (&job.policy, job.priority.level());
+    let policy = &job.policy;
+    let priority = job.priority.level();
     connection
         .prepare_cached(INSERT)?
         .execute(rusqlite::params![

@@ -121,7 +121,8 @@ fn requeue_letter(
     job: &RequeuedLetter,
 ) -> Result<(), StoreError> {
     let id = job.id.0.as_bytes();
-    let (args, input) = (job.args.as_str(), job.input.0);
+    let args = job.args.as_str();
+    let input = job.input.0;
     let mut requeue = connection.prepare_cached(REQUEUE_DEAD)?;
     requeue.execute((id, args, input, now.as_micros()))?;
     connection

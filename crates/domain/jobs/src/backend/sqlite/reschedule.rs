@@ -20,7 +20,8 @@ pub(super) fn rewind(
     queues: &[(QueueName, Priority)],
     limit: u32,
 ) -> Result<u64, StoreError> {
-    let (ahead, now) = (now.saturating_add(MAX_LEAD).as_micros(), now.as_micros());
+    let ahead = now.saturating_add(MAX_LEAD).as_micros();
+    let now = now.as_micros();
     let mut leases = connection.prepare_cached(REWIND_LEASES)?;
     let mut rewound = leases.execute((ahead, limit, now))?;
     let mut waiting = connection.prepare_cached(REWIND_WAITING)?;

@@ -109,7 +109,8 @@ fn held_job(connection: &Connection, fence: &Fence) -> Result<Option<HeldJob>, S
 }
 
 pub(super) fn unique(row: &Row<'_>, at: usize) -> Result<Unique, rusqlite::Error> {
-    let (key, scope): (Option<_>, Option<_>) = (row.get(at)?, row.get(at + 1)?);
+    let key: Option<_> = row.get(at)?;
+    let scope: Option<_> = row.get(at + 1)?;
     Ok(key.zip(scope))
 }
 
@@ -238,7 +239,8 @@ pub(super) fn rescue(
             }
             Err(error) if is_rejection(&error) => {
                 connection.execute_batch("ROLLBACK TO rescue; RELEASE rescue")?;
-                let (fence, progress) = (ending.fence, None);
+                let fence = ending.fence;
+                let progress = None;
                 tracing::error!(job = %fence.job, %error, "cannot requeue a job with an expired lease");
                 renew(connection, now, POSTPONE, &[Heartbeat { fence, progress }])?;
             }

@@ -107,7 +107,8 @@ impl History {
         for effect in &self.effects {
             effects.entry(effect.job).or_default().push(effect.attempt);
         }
-        let (mut breaches, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut breaches = Vec::new();
+        let mut seen = BTreeSet::new();
         for job in &self.jobs {
             let is_duplicate = !seen.insert(job.id);
             let too_many = job.failures > job.max_attempts

@@ -97,7 +97,9 @@ impl Observer {
 
     /// Returns all jobs and effects.
     pub(super) async fn history(&self, expected: BTreeMap<JobId, Expected>) -> History {
-        let (mut jobs, mut effects, mut before) = (Vec::new(), Vec::new(), None);
+        let mut jobs = Vec::new();
+        let mut effects = Vec::new();
+        let mut before = None;
         loop {
             let page = self.job_store.jobs(Filter::default(), before, MAX_PAGE);
             let page = page.await.expect("the database is available");

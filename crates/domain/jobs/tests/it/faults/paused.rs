@@ -32,9 +32,11 @@ struct Attempts {
 
 /// Pauses the first attempt of a job at its gate. Later attempts wait until the first one has ended.
 fn pausing(tasks: &TaskRunner, attempts: &Arc<Attempts>, paused: JobId) -> Handlers {
-    let (tasks, attempts) = (tasks.clone(), Arc::clone(attempts));
+    let tasks = tasks.clone();
+    let attempts = Arc::clone(attempts);
     handlers::<Task>(move |number: u64, context: Context| {
-        let (tasks, attempts) = (tasks.clone(), Arc::clone(&attempts));
+        let tasks = tasks.clone();
+        let attempts = Arc::clone(&attempts);
         async move {
             if context.job_id() != paused {
                 return tasks.run(number, &context).await;
@@ -57,7 +59,8 @@ async fn run(subject: &Subject) -> History {
     let tasks = TaskRunner::new(subject.store.clone());
     let mut expected = BTreeMap::new();
     let mut expect = |number: u64, id: JobId| {
-        let (plan, acknowledged) = (Plan::of(number), true);
+        let plan = Plan::of(number);
+        let acknowledged = true;
         expected.insert(id, Expected { plan, acknowledged });
     };
     let job = tasks.jobs.job::<Task>(&PAUSED).unwrap();

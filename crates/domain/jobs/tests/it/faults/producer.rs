@@ -45,7 +45,8 @@ impl Producer {
 
     /// Enqueues at least `minimum` jobs, and continues until [`Producer::finish`] is called.
     pub(super) async fn produce(self: Arc<Self>, observer: Observer, minimum: u64) {
-        let (mut next, mut acknowledged) = (0, 0);
+        let mut next = 0;
+        let mut acknowledged = 0;
         let mut pace = tokio::time::interval(Duration::from_millis(50));
         while acknowledged < minimum || !self.may_end.load(Ordering::SeqCst) {
             pace.tick().await;

@@ -61,12 +61,14 @@ pub(super) fn config(rules: Rules) -> FleetConfig {
 
 /// Creates a fleet whose workers write log files to the directory `logs`.
 pub(super) fn fleet(job_store: &Arc<dyn JobStore>, rules: Rules, url: &str, logs: &Path) -> Fleet {
-    let (job_store, starter) = (Arc::clone(job_store), starter(url, logs));
+    let job_store = Arc::clone(job_store);
+    let starter = starter(url, logs);
     Fleet::new(job_store, config(rules), Clock::system(), starter)
 }
 
 fn starter(url: &str, directory: &Path) -> impl Starter {
-    let (url, directory) = (url.to_owned(), directory.to_owned());
+    let url = url.to_owned();
+    let directory = directory.to_owned();
     move |index: u32| {
         let output = File::create(directory.join(format!("output-{index}")))?;
         let child = Command::new(std::env::current_exe()?)

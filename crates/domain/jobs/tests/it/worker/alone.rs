@@ -148,7 +148,8 @@ pub(super) async fn repeated_crashes_quarantine_an_input_and_no_other(subject: S
 async fn take_suspected(subject: &Subject, holder: Holder) -> Fence {
     let fence = OnceLock::new();
     let take = || async {
-        let (queues, holder) = (vec![queue("main")], holder.clone());
+        let queues = vec![queue("main")];
+        let holder = holder.clone();
         let claimed = subject.backend.claim_suspected(queues, holder).await;
         claimed
             .unwrap()

@@ -147,7 +147,8 @@ pub(crate) fn runner(
     handlers: Handlers,
     config: WorkerConfig,
 ) -> Runner {
-    let (clock, entropy) = (Clock::system(), Entropy::system());
+    let clock = Clock::system();
+    let entropy = Entropy::system();
     Runner::new(job_store, handlers, config, clock, entropy).unwrap()
 }
 

@@ -31,7 +31,8 @@ async fn claim(server: &RemoteWorkers, worker: &str, max_jobs: u32) -> Vec<Claim
 
 pub(super) async fn a_crashing_job_is_the_only_dead_letter_of_ten_slots(subject: Subject) {
     let ids = enqueue_several(&subject, 30).await;
-    let (poison, mut groups) = (ids[0], Vec::new());
+    let poison = ids[0];
+    let mut groups = Vec::new();
     let server = server(&subject, Duration::MAX);
     for _ in 0..100 {
         let slots = join_all((0..10).map(|_| claim(&server, "ten slots", 1))).await;
@@ -81,7 +82,8 @@ pub(super) async fn suspects_run_in_halves_and_keep_their_priority(subject: Subj
         let claimed = claim(&server(&subject, aging), worker, max_jobs).await;
         claimed.iter().map(|job| job.priority.level()).collect()
     };
-    let (never, normal) = (Duration::MAX, Priority::NORMAL.level());
+    let never = Duration::MAX;
+    let normal = Priority::NORMAL.level();
     assert_eq!(levels(never, "a", 1).await, [0]);
     // Urgent jobs do not starve suspects.
     assert_eq!(levels(AT_ONCE, "b", 1).await, [normal]);
@@ -106,7 +108,8 @@ pub(super) async fn a_suspect_reserves_one_worker_in_all_queues_for_a_while(subj
         request.queue = queue(name);
         server.claim(request).await.unwrap()
     };
-    let (held, _) = (get("other", "a").await, get("other", "b").await);
+    let held = get("other", "a").await;
+    let _ = get("other", "b").await;
     // The suspect waits for the job of `b` only for the lease that `b` asks for, or for an eighth of its own wait.
     let is_released = || async {
         let claimed = claim(&server, "b", 1).await;

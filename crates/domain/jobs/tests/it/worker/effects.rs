@@ -19,11 +19,14 @@ impl Job for Effect {
 }
 
 pub(super) async fn an_effect_and_its_completion_are_one(subject: Subject) {
-    let (store, queue) = (subject.store.clone(), jobs(&subject));
+    let store = subject.store.clone();
+    let queue = jobs(&subject);
     let runs = Arc::new(AtomicU32::new(0));
     let counted = Arc::clone(&runs);
     let worker = works(&subject, move |what: String, context: Context| {
-        let (store, queue, runs) = (store.clone(), queue.clone(), Arc::clone(&counted));
+        let store = store.clone();
+        let queue = queue.clone();
+        let runs = Arc::clone(&counted);
         async move {
             runs.fetch_add(1, Ordering::SeqCst);
             let mut tx = store.begin().await?;

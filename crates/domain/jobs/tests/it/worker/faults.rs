@@ -39,7 +39,8 @@ pub(super) async fn a_result_is_stored_after_an_outage(subject: Subject) {
 
 pub(super) async fn a_rejected_result_does_not_affect_others(subject: Subject) {
     let faulty = faulty(&subject);
-    let (mut ids, inside) = (enqueue_several(&subject, 20).await, Arc::clone(&faulty));
+    let mut ids = enqueue_several(&subject, 20).await;
+    let inside = Arc::clone(&faulty);
     let rejected = ids.remove(7);
     faulty.faults.reject(rejected);
     faulty.faults.after_rejection.store(3, Ordering::SeqCst);
@@ -77,9 +78,13 @@ pub(super) async fn a_suspected_job_starts_after_the_result_of_the_one_before_is
     let faulty = faulty(&subject);
     faulty.faults.settles.store(5, Ordering::SeqCst);
     let peak = Arc::new(AtomicUsize::new(0));
-    let (jobs, seen, both) = (jobs(&subject), Arc::clone(&peak), ids.clone());
+    let jobs = jobs(&subject);
+    let seen = Arc::clone(&peak);
+    let both = ids.clone();
     let count_running = move |_what: String, _context: Context| {
-        let (jobs, seen, ids) = (jobs.clone(), Arc::clone(&seen), both.clone());
+        let jobs = jobs.clone();
+        let seen = Arc::clone(&seen);
+        let ids = both.clone();
         async move {
             let mut running = 0;
             for id in ids {

@@ -78,7 +78,8 @@ pub(super) async fn a_worker_that_lost_its_lease_changes_nothing(subject: Subjec
     let inside = (Arc::clone(&gate), subject.store.clone());
     let told = Arc::new(Mutex::new(Some(told)));
     let sleeps = move |_what: String, context: Context| {
-        let ((gate, store), told) = (inside.clone(), Arc::clone(&told));
+        let (gate, store) = inside.clone();
+        let told = Arc::clone(&told);
         async move {
             gate.pass().await;
             let mut tx = store.begin().await?;

@@ -41,7 +41,8 @@ pub(super) async fn a_parked_job_waits_for_a_worker_of_its_queue(subject: Subjec
             (job.kind, job.queue) = (Rare::KIND.parse().unwrap(), queue(name));
         })
     };
-    let (id, other) = (rare("main").await, rare("elsewhere").await);
+    let id = rare("main").await;
+    let other = rare("elsewhere").await;
     let config_elsewhere = WorkerConfig {
         queues: vec![queue("elsewhere")],
         ..config("two")

@@ -39,7 +39,8 @@ pub(super) async fn every_priority_gets_its_share_of_the_completions(subject: Su
             .iter()
             .take(CHECKED)
             .filter(|level| **level == priority.level());
-        let (mine, share) = (mine.count(), SHARES_PERMILLE[usize::from(priority.level())]);
+        let mine = mine.count();
+        let share = SHARES_PERMILLE[usize::from(priority.level())];
         let least = CHECKED * usize::try_from(share).unwrap() / 1000;
         // The tolerance covers the first claim and one turn of each priority.
         assert!(mine + 9 >= least, "priority {priority}: {mine} of {least}");
@@ -66,10 +67,13 @@ impl Job for Heavy {
 }
 
 pub(super) async fn jobs_that_do_not_fit_wait(subject: Subject) {
-    let (running, peak) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicU32::new(0)));
-    let (now, highest) = (Arc::clone(&running), Arc::clone(&peak));
+    let running = Arc::new(AtomicU32::new(0));
+    let peak = Arc::new(AtomicU32::new(0));
+    let now = Arc::clone(&running);
+    let highest = Arc::clone(&peak);
     let heavy = move |_n: u32, _context: Context| {
-        let (now, highest) = (Arc::clone(&now), Arc::clone(&highest));
+        let now = Arc::clone(&now);
+        let highest = Arc::clone(&highest);
         async move {
             highest.fetch_max(now.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
             hold("a heavy job runs", Duration::from_millis(5)).await;

@@ -87,8 +87,11 @@ async fn save(transaction: &mut PgConnection, buckets: &DurableBuckets) -> Resul
         let lock = sqlx::query(CREATING).bind(has_overflow);
         lock.execute(&mut *transaction).await?;
     }
-    let (mut ids, mut states) = (Vec::new(), Vec::new());
-    let (mut full_at, mut used_until, mut is_new) = (Vec::new(), Vec::new(), Vec::new());
+    let mut ids = Vec::new();
+    let mut states = Vec::new();
+    let mut full_at = Vec::new();
+    let mut used_until = Vec::new();
+    let mut is_new = Vec::new();
     for (key, lending) in buckets.changed() {
         ids.push(key.as_bytes());
         states.push(lending.to_bytes());

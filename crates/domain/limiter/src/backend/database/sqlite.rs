@@ -40,7 +40,8 @@ pub(super) async fn perform(
         let replies = perform_all(&mut buckets, now_us, &operations);
         let mut save = connection.prepare_cached(SAVE)?;
         for (key, lending) in buckets.changed() {
-            let (prunable_us, used_us) = (prunable_at_us(lending), used_until_us(lending));
+            let prunable_us = prunable_at_us(lending);
+            let used_us = used_until_us(lending);
             save.execute((key.as_bytes(), lending.to_bytes(), prunable_us, used_us))?;
         }
         Ok((replies, buckets.created().clone()))

@@ -99,8 +99,10 @@ impl fmt::Display for CounterUpdate {
             taken,
             returned,
         } = self.spent;
-        let (tokens, period_us) = (self.rate.tokens(), self.rate.period().as_micros());
-        let (burst, since) = (self.burst, self.since_us);
+        let tokens = self.rate.tokens();
+        let period_us = self.rate.period().as_micros();
+        let burst = self.burst;
+        let since = self.since_us;
         write!(
             f,
             "{era} {taken} {returned} {tokens} {period_us} {burst} {since}"

@@ -122,8 +122,11 @@ impl State {
             let wrong = "burst and rate are too large for the debt within `horizon`";
             LimiterError::Config(wrong.to_owned())
         };
-        let (shape, origin, start) = (limit.shape(), limit.origin(), self.start(id));
-        let (owed, initial) = (self.owed(shape), origin.bucket(shape, start));
+        let shape = limit.shape();
+        let origin = limit.origin();
+        let start = self.start(id);
+        let owed = self.owed(shape);
+        let initial = origin.bucket(shape, start);
         let Some(entry) = self.entries.get(id) else {
             let (_, at_us) = initial.content();
             let mut account = Account::empty(shape, owed, at_us).ok_or_else(too_large)?;

@@ -125,7 +125,8 @@ impl LeasedKeys {
     }
 
     pub(super) fn hash(&self, check: &Check<'_>) -> u64 {
-        let (name, since_us) = (check.limit().name(), check.limit().origin().since_us());
+        let name = check.limit().name();
+        let since_us = check.limit().origin().since_us();
         self.hasher.hash_one((name, since_us, check.key()))
     }
 

@@ -96,7 +96,8 @@ impl Leased {
             let Some(key) = &part.key else {
                 continue;
             };
-            let (now_us, limit) = (inner.now_us(), part.check.limit());
+            let now_us = inner.now_us();
+            let limit = part.check.limit();
             if !key.manage(|manager, _| manager.is_leased(&inner.terms, limit, now_us)) {
                 continue;
             }
@@ -185,7 +186,8 @@ impl Part<'_> {
 
     /// Decision on leased tokens, which are returned if the call is denied.
     fn local(&self, allowed: bool) -> Option<Decision> {
-        let (key, taken) = (self.key.as_ref()?, self.taken?);
+        let key = self.key.as_ref()?;
+        let taken = self.taken?;
         let back = if allowed { 0 } else { self.check.cost() };
         Some(key.local(&self.check, taken.left + back, allowed))
     }

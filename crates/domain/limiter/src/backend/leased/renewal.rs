@@ -50,7 +50,8 @@ impl Inner {
             if let TakeResult::Taken { ticket, left, .. } = taken {
                 return Ok(Obtained::Taken { ticket, left });
             }
-            let (now_us, id) = (self.now_us(), LeaseId(self.ids.next()));
+            let now_us = self.now_us();
+            let id = LeaseId(self.ids.next());
             let step = key.manage(|manager, leased| {
                 manager.step(leased, &self.terms, check.limit(), check.cost(), now_us, id)
             });

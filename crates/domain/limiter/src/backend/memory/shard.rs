@@ -57,7 +57,8 @@ impl Shard {
 
     /// The content for a key without its own bucket.
     fn unknown(&self, check: &Check<'_>, now_us: u64) -> LendingBucket {
-        let (shape, origin) = (check.limit().shape(), check.limit().origin());
+        let shape = check.limit().shape();
+        let origin = check.limit().origin();
         let buckets = self.limits.get(check.limit().namespace());
         let buckets = buckets.filter(|buckets| !buckets.overflow.is_empty());
         let shared = buckets.and_then(|buckets| buckets.overflow.get(&overflow::slot(check.key())));
@@ -66,7 +67,8 @@ impl Shard {
     }
 
     pub(super) fn peek(&mut self, check: &Check<'_>, now_us: u64) -> Level {
-        let (shape, cost) = (check.limit().shape(), check.cost());
+        let shape = check.limit().shape();
+        let cost = check.cost();
         self.change(check, now_us, |bucket| {
             (bucket.peek(shape, now_us, cost), false)
         })
@@ -74,7 +76,8 @@ impl Shard {
 
     /// Takes a cost that [`peek`](Shard::peek) has admitted under the same lock.
     pub(super) fn take(&mut self, check: &Check<'_>, now_us: u64) -> Level {
-        let (shape, cost) = (check.limit().shape(), check.cost());
+        let shape = check.limit().shape();
+        let cost = check.cost();
         self.change(check, now_us, |bucket| {
             (bucket.debit(shape, now_us, cost), cost > 0)
         })
@@ -82,7 +85,8 @@ impl Shard {
 
     /// Takes a postpaid cost.
     pub(super) fn charge(&mut self, check: &Check<'_>, now_us: u64) -> Level {
-        let (shape, cost) = (check.limit().shape(), check.cost());
+        let shape = check.limit().shape();
+        let cost = check.cost();
         self.change(check, now_us, |bucket| {
             (bucket.charge(shape, now_us, cost), cost > 0)
         })

@@ -5,7 +5,8 @@ use crate::conformance::subject::{LenderSubject, slow};
 use crate::{Limit, Rate};
 
 pub(crate) async fn an_expired_lease_is_never_credited(subject: LenderSubject) {
-    let (lender, limit) = (&*subject.lender, slow("ended", 1000));
+    let lender = &*subject.lender;
+    let limit = slow("ended", 1000);
     let lifetime = Duration::from_millis(100);
     let epoch = lend(lender, &limit, 1, 600, lifetime).await;
     let epoch = epoch.expect("a lease");

@@ -3,7 +3,8 @@ use crate::backend::{Epoch, LendResult};
 use crate::conformance::subject::{LenderSubject, check, slow};
 
 pub(crate) async fn a_settlement_counts_once(subject: LenderSubject) {
-    let (lender, limit) = (&*subject.lender, slow("once", 1000));
+    let lender = &*subject.lender;
+    let limit = slow("once", 1000);
     let epoch = lend(lender, &limit, 1, 600, LONG).await.expect("a lease");
     for _ in 0..3 {
         settle(lender, &limit, settled(1, &epoch, 200)).await;
@@ -16,7 +17,8 @@ pub(crate) async fn a_settlement_counts_once(subject: LenderSubject) {
 }
 
 pub(crate) async fn no_more_tokens_return_than_were_lent(subject: LenderSubject) {
-    let (lender, limit) = (&*subject.lender, slow("more", 1000));
+    let lender = &*subject.lender;
+    let limit = slow("more", 1000);
     let epoch = lend(lender, &limit, 1, 600, LONG).await.expect("a lease");
     assert!(check(lender, &limit, "k", 300).await.allowed);
     settle(lender, &limit, settled(1, &epoch, 1_000_000)).await;
@@ -26,7 +28,8 @@ pub(crate) async fn no_more_tokens_return_than_were_lent(subject: LenderSubject)
 }
 
 pub(crate) async fn a_lease_of_another_epoch_is_not_credited(subject: LenderSubject) {
-    let (lender, limit) = (&*subject.lender, slow("epoch", 1000));
+    let lender = &*subject.lender;
+    let limit = slow("epoch", 1000);
     let epoch = lend(lender, &limit, 1, 600, LONG).await.expect("a lease");
     let other = Epoch(format!("{epoch}-other").into());
     settle(lender, &limit, settled(1, &other, 600)).await;
@@ -36,7 +39,8 @@ pub(crate) async fn a_lease_of_another_epoch_is_not_credited(subject: LenderSubj
 }
 
 pub(crate) async fn a_request_settles_before_it_lends(subject: LenderSubject) {
-    let (lender, limit) = (&*subject.lender, slow("before", 1000));
+    let lender = &*subject.lender;
+    let limit = slow("before", 1000);
     let epoch = lend(lender, &limit, 1, 900, LONG).await.expect("a lease");
     let unspent = [settled(1, &epoch, 500)];
     let lent = request(lender, &limit, 2, 600, LONG, &unspent).await;

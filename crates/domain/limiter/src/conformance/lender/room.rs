@@ -16,7 +16,8 @@ pub(crate) async fn a_bucket_does_not_fill_in_place_of_lent_tokens(subject: Lend
 }
 
 pub(crate) async fn a_refund_does_not_replace_lent_tokens(subject: LenderSubject) {
-    let (lender, limit) = (&*subject.lender, slow("put-back", 1000));
+    let lender = &*subject.lender;
+    let limit = slow("put-back", 1000);
     assert!(lend(lender, &limit, 1, 600, LONG).await.is_some());
     refund(lender, &limit, 500).await;
     assert_eq!(left(lender, &limit).await, 400);

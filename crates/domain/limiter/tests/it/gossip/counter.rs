@@ -27,7 +27,8 @@ fn spent(era: u64, taken: u64, returned: u64) -> Spent {
 fn add(one: &Counter<u8>, other: &Counter<u8>) -> Counter<u8> {
     let mut sum = one.clone();
     for node in 0..3 {
-        let (a, b) = (one.of(&node), other.of(&node));
+        let a = one.of(&node);
+        let b = other.of(&node);
         let both = spent(a.era.max(b.era), a.taken + b.taken, a.returned + b.returned);
         sum.update(node, both);
     }
@@ -85,7 +86,8 @@ proptest! {
         let at = order.index(messages.len());
         messages.rotate_left(at);
         let mut counter = Counter::default();
-        let (mut taken, mut returned) = (0, 0);
+        let mut taken = 0;
+        let mut returned = 0;
         for spent in messages.iter().chain(&messages) {
             let change = counter.update(0u8, *spent);
             taken += change.0;

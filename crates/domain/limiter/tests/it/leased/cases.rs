@@ -31,7 +31,8 @@ async fn spend(server: &Leased, limit: &Limit) {
 
 /// Creates a server that has 150 unspent tokens of a limit of 1,000.
 async fn with_lease() -> (World, Limit, Leased) {
-    let (world, limit) = (World::new(), slow(1000));
+    let world = World::new();
+    let limit = slow(1000);
     let server = world.server(1);
     spend(&server, &limit).await;
     (world, limit, server)
@@ -79,7 +80,8 @@ async fn unspent_tokens_are_returned_before_the_lease_expires() {
 
 #[tokio::test]
 async fn a_repeated_request_after_a_lost_response_loses_no_tokens() {
-    let (world, limit) = (World::new(), slow(1000));
+    let world = World::new();
+    let limit = slow(1000);
     let server = world.server(1);
     assert!(check(&server, &limit, "k", 100).await.allowed);
     world.store.lose(1);
@@ -98,7 +100,8 @@ async fn a_repeated_request_after_a_lost_response_loses_no_tokens() {
 
 #[tokio::test]
 async fn the_lifetime_of_a_lease_starts_with_the_first_request() {
-    let (world, limit) = (World::new(), slow(1000));
+    let world = World::new();
+    let limit = slow(1000);
     let server = world.server(1);
     assert!(check(&server, &limit, "k", 100).await.allowed);
     world.store.lose(1);
@@ -116,7 +119,8 @@ async fn the_lifetime_of_a_lease_starts_with_the_first_request() {
 
 #[tokio::test]
 async fn an_exhausted_key_causes_few_calls() {
-    let (world, limit) = (World::new(), slow(1000));
+    let world = World::new();
+    let limit = slow(1000);
     let server = world.server(1);
     assert_eq!(drain(&server, &limit).await, 1000);
     let before = world.store.calls();
@@ -129,7 +133,8 @@ async fn an_exhausted_key_causes_few_calls() {
 
 #[tokio::test]
 async fn the_next_lease_is_granted_before_the_current_one_is_used_up() {
-    let (world, limit) = (World::new(), slow(1_000_000));
+    let world = World::new();
+    let limit = slow(1_000_000);
     let server = world.server(1);
     for _ in 0..2 {
         assert!(check(&server, &limit, "k", 1000).await.allowed);
@@ -187,13 +192,15 @@ async fn calls_with_a_common_lease_do_not_wait_for_the_checks_of_their_other_lim
 
 #[tokio::test(start_paused = true)]
 async fn all_calls_for_a_lease_fail_within_two_seconds_while_the_store_is_silent() {
-    let (world, limit) = (World::new(), slow(1000));
+    let world = World::new();
+    let limit = slow(1000);
     let server = world.server(1);
     assert!(check(&server, &limit, "k", 100).await.allowed);
     world.store.fall_silent();
     let mut calls = tokio::task::JoinSet::new();
     for _ in 0..10 {
-        let (server, limit) = (server.clone(), limit.clone());
+        let server = server.clone();
+        let limit = limit.clone();
         calls.spawn(async move { try_check(&server, &limit, "k", 100).await });
     }
     let responses = tokio::time::timeout(Duration::from_millis(2_100), calls.join_all()).await;
@@ -205,7 +212,8 @@ async fn all_calls_for_a_lease_fail_within_two_seconds_while_the_store_is_silent
 #[tokio::test]
 async fn more_servers_than_a_bucket_has_leases_for_use_the_store() {
     for (servers, is_leased) in [(32, true), (33, false)] {
-        let (world, limit) = (World::new(), slow(100_000));
+        let world = World::new();
+        let limit = slow(100_000);
         let server = world.server(servers);
         spend(&server, &limit).await;
         assert_eq!(world.store.granted() > 0, is_leased, "{servers} servers");
@@ -214,7 +222,8 @@ async fn more_servers_than_a_bucket_has_leases_for_use_the_store() {
 
 #[tokio::test]
 async fn keys_beyond_the_bound_are_checked_by_the_store() {
-    let (world, limit) = (World::new(), slow(1000));
+    let world = World::new();
+    let limit = slow(1000);
     let config = LeasedConfig {
         keys: 2,
         shards: 1,
@@ -232,11 +241,13 @@ async fn keys_beyond_the_bound_are_checked_by_the_store() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_threads_and_servers_together_get_no_more_than_the_burst() {
-    let (world, limit) = (World::new(), slow(100_000));
+    let world = World::new();
+    let limit = slow(100_000);
     let servers = [world.server(2), world.server(2)];
     let mut calls = tokio::task::JoinSet::new();
     for n in 0..8 {
-        let (server, limit) = (servers[n % 2].clone(), limit.clone());
+        let server = servers[n % 2].clone();
+        let limit = limit.clone();
         calls.spawn(async move {
             let mut admitted = 0;
             for _ in 0..20_000 {

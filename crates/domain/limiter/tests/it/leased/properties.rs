@@ -103,7 +103,8 @@ impl World {
 
     fn spend(&mut self, at: usize, cost: u64) {
         for _ in 0..3 {
-            let (server_us, store_us) = (self.server_us(at), self.store_us());
+            let server_us = self.server_us(at);
+            let store_us = self.store_us();
             let id = self.id();
             let server = &mut self.servers[at];
             if let TakeResult::Taken { .. } = server.leased.take(cost, || server_us) {
@@ -113,7 +114,9 @@ impl World {
             if server.request.is_some() {
                 return;
             }
-            let (leased, terms, limit) = (&server.leased, &self.terms, &self.limit);
+            let leased = &server.leased;
+            let terms = &self.terms;
+            let limit = &self.limit;
             match server
                 .manager
                 .step(leased, terms, limit, cost, server_us, id)
@@ -135,10 +138,13 @@ impl World {
     }
 
     fn ahead(&mut self, at: usize) {
-        let (server_us, id) = (self.server_us(at), self.id());
+        let server_us = self.server_us(at);
+        let id = self.id();
         let server = &mut self.servers[at];
         if server.request.is_none() {
-            let (leased, terms, limit) = (&server.leased, &self.terms, &self.limit);
+            let leased = &server.leased;
+            let terms = &self.terms;
+            let limit = &self.limit;
             server.request = server
                 .manager
                 .order_ahead(leased, terms, limit, server_us, id);
@@ -177,7 +183,9 @@ impl World {
         let (Some(order), Some(level)) = (server.request.take(), server.response.take()) else {
             return;
         };
-        let (leased, terms, limit) = (&server.leased, &self.terms, &self.limit);
+        let leased = &server.leased;
+        let terms = &self.terms;
+        let limit = &self.limit;
         if level.holds {
             let epoch = Epoch("one".into());
             server
@@ -221,7 +229,8 @@ impl World {
     }
 
     fn central(&mut self, at: usize, cost: u64) {
-        let (server_us, store_us) = (self.server_us(at), self.store_us());
+        let server_us = self.server_us(at);
+        let store_us = self.store_us();
         let level = self.bucket.take(self.limit.shape(), store_us, cost);
         let server = &mut self.servers[at];
         if level.holds {
@@ -338,7 +347,8 @@ proptest! {
 #[test]
 fn demand_above_the_rate_gets_at_least_95_percent_of_it() {
     for shares in [[1, 1, 1], [10, 1, 0], [100, 5, 1]] {
-        let (rate, burst) = (2_000, 1_000);
+        let rate = 2_000;
+        let burst = 1_000;
         let limit = Limit::new("p", Rate::per_second(rate), burst).unwrap();
         let mut world = World::new(limit, terms(3), UNITS, &[UNITS; 3]);
         for _ in 0..5_000 {

@@ -41,7 +41,8 @@ async fn age(cluster: &RedisCluster, prefix: &str, by: Duration) {
 }
 
 async fn subject(cluster: &Arc<RedisCluster>) -> Subject {
-    let (old, new) = (prefix(), prefix());
+    let old = prefix();
+    let new = prefix();
     let backend = Arc::new(connect(config(cluster, &old)).await);
     // A first call for each hash tag starts its epoch.
     let limit = Limit::new("first", Rate::per_second(1), 1).expect("a limit");
@@ -55,7 +56,8 @@ async fn subject(cluster: &Arc<RedisCluster>) -> Subject {
         other: Arc::new(connect(config(cluster, &old)).await),
         newborn: Arc::new(connect(config(cluster, &new)).await),
         pass: Arc::new(move |time| {
-            let (cluster, prefix) = (Arc::clone(&aged), old.clone());
+            let cluster = Arc::clone(&aged);
+            let prefix = old.clone();
             Box::pin(async move { age(&cluster, &prefix, time).await })
         }),
         clock: stanchion_kernel::Clock::system(),
@@ -82,7 +84,8 @@ async fn all_parts_together_admit_the_limit(cluster: &Arc<RedisCluster>) {
     let limit = Limit::new("hot", Rate::new(1, Duration::from_mins(10)), 50)
         .and_then(|limit| limit.in_parts(8))
         .expect("a limit");
-    let (backend, mut admitted) = (&*subject.backend, 0);
+    let backend = &*subject.backend;
+    let mut admitted = 0;
     for _ in 0..200 {
         admitted += u64::from(allows(backend, &limit, "hot").await);
     }
@@ -156,7 +159,8 @@ async fn moving_slots_and_primaries_grant_nothing_twice() {
             targets.push(node);
         }
     }
-    let (first, second) = (targets[0], targets[1]);
+    let first = targets[0];
+    let second = targets[1];
     cluster.begin_migration(slot, first).await;
     fleet.admits(50).await;
     first.sigkill();

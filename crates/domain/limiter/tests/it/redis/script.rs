@@ -67,7 +67,8 @@ fn check_one(script: &mut TimedScript<'_>, steps: &[Step]) -> Result<(), TestCas
     let mut reset = redis::pipe();
     reset.cmd("FLUSHALL").set("epoch", format!("-{START_US}"));
     reset.exec(script.connection).expect("a new epoch");
-    let (mut rate, mut now_us) = (Rate::per_second(2), START_US);
+    let mut rate = Rate::per_second(2);
+    let mut now_us = START_US;
     let mut shape = Shape::new(rate, 7).expect("a limit");
     let mut model = Model(None);
     for step in steps {

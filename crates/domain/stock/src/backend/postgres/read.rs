@@ -43,10 +43,8 @@ pub(super) async fn view(
     lock: bool,
     uncounted: Option<&str>,
 ) -> Result<View, StoreError> {
-    let (timeout, uncounted) = (
-        lock_timeout_ms(batch),
-        uncounted.filter(|_| batch.reserves()),
-    );
+    let timeout = lock_timeout_ms(batch);
+    let uncounted = uncounted.filter(|_| batch.reserves());
     let mut view = rows(&mut *connection, &batch.skus(), lock, timeout, uncounted).await?;
     if batch.needs_locations(&view.rows) {
         let stored = sqlx::query(locations::LIST)

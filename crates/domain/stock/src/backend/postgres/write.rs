@@ -28,7 +28,8 @@ pub(super) async fn write(connection: &mut PgConnection, plan: &Plan) -> Result<
     let columns = Columns::of(plan)?;
     let query = columns.query(WRITE.postgres(&features(plan)))?;
     let done = query.fetch_one(&mut *connection).await?;
-    let (met, changed): (bool, i64) = (done.try_get(0)?, done.try_get(1)?);
+    let met: bool = done.try_get(0)?;
+    let changed: i64 = done.try_get(1)?;
     if !met || changed != count(plan.updated.len()) {
         return Err(conflict());
     }

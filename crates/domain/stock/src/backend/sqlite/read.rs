@@ -45,7 +45,8 @@ pub(super) fn view(
     batch: &Batch,
     query: Option<&str>,
 ) -> Result<View, StoreError> {
-    let (skus, mut uncounted) = (batch.skus(), BTreeSet::new());
+    let skus = batch.skus();
+    let mut uncounted = BTreeSet::new();
     if let Some(query) = query.filter(|_| batch.reserves()) {
         let mut statement = connection.prepare_cached(&UNCOUNTED.replace("{uncounted}", query))?;
         for sku in &skus {
@@ -55,7 +56,8 @@ pub(super) fn view(
     let known = batch.keys().map(|key| known(connection, now, key));
     let reservations = batch.reservations().into_iter();
     let reservations = reservations.map(|id| reservation(connection, id));
-    let (rows, mut codes) = (rows(connection, &skus)?, Vec::new());
+    let rows = rows(connection, &skus)?;
+    let mut codes = Vec::new();
     if batch.needs_locations(&rows) {
         let mut statement = connection.prepare_cached(&query::for_sqlite(locations::LIST))?;
         let stored =

@@ -8,7 +8,8 @@ use crate::command::Action;
 /// An engine, its queue, and the directory of the database.
 async fn engine() -> (Arc<Engine>, Arc<Queue>, tempfile::TempDir) {
     let (store, sqlite, directory) = plans::sqlite().await;
-    let (clock, entropy) = (Clock::system(), Entropy::system());
+    let clock = Clock::system();
+    let entropy = Entropy::system();
     let ids = Ids::new(clock.clone(), entropy.clone());
     let config = StockConfig::default();
     let backend = Arc::new(SqliteLedger::new(store, sqlite, &config));

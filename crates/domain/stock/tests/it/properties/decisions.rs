@@ -80,7 +80,8 @@ fn key(number: u8, body: &impl std::fmt::Debug) -> IdempotencyKey {
 
 /// A reservation as its request would create it. It is stale if the reservation was amended since.
 fn seen(which: usize, asked: &[(Uuid, Lines)]) -> Option<Reservation> {
-    let ((id, lines), at) = (asked.get(which % asked.len().max(1))?, Timestamp::default());
+    let (id, lines) = asked.get(which % asked.len().max(1))?;
+    let at = Timestamp::default();
     let seen = serde_json::json!({"id": id, "state": "held", "version": 1, "lines": lines, "created_at": at, "expires_at": at});
     Some(serde_json::from_value(seen).unwrap())
 }
@@ -125,7 +126,9 @@ fn command(step: &Step, asked: &mut Vec<(Uuid, Lines)>) -> Option<Command> {
             )
         }
         Step::Amend(which, parts) => {
-            let (seen, lines, longest) = (seen(*which, asked)?, Some(lines(parts)), Duration::MAX);
+            let seen = seen(*which, asked)?;
+            let lines = Some(lines(parts));
+            let longest = Duration::MAX;
             let action = Action::Amend {
                 seen,
                 lines,
@@ -219,7 +222,8 @@ impl World {
             let sum = |delta: fn(&Movement) -> i64| moves.clone().map(delta).sum::<i64>();
             assert_eq!(sum(|one| one.on_hand_delta), row.on_hand);
             assert_eq!(sum(|one| one.reserved_delta), row.reserved);
-            let (mut held, mut sold) = (0, 0);
+            let mut held = 0;
+            let mut sold = 0;
             for reservation in self.reservations.values() {
                 for line in reservation
                     .lines
@@ -258,7 +262,9 @@ impl World {
 proptest! {
     #[test]
     fn balances_match_the_movements_after_any_commands(steps in proptest::collection::vec(step(), 1..80)) {
-        let (mut world, mut asked, mut batch) = (World::default(), Vec::new(), Vec::new());
+        let mut world = World::default();
+        let mut asked = Vec::new();
+        let mut batch = Vec::new();
         for step in steps.iter().chain([&Step::Cut(0)]) {
             if let Step::Cut(passes) = step {
                 // A retry reads the outcomes of earlier batches.
@@ -273,7 +279,8 @@ proptest! {
 
     #[test]
     fn a_repeated_batch_changes_nothing(steps in proptest::collection::vec(step(), 1..40)) {
-        let (mut world, mut asked) = (World::default(), Vec::new());
+        let mut world = World::default();
+        let mut asked = Vec::new();
         let commands = steps.iter().filter_map(|step| command(step, &mut asked));
         // Counts have no keys.
         let mut commands: Vec<Command> = commands.filter(|one| !matches!(one.action, Action::Count { .. })).collect();
@@ -285,7 +292,8 @@ proptest! {
         let mut outcomes = first.iter();
         commands.retain(|_| outcomes.next() != Some(&Outcome::Stale));
         first.retain(|outcome| *outcome != Outcome::Stale);
-        let (rows, moves) = (world.rows.clone(), world.movements.len());
+        let rows = world.rows.clone();
+        let moves = world.movements.len();
         let second = world.decide(&commands, true);
         prop_assert_eq!(first, second);
         prop_assert_eq!((rows, moves), (world.rows, world.movements.len()));
@@ -295,7 +303,8 @@ proptest! {
     fn a_batch_has_the_same_outcomes_as_its_commands_one_by_one(steps in proptest::collection::vec(step(), 1..40)) {
         let mut asked = Vec::new();
         let commands: Vec<Command> = steps.iter().filter_map(|step| command(step, &mut asked)).collect();
-        let (mut together, mut apart) = (World::default(), World::default());
+        let mut together = World::default();
+        let mut apart = World::default();
         let at_once = together.decide(&commands, true);
         let one_by_one: Vec<Outcome> = commands
             .iter()

@@ -263,7 +263,8 @@ fn start(
     let retrying = async move {
         match jobs.apply(&action, &planned, per_second).await {
             Ok(done) => {
-                let (jobs, left) = (done.jobs.len(), done.left.len());
+                let jobs = done.jobs.len();
+                let left = done.left.len();
                 tracing::info!(jobs, left, "retried jobs");
             }
             Err(error) => tracing::warn!(%error, "cannot retry all jobs"),

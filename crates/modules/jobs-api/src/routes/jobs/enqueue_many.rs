@@ -76,7 +76,8 @@ pub(crate) async fn enqueue_jobs(
         let message = format!("must have 1 to {MAX_JOBS} items");
         return Err(Problem::invalid("/jobs", message));
     }
-    let (mut valid, mut problems) = (Vec::with_capacity(jobs.len()), Vec::new());
+    let mut valid = Vec::with_capacity(jobs.len());
+    let mut problems = Vec::new();
     for job in jobs {
         let job = new_job(
             &api,

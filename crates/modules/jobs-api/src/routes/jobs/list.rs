@@ -83,7 +83,8 @@ pub(crate) async fn list_jobs(
     }
     let mut next = query.cursor;
     let mut limit = query.limit.get();
-    let (mut items, mut bytes) = (Vec::new(), 0);
+    let mut items = Vec::new();
+    let mut bytes = 0;
     loop {
         let wanted = limit.min(CHUNK);
         let job_store = api.jobs.job_store();

@@ -37,7 +37,9 @@ impl Tally {
         list: &ImageList,
         has_changed: bool,
     ) -> Result<bool, ShopError> {
-        let (mut needs_jobs, mut has_removals, mut dead) = (has_changed, false, Vec::new());
+        let mut needs_jobs = has_changed;
+        let mut has_removals = false;
+        let mut dead = Vec::new();
         for old in outdated(list) {
             has_removals |= old.fate == Disposition::Remove;
             match old.fate {

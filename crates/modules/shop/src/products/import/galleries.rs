@@ -17,9 +17,11 @@ pub(super) async fn complete(
     let skus = Vec::from_iter(variants.iter().map(|variant| variant.sku.as_str()));
     let stored = catalog.image_lists(None, &skus).await?.into_iter();
     let stored: HashMap<_, _> = stored.map(|list| (list.sku, list.listed)).collect();
-    let (mut lists, mut warnings) = (Vec::new(), Vec::new());
+    let mut lists = Vec::new();
+    let mut warnings = Vec::new();
     for variant in variants {
-        let (sku, columns) = (variant.sku.clone(), variant.image_columns);
+        let sku = variant.sku.clone();
+        let columns = variant.image_columns;
         let old = stored.get(&sku).map_or(&[][..], Vec::as_slice);
         let mut images = with_places(variant, old);
         let is_known = images.iter().all(|(place, _)| place.is_some());

@@ -129,7 +129,8 @@ impl<'a> InventoryImport<'a> {
         let planned = self.plan_all(&rows, &mut rejected).await?;
         let (counts, numbers): (Vec<_>, Vec<_>) = planned.into_iter().unzip();
         let results = self.target.count(&counts).await?;
-        let (mut updated, totals) = (HashSet::new(), self.summary.stock.get_or_insert_default());
+        let mut updated = HashSet::new();
+        let totals = self.summary.stock.get_or_insert_default();
         for ((counted, count), line) in results.into_iter().zip(&counts).zip(numbers) {
             let outcome = match counted {
                 Counted::Refused(Refusal::AlreadyStocked { .. }) => {
@@ -172,7 +173,8 @@ impl<'a> InventoryImport<'a> {
         rejected: &mut Vec<BadLine>,
     ) -> Result<Vec<Planned>, ImportFailure> {
         let products = &self.target.products;
-        let (mut variants, mut indexes) = (Vec::<(String, Vec<_>)>::new(), HashMap::new());
+        let mut variants = Vec::<(String, Vec<_>)>::new();
+        let mut indexes = HashMap::new();
         for (row, sku) in rows
             .iter()
             .zip(products.catalog().match_inventory(rows).await?)

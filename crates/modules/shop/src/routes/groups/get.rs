@@ -58,7 +58,8 @@ pub(crate) async fn get_group(
     request: CacheHeaders,
     parameters: Parameters,
 ) -> Result<Response, Problem> {
-    let (mut related, mut details) = (None, None);
+    let mut related = None;
+    let mut details = None;
     for (name, value) in parameters {
         match name.as_str() {
             "related" => once(&mut related, &name, number(&name, &value)?)?,

@@ -35,7 +35,9 @@ pub(crate) async fn list_groups(
     request: CacheHeaders,
     parameters: Parameters,
 ) -> Result<Response, Problem> {
-    let (any_status, mut limit, mut cursor) = (can_read_inactive(&caller), None, None);
+    let any_status = can_read_inactive(&caller);
+    let mut limit = None;
+    let mut cursor = None;
     for (name, value) in parameters {
         match name.as_str() {
             "limit" => once(&mut limit, &name, number(&name, &value)?)?,
@@ -44,7 +46,8 @@ pub(crate) async fn list_groups(
         }
     }
     let load = || {
-        let (catalog, cursor) = (shop.products.catalog().clone(), cursor.clone());
+        let catalog = shop.products.catalog().clone();
+        let cursor = cursor.clone();
         async move {
             json(
                 &catalog

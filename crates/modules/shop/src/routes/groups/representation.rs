@@ -211,7 +211,8 @@ impl Group {
 }
 
 fn options(variants: &[Product]) -> serde_json::Result<Vec<GroupOption>> {
-    let (mut options, mut seen) = (Vec::<GroupOption>::new(), HashSet::new());
+    let mut options = Vec::<GroupOption>::new();
+    let mut seen = HashSet::new();
     for variant in variants {
         let attributes = variant.attributes.parse()?;
         for name in &variant.options {

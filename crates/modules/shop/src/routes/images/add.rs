@@ -127,7 +127,8 @@ pub(crate) async fn create_image(
         let position = position.map(i64::from);
         let mut uploads = receive(&shop, &mut sender, product, &parts.headers, &body).await?;
         for (upload, index) in uploads.iter_mut().zip(0..) {
-            let (alt, position) = (alt.clone(), position.map(|first| first + index));
+            let alt = alt.clone();
+            let position = position.map(|first| first + index);
             upload.edit = ImageEdit::new(ImagePatch { alt, position }).map_err(to_problem)?;
         }
         Ok(shop.images.add(product, &uploads, trace).await?)
@@ -183,9 +184,11 @@ async fn receive(
         return Ok(vec![sender.receive(product, &mut bytes).await?]);
     }
     let mut form = Form::new(headers, body, max_bytes)?;
-    let (mut uploads, mut rejected) = (Vec::new(), Vec::new());
+    let mut uploads = Vec::new();
+    let mut rejected = Vec::new();
     while let Some(mut bytes) = form.next_image().await? {
-        let (index, max) = (uploads.len() + rejected.len(), settings.max_per_product);
+        let index = uploads.len() + rejected.len();
+        let max = settings.max_per_product;
         if index == max {
             return Err(ShopError::TooManyImages { max }.into());
         }

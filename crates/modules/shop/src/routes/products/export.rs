@@ -39,7 +39,8 @@ pub(crate) async fn export_products(
     caller: Caller,
     parameters: Parameters,
 ) -> Result<Response, Problem> {
-    let (mut complete, mut is_csv) = (None, None);
+    let mut complete = None;
+    let mut is_csv = None;
     let invalid = |detail| Problem::new(ProblemKind::BAD_REQUEST).detail(detail);
     for (name, value) in parameters {
         match name.as_str() {

@@ -81,7 +81,8 @@ async fn load(
     id: Uuid,
     freshness: Freshness,
 ) -> Result<Cached<Option<Arc<CachedProduct>>>, Problem> {
-    let (cache, backend) = (shop.products.cache(), shop.products.catalog().backend());
+    let cache = shop.products.cache();
+    let backend = shop.products.catalog().backend();
     match cache.product(id, freshness, Some(caller)).await {
         Err(problem) if problem.kind() == ShopProblem::PRODUCT_UNREADABLE => {
             let read = async move { backend.products(&[id]).await.map_err(to_problem) };

@@ -163,7 +163,8 @@ fn read(
 ) -> Result<(ImportOptions, Option<String>, Option<String>), Problem> {
     let (mut replace, mut allow_duplicates, mut set_stock, mut dry_run, mut currency) =
         Default::default();
-    let (mut change_currency, mut default_location) = (None, None);
+    let mut change_currency = None;
+    let mut default_location = None;
     for (name, value) in parameters {
         match name.as_str() {
             "replace" => once(&mut replace, &name, boolean(&name, &value)?)?,

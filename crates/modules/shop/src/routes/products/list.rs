@@ -97,7 +97,8 @@ pub(crate) async fn list_products(
     };
     let is_editor = can_read_inactive(&caller);
     let load = || {
-        let (catalog, query) = (shop.products.catalog().clone(), query.clone());
+        let catalog = shop.products.catalog().clone();
+        let query = query.clone();
         async move {
             let page = list(&catalog, query, is_editor).await?;
             json(&ProductPage {
@@ -163,14 +164,16 @@ async fn search(
 ) -> Result<Response, Problem> {
     let latest = need_for_latest(caller, request);
     let accepts_lag = latest != Latest::Required;
-    let (cache, is_editor) = (shop.products.cache(), can_read_inactive(caller));
+    let cache = shop.products.cache();
+    let is_editor = can_read_inactive(caller);
     let read = || {
         let hits = read_hits(Arc::clone(shop), parameters.clone(), is_editor);
         cache.admitted(Class::Lists, Some(caller), hits.map_err(Problem::from))
     };
     // The wait for the index needs no database, so it must not hold a slot.
     let load = || {
-        let (search, read) = (shop.search.clone(), read());
+        let search = shop.search.clone();
+        let read = read();
         async move {
             search.catch_up(latest).await?;
             read.await
@@ -207,7 +210,8 @@ async fn read_hits(
     is_editor: bool,
 ) -> Result<Bytes, ShopError> {
     let SearchParameters { mut query, cursor } = parameters;
-    let (search, cursor) = (&shop.search, cursor.as_deref());
+    let search = &shop.search;
+    let cursor = cursor.as_deref();
     let index = search.index().await?;
     let (results, mut next_cursor) = search
         .find(&index, query.clone(), (cursor, is_editor), ())

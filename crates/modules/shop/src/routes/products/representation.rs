@@ -14,7 +14,8 @@ use crate::{CachedProduct, Shop, ShopError, json};
 /// Entity tag of a product: the incarnation of the database, the version, the time of the change, and the hash of the body.
 pub(super) fn etag(shop: &Shop, product: &CachedProduct) -> ETag {
     let incarnation = shop.host.store.incarnation();
-    let (version, hash) = (product.revision.version, product.hash);
+    let version = product.revision.version;
+    let hash = product.hash;
     let at = product.revision.updated_at.as_micros();
     ETag::new(format_args!("{incarnation:x}.{version:x}.{at:x}.{hash:x}"))
 }

@@ -57,7 +57,8 @@ pub(crate) async fn update_reservation(
     headers: HeaderMap,
     input: Strict<ReservationPatch>,
 ) -> Result<Response, Problem> {
-    let (route, target) = ("PATCH /v1/reservations/{id}", id.to_string());
+    let route = "PATCH /v1/reservations/{id}";
+    let target = id.to_string();
     let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
     let if_version = required_version(&shop.host, &id.to_string(), &headers)?;
     // Without a key, a retry would fail its precondition because of its own first attempt.

@@ -111,7 +111,10 @@ impl SearchParameters {
             mode,
             ..Query::default()
         };
-        let (mut text, mut sort, mut limit, mut cursor) = (None, None, None, None);
+        let mut text = None;
+        let mut sort = None;
+        let mut limit = None;
+        let mut cursor = None;
         for (name, value) in parameters {
             match name.as_str() {
                 "q" => once(&mut text, &name, value)?,

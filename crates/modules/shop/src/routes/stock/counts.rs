@@ -169,7 +169,8 @@ struct Counting {
 impl Counting {
     /// Returns a problem that occurred before any result, so that it can set the status. A later one is sent in the last line.
     async fn run(mut self, input: Lines<impl AsyncRead + Unpin>) -> Option<Problem> {
-        let (error, summary) = (self.apply_all(input).await.err(), self.summary);
+        let error = self.apply_all(input).await.err();
+        let summary = self.summary;
         if error.is_some() && summary == CountSummary::default() {
             return error;
         }
@@ -180,7 +181,8 @@ impl Counting {
 
     async fn apply_all(&mut self, mut input: Lines<impl AsyncRead + Unpin>) -> Result<(), Problem> {
         loop {
-            let (mut numbers, mut counts) = (Vec::new(), Vec::new());
+            let mut numbers = Vec::new();
+            let mut counts = Vec::new();
             while counts.len() < COUNT_CHUNK
                 && let Some(Line { number, text }) =
                     input.next().await.map_err(|error| problem(&error.into()))?

@@ -59,7 +59,8 @@ pub(crate) async fn list_movements(
     let stock = shop.products.stock();
     let page = stock.movements(&sku, query.cursor, query.limit.get()).await;
     let page = page.map_err(to_problem)?;
-    let (mut items, mut opening_balances) = (page.items, Vec::new());
+    let mut items = page.items;
+    let mut opening_balances = Vec::new();
     if page.next.is_none() && items.last().is_none_or(|oldest| oldest.version > 1) {
         let retention = Retention::new(&shop.host.store);
         opening_balances = retention.opening_balances(&sku).await.map_err(to_problem)?;

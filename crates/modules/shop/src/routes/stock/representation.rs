@@ -135,7 +135,8 @@ impl StockView {
         caller: &Caller,
         skus: &[&str],
     ) -> Result<Vec<Option<Self>>, ShopError> {
-        let (catalog, mut views) = (shop.products.catalog(), Vec::new());
+        let catalog = shop.products.catalog();
+        let mut views = Vec::new();
         for skus in skus.chunks(CHUNK) {
             let products = catalog.products_by_sku(skus, usize::MAX).await?;
             let supply = Supply::read(

@@ -70,11 +70,9 @@ impl Client {
     }
 
     async fn deliver(&mut self) {
-        let ((sku, _), location, delta) = (
-            self.pick(&PARTS),
-            self.pick(&LOCATIONS),
-            self.pick(&[1, 2, 5]),
-        );
+        let (sku, _) = self.pick(&PARTS);
+        let location = self.pick(&LOCATIONS);
+        let delta = self.pick(&[1, 2, 5]);
         let path = format!("/v1/stock/{sku}/adjustments");
         self.send(
             (Method::POST, &path),
@@ -88,8 +86,9 @@ impl Client {
     }
 
     async fn transfer(&mut self) {
-        let ((sku, _), from, quantity) =
-            (self.pick(&PARTS), self.pick(&LOCATIONS), self.pick(&[1, 2]));
+        let (sku, _) = self.pick(&PARTS);
+        let from = self.pick(&LOCATIONS);
+        let quantity = self.pick(&[1, 2]);
         let to = self.pick(&Vec::from_iter(
             LOCATIONS.into_iter().filter(|location| *location != from),
         ));
@@ -109,7 +108,8 @@ impl Client {
 
     /// Counts a location, and expects the units that the clients know of.
     async fn count(&mut self) {
-        let ((sku, _), location) = (self.pick(&PARTS), self.pick(&LOCATIONS));
+        let (sku, _) = self.pick(&PARTS);
+        let location = self.pick(&LOCATIONS);
         let expected = self.storm.ledger().level(sku, location).units.on_hand;
         let on_hand = (expected + self.pick(&[-2, -1, 1])).max(0);
         let line =

@@ -28,11 +28,14 @@ pub(super) async fn run(
     let count = std::env::var("STANCHION_BROKER_MESSAGES");
     let count: u64 = count.map_or(200, |text| text.parse().expect("an integer"));
     let (input, output) = tokio::join!(Queue::create(broker, "in"), Queue::create(broker, "out"));
-    let (url, mut outcome) = (&output.url, Outcome::default());
+    let url = &output.url;
+    let mut outcome = Outcome::default();
     let subscription = format!("[subscriptions.out]\nurl = '{url}'\ntypes = ['product.created']");
     let mut shop = start(&(ALLOWED.to_owned() + &input.source(&subscription))).await;
     let partner = Partner::create(&shop).await;
-    let (first, half, rest) = (50, count / 2, count / 2 + 50);
+    let first = 50;
+    let half = count / 2;
+    let rest = count / 2 + 50;
     input.publish(0..first).await;
     outcome.create_products(&shop, count / 40).await;
     outcome.assert_jobs(&shop, first).await;
@@ -102,7 +105,8 @@ impl Partner {
     async fn create(shop: &Shop) -> Self {
         std::fs::write(shop.directory.path().join("second.toml"), ALLOWED).expect("a file");
         let second = shop.command().env("STANCHION_CONFIG", "second.toml");
-        let (old, new) = (Webhook::start().await, Webhook::start().await);
+        let old = Webhook::start().await;
+        let new = Webhook::start().await;
         let second = shop.serve(second).await;
         let input = json!({"url": old.url, "types": ["product.created"]});
         shop.put(Self::PATH, input).await;
@@ -229,8 +233,10 @@ impl Outcome {
     }
 
     async fn assert_events(&self, output: &Queue) {
-        let (mut missing, clock) = (self.products.clone(), Clock::system());
-        let (mut receiver, end) = (output.receiver().await, clock.monotonic() + RECOVERY);
+        let mut missing = self.products.clone();
+        let clock = Clock::system();
+        let mut receiver = output.receiver().await;
+        let end = clock.monotonic() + RECOVERY;
         while !missing.is_empty() {
             assert!(clock.monotonic() < end, "{} events are lost", missing.len());
             for message in receiver.receive().await.expect("events") {

@@ -20,7 +20,8 @@ pub(super) async fn until<T: std::fmt::Debug>(
     mut read: impl AsyncFnMut() -> T,
     mut condition: impl FnMut(&T) -> bool,
 ) -> T {
-    let (clock, mut ticks) = (Clock::system(), interval(Duration::from_millis(200)));
+    let clock = Clock::system();
+    let mut ticks = interval(Duration::from_millis(200));
     let end = clock.monotonic() + RECOVERY;
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -78,7 +79,8 @@ impl Queue {
 
     /// Returns the section of a source with the name of this queue, followed by `more`.
     pub(super) fn source(&self, more: &str) -> String {
-        let (name, url) = (&self.settings.name, &self.source_url);
+        let name = &self.settings.name;
+        let url = &self.source_url;
         format!("[sources.{name}]\nurl = '{url}'\nqueue = 'work'\nkinds = ['count']\n{more}\n")
     }
 

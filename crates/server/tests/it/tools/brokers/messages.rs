@@ -127,7 +127,8 @@ async fn the_walk_in_the_handbook_leads_from_a_message_to_an_image() {
         bash.env("STANCHION_SERVER__LISTEN", &address)
     };
 
-    let (mut server, mut output) = (None, String::new());
+    let mut server = None;
+    let mut output = String::new();
     for block in walk.expect("the section").split("```").skip(1).step_by(2) {
         match block.split_once('\n').expect("a language") {
             ("toml", config) => fs::write(root.join("stanchion.toml"), config).expect("a file"),
@@ -161,7 +162,8 @@ async fn slow_a_file_in_a_bucket_becomes_an_image_through_its_own_notification()
     let s3 = S3::start().await;
     let upload = Process::new("python3").args(["-c", UPLOAD]);
     let upload = upload.arg(in_repository("docs/images/demo-product.jpg"));
-    let (queue, inbox) = (succeed(upload.envs(s3.settings())).await, s3.url("inbox"));
+    let queue = succeed(upload.envs(s3.settings())).await;
+    let inbox = s3.url("inbox");
     let config = format!(
         "media.inbox = '{inbox}'\n[sources.uploads]\nurl = '{queue}?tls=false'\nformat = 's3'"
     );

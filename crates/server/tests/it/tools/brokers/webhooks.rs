@@ -80,7 +80,8 @@ impl Mirror {
             let products = lines.lines().map(serde_json::from_str);
             products.collect::<Result<_, _>>().expect("JSON")
         };
-        let (server, path) = (&self.shop.server, "/v1/products/export?complete=true");
+        let server = &self.shop.server;
+        let path = "/v1/products/export?complete=true";
         let catalog = parse(&server.request(Method::GET, path).read_text().await);
         eventually(when, DEADLINE, || async {
             let dump = Process::new("node").args(["-e", DUMP, &self.mongodb.url("shop")]);
@@ -146,7 +147,8 @@ async fn slow_the_mongodb_collection_follows_the_catalog() {
         proxy,
         port,
     };
-    let (shop, running) = (&mirror.shop, mirror.start(SECRET).await);
+    let shop = &mirror.shop;
+    let running = mirror.start(SECRET).await;
     mirror.equals_the_catalog("the first start").await;
 
     let [a, b, c] = [

@@ -181,7 +181,8 @@ impl Fleet {
             }
             ServerCache::Followed(_) => {
                 for other in (0..SERVERS).filter(|other| *other != server) {
-                    let (fleet, is_lost) = (Arc::clone(self), self.is_lost());
+                    let fleet = Arc::clone(self);
+                    let is_lost = self.is_lost();
                     tokio::spawn(async move {
                         fleet.database.message().await;
                         if is_lost {

@@ -19,12 +19,14 @@ pub(crate) fn read(
     // The file has header rows for node, metric and statistic.
     let (nodes, mut rows) = open(&scenario.join(directory).join("metrics.csv"))?;
     let mut header = || rows.next().context("a header row is missing");
-    let (metrics, statistics) = (header()??, header()??);
+    let metrics = header()??;
+    let statistics = header()??;
     let is_used = |column: &usize| match cell(&statistics, *column) {
         "Average" => symptoms.contains(&cell(&metrics, *column)),
         statistic => statistic == "Sum",
     };
-    let (mut telemetry, mut times) = (Telemetry::default(), Vec::new());
+    let mut telemetry = Telemetry::default();
+    let mut times = Vec::new();
     for row in rows {
         let row = row?;
         let Some(at) = number(&row, 0).map(|seconds| time(seconds) + HALF_INTERVAL) else {

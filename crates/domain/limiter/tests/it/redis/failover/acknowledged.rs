@@ -42,7 +42,8 @@ async fn an_unconfirmed_lease_is_not_granted_to_a_repeated_request() {
         };
         crate::redis::connect(config).await
     };
-    let (first, second) = (connect().await, connect().await);
+    let first = connect().await;
+    let second = connect().await;
     let limit = limit();
     let request = LeaseRequest {
         limit: &limit,

@@ -120,7 +120,8 @@ impl Fleet {
     pub(crate) async fn join(&mut self, config: RedisConfig) -> Arc<Redis> {
         let redis = Arc::new(crate::redis::connect(config).await);
         for _ in 0..CLIENTS {
-            let (redis, history) = (Arc::clone(&redis), Arc::clone(&self.history));
+            let redis = Arc::clone(&redis);
+            let history = Arc::clone(&self.history);
             self.clients
                 .spawn(client(redis, self.limit.clone(), history));
         }

@@ -124,7 +124,8 @@ async fn suspend(
     let proxy = Proxy::start(("127.0.0.1", server.port()));
     proxy.delay(Duration::from_millis(10));
     let port = proxy.addr().port();
-    let (suspended, other) = (start(port, flag), start(port, flag));
+    let suspended = start(port, flag);
+    let other = start(port, flag);
     admits(&suspended, 300).await;
     for suspensions in 1.. {
         suspended.pause().await;

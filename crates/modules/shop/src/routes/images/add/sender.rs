@@ -33,7 +33,8 @@ impl<'a> Sender<'a> {
         product: Uuid,
         bytes: &mut ImageBytes,
     ) -> Result<Upload, Problem> {
-        let (shop, key) = (self.shop, self.key.clone());
+        let shop = self.shop;
+        let key = self.key.clone();
         let timed = stream::poll_fn(|context| {
             let polled = bytes.poll_next_unpin(context);
             self.record(polled.is_pending());
