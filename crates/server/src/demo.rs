@@ -59,7 +59,7 @@ pub fn products(seed: u64, count: usize) -> impl Iterator<Item = Product> {
 pub(crate) fn bundle() -> (Product, Vec<String>) {
     let pans = products(SEED, PRODUCTS)
         .filter(|product| product.category == "kitchen" && product.status == Status::Active);
-    let pans = Vec::from_iter(pans.take(2));
+    let pans: Vec<_> = pans.take(2).collect();
     let amount = pans.iter().map(|pan| pan.price.amount).sum::<i64>();
     let mut set = Product {
         sku: "KIT-SET".to_owned(),

@@ -146,7 +146,7 @@ impl Modules {
         let events = Events::open(host, &jobs, startup.events).await?;
         let queues = shop.work()?.queues;
         let queues = queues.iter().flat_map(|queue| queue.as_str().parse());
-        let queues = Vec::from_iter(queues.map(Switch::Queue));
+        let queues: Vec<_> = queues.map(Switch::Queue).collect();
         let named = events.clone();
         let cache = shop.products.cache().clone();
         let search = shop.search.clone();

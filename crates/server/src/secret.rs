@@ -45,9 +45,10 @@ pub(crate) async fn matches(store: &Store) -> Result<Option<bool>, StoreError> {
 
 /// Checks that the database of a backup was used with this configured secret, or not at all.
 pub(crate) fn check_backup(file: &Connection, secret: Option<&[u8]>) -> Result<(), ArchiveError> {
-    match read_file(file)?.is_none_or(|row| is_same(&row, secret)) {
-        true => Ok(()),
-        false => Err(ArchiveError::Secret(mismatch(secret, "backup"))),
+    if read_file(file)?.is_none_or(|row| is_same(&row, secret)) {
+        Ok(())
+    } else {
+        Err(ArchiveError::Secret(mismatch(secret, "backup")))
     }
 }
 

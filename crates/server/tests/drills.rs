@@ -195,11 +195,10 @@ impl Monitoring {
         let is_promql = |query: &&str| {
             !(query.is_empty() || query.starts_with("{ ") || query.starts_with("{service_name="))
         };
-        let queries = Vec::from_iter(
-            evidence
-                .filter_map(|evidence| evidence["query"].as_str())
-                .filter(is_promql),
-        );
+        let queries: Vec<_> = evidence
+            .filter_map(|evidence| evidence["query"].as_str())
+            .filter(is_promql)
+            .collect();
         assert!(!queries.is_empty(), "{incident}");
         for query in queries {
             assert!(self.has_data(query).await, "{query} returns nothing");

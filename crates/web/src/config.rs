@@ -81,9 +81,10 @@ section! {
 
 /// Reads a file that the configuration names. Rejects pipes and devices, because reading them can take for ever.
 pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
-    match std::fs::metadata(path)?.is_file() {
-        true => std::fs::read(path),
-        false => Err(io::Error::other("not a regular file")),
+    if std::fs::metadata(path)?.is_file() {
+        std::fs::read(path)
+    } else {
+        Err(io::Error::other("not a regular file"))
     }
 }
 

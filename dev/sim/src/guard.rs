@@ -148,9 +148,10 @@ pub fn run(case: Case, seed: u64, wrong: Option<Wrong>) -> Result<Figures, Breac
             backend.step();
         }
         while backend.running.len() < limit.limit().min(clients as usize) {
-            match case == Case::ConstantTimeout && (DISTURBED..ADAPTING).contains(&done) {
-                true => backend.running.push(Reverse((now_us + TIMEOUT_US, None))),
-                false => backend.start(now_us),
+            if case == Case::ConstantTimeout && (DISTURBED..ADAPTING).contains(&done) {
+                backend.running.push(Reverse((now_us + TIMEOUT_US, None)))
+            } else {
+                backend.start(now_us)
             }
         }
         let running = backend.running.len();
@@ -164,9 +165,10 @@ pub fn run(case: Case, seed: u64, wrong: Option<Wrong>) -> Result<Figures, Breac
             running,
         });
         limits.push(limit.limit() as u64);
-        match done < JUDGED {
-            true => judged_from_us = now_us,
-            false => latencies.push(latency_us.unwrap_or(TIMEOUT_US)),
+        if done < JUDGED {
+            judged_from_us = now_us
+        } else {
+            latencies.push(latency_us.unwrap_or(TIMEOUT_US))
         }
     }
     let capacity =

@@ -78,9 +78,10 @@ fn pages() -> anyhow::Result<Vec<String>> {
 impl Walk {
     fn prepare(options: &Options, metadata: &Metadata) -> anyhow::Result<Self> {
         let directory = tempfile::tempdir()?;
-        let unpacked = match options.archive {
-            true => unpack(&Release::of(metadata)?, directory.path())?,
-            false => copy_debug_binary(metadata, directory.path())?,
+        let unpacked = if options.archive {
+            unpack(&Release::of(metadata)?, directory.path())?
+        } else {
+            copy_debug_binary(metadata, directory.path())?
         };
         let empty = directory.path().join("empty");
         fs::create_dir(&empty)?;

@@ -37,9 +37,10 @@ struct Clients {
 #[async_trait::async_trait]
 impl HttpService for Clients {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        match request.uri().host().is_some_and(crate::is_local) {
-            true => self.local.execute(request).await,
-            false => self.remote.execute(request).await,
+        if request.uri().host().is_some_and(crate::is_local) {
+            self.local.execute(request).await
+        } else {
+            self.remote.execute(request).await
         }
     }
 }

@@ -23,9 +23,10 @@ pub fn remove_unused(directory: &Path) {
         if is_ours(&entry)
             && let Ok(_unused) = lock(&path)
         {
-            let _is_deleted = match path.is_dir() {
-                true => fs::remove_dir_all(path),
-                false => fs::remove_file(path),
+            let _is_deleted = if path.is_dir() {
+                fs::remove_dir_all(path)
+            } else {
+                fs::remove_file(path)
             };
         }
     }

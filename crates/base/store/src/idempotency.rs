@@ -224,19 +224,35 @@ pub async fn store_responses(
             let keys = responses.iter().map(|(key, _)| key);
             let values = responses.iter().map(|(_, response)| response);
             let store = sqlx::query(STORE_POSTGRES)
-                .bind(Vec::from_iter(keys.clone().map(|key| key.caller.as_str())))
-                .bind(Vec::from_iter(keys.clone().map(|key| key.route.as_str())))
-                .bind(Vec::from_iter(keys.clone().map(|key| key.key.as_str())))
-                .bind(Vec::from_iter(keys.map(|key| key.fingerprint)))
-                .bind(Vec::from_iter(
-                    values.clone().map(|response| i32::from(response.status)),
-                ))
-                .bind(Vec::from_iter(
-                    values.clone().map(|response| response.headers.as_str()),
-                ))
-                .bind(Vec::from_iter(
-                    values.map(|response| response.body.as_slice()),
-                ))
+                .bind(
+                    keys.clone()
+                        .map(|key| key.caller.as_str())
+                        .collect::<Vec<_>>(),
+                )
+                .bind(
+                    keys.clone()
+                        .map(|key| key.route.as_str())
+                        .collect::<Vec<_>>(),
+                )
+                .bind(keys.clone().map(|key| key.key.as_str()).collect::<Vec<_>>())
+                .bind(keys.map(|key| key.fingerprint).collect::<Vec<_>>())
+                .bind(
+                    values
+                        .clone()
+                        .map(|response| i32::from(response.status))
+                        .collect::<Vec<_>>(),
+                )
+                .bind(
+                    values
+                        .clone()
+                        .map(|response| response.headers.as_str())
+                        .collect::<Vec<_>>(),
+                )
+                .bind(
+                    values
+                        .map(|response| response.body.as_slice())
+                        .collect::<Vec<_>>(),
+                )
                 .bind(keep_us);
             let stored = postgres.timed("idempotency_store", store.execute(&mut **tx));
             let are_new = stored.await?.rows_affected() == responses.len() as u64;

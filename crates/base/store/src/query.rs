@@ -190,7 +190,7 @@ impl Query {
         let sql = for_sqlite(self.sql);
         let now = store.clock().now().as_micros();
         let numbered = (1..).map(|number| format!("${number}"));
-        let mut values = Vec::from_iter(numbered.zip(self.sqlite_values));
+        let mut values: Vec<_> = numbered.zip(self.sqlite_values).collect();
         values.push(("$now".to_owned(), now.into()));
         move |connection| {
             let mut statement = connection.prepare_cached(&sql)?;
@@ -291,7 +291,10 @@ pub fn for_sqlite(sql: &'static str) -> String {
 }
 
 fn lines(sql: &'static str, features: &[&'static str]) -> String {
-    Vec::from_iter(sql.lines().filter_map(|line| kept(line, features))).join("\n")
+    sql.lines()
+        .filter_map(|line| kept(line, features))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 #[cfg(test)]

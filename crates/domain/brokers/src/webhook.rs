@@ -96,13 +96,17 @@ impl Webhook {
         let content = format!("{}.{timestamp}.{}", event.id, event.body);
         let signatures = self.keys.iter().filter_map(|key| key.sign(&content, now));
         let request = self.client.post(self.url.clone()).timeout(timeout);
-        let request = match self.keys.is_empty() {
-            true => request.header(header::CONTENT_TYPE, "application/json"),
-            false => request
+        let request = if self.keys.is_empty() {
+            request.header(header::CONTENT_TYPE, "application/json")
+        } else {
+            request
                 .header(header::CONTENT_TYPE, CONTENT_TYPE)
                 .header("webhook-id", &event.id)
                 .header("webhook-timestamp", timestamp)
-                .header("webhook-signature", Vec::from_iter(signatures).join(" ")),
+                .header(
+                    "webhook-signature",
+                    signatures.collect::<Vec<_>>().join(" "),
+                )
         };
         let response = request.body(event.body.clone()).send().await;
         let response = response.map_err(unavailable)?;

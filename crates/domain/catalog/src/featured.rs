@@ -28,7 +28,7 @@ fn parse(entry: &str) -> (&str, impl Iterator<Item = Uuid>) {
 /// Returns the slug that an entry has now. It follows its variants only if all have left, so splitting one off does not move it.
 fn follow<'a>(entry: &'a str, slugs: &'a HashMap<Uuid, String>) -> &'a str {
     let (saved, ids) = parse(entry);
-    let now = Vec::from_iter(ids.filter_map(|id| slugs.get(&id)));
+    let now: Vec<_> = ids.filter_map(|id| slugs.get(&id)).collect();
     match now.first() {
         Some(first) if now.iter().all(|slug| *slug != saved) => first,
         _ => saved,
@@ -38,10 +38,15 @@ fn follow<'a>(entry: &'a str, slugs: &'a HashMap<Uuid, String>) -> &'a str {
 impl Catalog {
     /// Replaces the slugs that a client has sent by entries to store.
     pub(crate) async fn pin_featured(&self, items: &mut [Value]) -> Result<(), CatalogError> {
-        let sent = Vec::from_iter(items.iter().filter_map(Value::as_str));
+        let sent: Vec<_> = items.iter().filter_map(Value::as_str).collect();
         let present = self.present_slugs(sent, true).await?;
         let mut entries = HashMap::new();
-        for slugs in Vec::from_iter(present.values().map(String::as_str)).chunks(GROUPS) {
+        for slugs in present
+            .values()
+            .map(String::as_str)
+            .collect::<Vec<_>>()
+            .chunks(GROUPS)
+        {
             let variants = self.variants(slugs).await?;
             for group in variants.chunk_by(|one, next| one.slug == next.slug) {
                 let first = &group[0];
@@ -64,9 +69,10 @@ impl Catalog {
                 None => reject(&mut errors, &pointer, "must be the slug of a product"),
             }
         }
-        match errors.is_empty() {
-            true => Ok(()),
-            false => Err(CatalogError::Invalid(errors)),
+        if errors.is_empty() {
+            Ok(())
+        } else {
+            Err(CatalogError::Invalid(errors))
         }
     }
 
@@ -83,7 +89,7 @@ impl Catalog {
         let entries = || categories.iter().flat_map(|category| &category.featured);
         let ids: HashSet<Uuid> = entries().flat_map(|entry| parse(entry).1).collect();
         let mut slugs = HashMap::new();
-        for ids in Vec::from_iter(ids).chunks(IDS) {
+        for ids in ids.into_iter().collect::<Vec<_>>().chunks(IDS) {
             slugs.extend(self.slugs_of_products(ids).await?);
         }
         let followed = entries().map(|entry| follow(entry, &slugs));

@@ -95,7 +95,12 @@ impl Catalog {
         let mut present = HashMap::new();
         for _ in 0..=MAX_RENAMES {
             let mut targets = HashMap::new();
-            for slugs in Vec::from_iter(open.values().cloned()).chunks(CHUNK as usize) {
+            for slugs in open
+                .values()
+                .cloned()
+                .collect::<Vec<_>>()
+                .chunks(CHUNK as usize)
+            {
                 targets.extend(self.slug_targets(slugs, any_status).await?);
             }
             open.retain(|wanted, slug| match targets.get(slug) {

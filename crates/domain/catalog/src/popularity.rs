@@ -41,9 +41,10 @@ impl Catalog {
         let counted = self.views.call(vec![view]).await;
         let counted = counted.and_then(|mut results| results.pop());
         let interrupted = || StoreError::CommitUnknown("the batch of a view ended early".into());
-        match counted.ok_or_else(interrupted)?? {
-            true => Ok(()),
-            false => Err(CatalogError::NotFound),
+        if counted.ok_or_else(interrupted)?? {
+            Ok(())
+        } else {
+            Err(CatalogError::NotFound)
         }
     }
 

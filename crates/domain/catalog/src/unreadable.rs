@@ -74,9 +74,10 @@ impl Product {
             // An object would be merged into the placeholder.
             Edit::Patch(patch) => patch.get(field).is_some_and(|value| !value.is_object()),
         };
-        match self.unreadable.iter().all(is_overwritten) {
-            true => Ok(()),
-            false => self.check_readable(),
+        if self.unreadable.iter().all(is_overwritten) {
+            Ok(())
+        } else {
+            self.check_readable()
         }
     }
 }
@@ -103,7 +104,12 @@ impl Catalog {
 
     /// Reads the known unreadable products again, and forgets those that are repaired or deleted.
     pub async fn forget_repaired(&self) -> Result<(), CatalogError> {
-        for ids in Vec::from_iter(self.known_unreadable()).chunks(CHUNK) {
+        for ids in self
+            .known_unreadable()
+            .into_iter()
+            .collect::<Vec<_>>()
+            .chunks(CHUNK)
+        {
             let mut found = self.backend().products(ids).await?;
             found.retain(|product| !product.unreadable.is_empty());
             let is_repaired =

@@ -256,9 +256,10 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
         let changes_components = new
             .as_ref()
             .is_some_and(|new| new.product.components != components);
-        match changes_components {
-            true => Err(CatalogError::ChangesComponents),
-            false => Ok(new),
+        if changes_components {
+            Err(CatalogError::ChangesComponents)
+        } else {
+            Ok(new)
         }
     }
 

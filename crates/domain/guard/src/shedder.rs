@@ -176,9 +176,10 @@ impl Shedder {
             }
             None => self.is_enabled && class == Class::Bulk && !self.may_wait(class),
         };
-        match is_rejected {
-            true => Err(self.reject(class)),
-            false => Ok(()),
+        if is_rejected {
+            Err(self.reject(class))
+        } else {
+            Ok(())
         }
     }
 

@@ -53,12 +53,11 @@ fn change(id: Uuid, event: &IncidentEvent) -> Option<Change> {
 pub async fn save(store: &Store, incident: &Incident) -> Result<(), StoreError> {
     let id = incident.id;
     let json = serde_json::to_string(incident).expect("all keys are strings");
-    let mut changes = Vec::from_iter(
-        incident
-            .timeline
-            .iter()
-            .filter_map(|event| change(id, event)),
-    );
+    let mut changes: Vec<_> = incident
+        .timeline
+        .iter()
+        .filter_map(|event| change(id, event))
+        .collect();
     changes.sort_by_key(|change| change.version);
     let due = changes.last().map_or(0, |change| change.version as i32);
     let news = move |announced: Option<i32>| -> Vec<Change> {

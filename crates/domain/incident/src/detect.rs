@@ -127,16 +127,17 @@ impl Detector {
     }
 
     pub(crate) fn min_shift_of(self, endpoint: &Endpoint) -> f64 {
-        match endpoint.is_queue {
-            true => self.min_shift.max(MIN_QUEUE_SHIFT) as f64,
-            false => self.min_shift as f64,
+        if endpoint.is_queue {
+            self.min_shift.max(MIN_QUEUE_SHIFT) as f64
+        } else {
+            self.min_shift as f64
         }
     }
 }
 
 /// Sorts shifts by their additional time, the largest first.
 pub(crate) fn ranked(shifts: impl IntoIterator<Item = (f64, Question)>) -> Vec<Question> {
-    let mut shifts = Vec::from_iter(shifts);
+    let mut shifts: Vec<_> = shifts.into_iter().collect();
     shifts.sort_by(|one, other| other.0.total_cmp(&one.0));
     shifts.into_iter().map(|(_, question)| question).collect()
 }
@@ -267,7 +268,10 @@ fn fastest_period(samples: &[Sample], slow: f64) -> Sketch {
 
 /// Returns the number of levels before the most significant increase. Changes far below `min_shift` have little influence.
 fn best_split(levels: &[f64], min_shift: f64) -> Option<usize> {
-    let logarithms = Vec::from_iter(levels.iter().map(|level| (level + min_shift / 10.0).ln()));
+    let logarithms: Vec<_> = levels
+        .iter()
+        .map(|level| (level + min_shift / 10.0).ln())
+        .collect();
     let splits = levels.len().saturating_sub(MAX_AFTER + 1)..levels.len();
     let (best, _) = change_point(&logarithms, splits)?;
     (best >= MIN_POINTS && levels.len() - best <= MAX_AFTER).then_some(best)

@@ -228,9 +228,10 @@ impl Investigator {
         let foreign = services
             .filter(|other| **other != self.config.service)
             .count();
-        match *service == self.config.service {
-            true => same < MAX_OPEN,
-            false => same < MAX_OPEN_EACH && foreign < MAX_OPEN,
+        if *service == self.config.service {
+            same < MAX_OPEN
+        } else {
+            same < MAX_OPEN_EACH && foreign < MAX_OPEN
         }
     }
 
@@ -286,7 +287,7 @@ impl Investigator {
 
     /// Returns the burn rates for one hour, six hours and three days of each service. The own service is first.
     pub fn burn_rates(&self, now: Micros) -> Vec<BurnRate> {
-        let mut services = Vec::from_iter(&self.services);
+        let mut services: Vec<_> = self.services.iter().collect();
         services.sort_by_key(|(service, _)| **service != self.config.service);
         let services = services.into_iter();
         services

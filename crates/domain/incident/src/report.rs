@@ -125,9 +125,10 @@ fn analysis(incident: &Incident) -> Vec<Block<'_>> {
             Block::List(evidence.collect()),
         ];
         // The scope always describes the affected requests.
-        match result.step == RunbookStep::Scope || has_changed {
-            true => blocks.extend(step),
-            false => blocks.push(Block::Quiet(step)),
+        if result.step == RunbookStep::Scope || has_changed {
+            blocks.extend(step)
+        } else {
+            blocks.push(Block::Quiet(step))
         }
     }
     blocks.extend(section("Limitations", incident.limitations.clone()));

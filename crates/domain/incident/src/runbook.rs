@@ -274,7 +274,7 @@ fn analyze<'a>(context: &Context<'_>, budget: &'a Budget<'a>) -> Analysis<'a> {
         .changes
         .iter()
         .map(|change| wording::observation(budget, change));
-    observations.splice(..0, Vec::from_iter(symptoms.chain(patterns)));
+    observations.splice(..0, symptoms.chain(patterns).collect::<Vec<_>>());
 
     let mut findings = finding::of_traces(context, budget, &places, &observations);
     let is_traced = findings
@@ -313,7 +313,7 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> (Incident, Vec<Measure>) {
     let question = context.question;
     let budget = context.budget();
     let analysis = analyze(context, &budget);
-    let causes = Vec::from_iter(analysis.findings.iter().map(Finding::cause));
+    let causes: Vec<_> = analysis.findings.iter().map(Finding::cause).collect();
     let measures =
         (analysis.findings.first()).map_or_else(Vec::new, |finding| finding.measures.clone());
     let failures = failures::groups(context, &budget);
@@ -382,7 +382,7 @@ fn steps(
         let is_shown = |observation: &&Observation| {
             observation.step == step && !(observation.is_unknown() && context.has_requests())
         };
-        let mut all = Vec::from_iter(observations.iter().filter(is_shown));
+        let mut all: Vec<_> = observations.iter().filter(is_shown).collect();
         all.sort_by_key(|observation| {
             (
                 !observation.evidence.is_change,
@@ -395,11 +395,11 @@ fn steps(
         let count = all.len();
         let changed = all.partition_point(|observation| observation.evidence.is_change);
         let shown = if changed == 0 { 2 } else { changed.min(5) };
-        let mut evidence = Vec::from_iter(
-            all.iter()
-                .take(shown)
-                .map(|observation| observation.evidence.clone()),
-        );
+        let mut evidence: Vec<_> = all
+            .iter()
+            .take(shown)
+            .map(|observation| observation.evidence.clone())
+            .collect();
         let mut finding = match (count, changed) {
             (0, _) if step == Traces && context.has_traces() => {
                 "No part of the requests has a lasting change.".to_owned()

@@ -67,9 +67,10 @@ pub(crate) fn without_secrets(text: &str) -> Name {
             }
             _ => {
                 let token = rest.split(char::is_whitespace).next().unwrap_or(rest);
-                let end = match is_credential || token.contains("://") || token.contains('?') {
-                    true => token.len(),
-                    false => token.find(is_separator).unwrap_or(token.len()),
+                let end = if is_credential || token.contains("://") || token.contains('?') {
+                    token.len()
+                } else {
+                    token.find(is_separator).unwrap_or(token.len())
                 };
                 // The name of a credential ends at its colon.
                 let colon = token[..end].find(':').map(|at| at + 1);
@@ -79,11 +80,13 @@ pub(crate) fn without_secrets(text: &str) -> Name {
                 let is_scheme = PHRASES[..2]
                     .iter()
                     .any(|phrase| phrase.eq_ignore_ascii_case(token));
-                match is_credential && !is_scheme {
+                if !is_credential || is_scheme {
+                    kept += &word(&token[..end]);
+                } else if token.ends_with(';') {
                     // The pairs of a cookie can have any names.
-                    true if token.ends_with(';') => return format!("{kept}{REMOVED}").into(),
-                    true => kept += REMOVED,
-                    false => kept += &word(&token[..end]),
+                    return format!("{kept}{REMOVED}").into();
+                } else {
+                    kept += REMOVED;
                 }
                 &rest[end..]
             }
@@ -119,19 +122,17 @@ fn follows_credential(text: &str) -> bool {
         let before = lower.strip_suffix(phrase).or(trimmed.strip_suffix(phrase));
         before.is_some_and(|before| !before.ends_with(char::is_alphanumeric))
     };
-    match trimmed.ends_with(['=', ':', '>']) {
-        // A type such as `KeyError` is followed by its message, and a closing tag by other text.
-        true if last.ends_with("error") || last.ends_with("exception") || last.starts_with('/') => {
-            false
-        }
-        true => {
-            has_word(&last, CREDENTIALS)
-                || CREDENTIALS
-                    .iter()
-                    .any(|credential| last.ends_with(credential))
-        }
-        false => text.ends_with(' ') && PHRASES.iter().any(ends_with),
+    if !trimmed.ends_with(['=', ':', '>']) {
+        return text.ends_with(' ') && PHRASES.iter().any(ends_with);
     }
+    // A type such as `KeyError` is followed by its message, and a closing tag by other text.
+    if last.ends_with("error") || last.ends_with("exception") || last.starts_with('/') {
+        return false;
+    }
+    has_word(&last, CREDENTIALS)
+        || CREDENTIALS
+            .iter()
+            .any(|credential| last.ends_with(credential))
 }
 
 /// Cleans one word or URL.
@@ -144,9 +145,10 @@ fn word(text: &str) -> String {
             .split('/')
             .next()
             .and_then(|authority| authority.split_once(':'));
-        return match port.is_some_and(|(_, port)| port.starts_with(char::is_alphabetic)) {
-            true => format!("{}://{REMOVED}", word(scheme)),
-            false => format!("{}://{}", word(scheme), word(address)),
+        return if port.is_some_and(|(_, port)| port.starts_with(char::is_alphabetic)) {
+            format!("{}://{REMOVED}", word(scheme))
+        } else {
+            format!("{}://{}", word(scheme), word(address))
         };
     }
     // The client of MySQL takes its password as `-pSECRET`.

@@ -52,9 +52,10 @@ impl Share {
     /// Returns the log-likelihood ratio for a higher probability than in `lower` (half the statistic of the G-test).
     pub(crate) fn exceeds(self, lower: Self) -> f64 {
         let pooled = self.plus(lower);
-        match self.value() > lower.value() {
-            true => (self.likelihood() + lower.likelihood() - pooled.likelihood()).max(0.0),
-            false => 0.0,
+        if self.value() > lower.value() {
+            (self.likelihood() + lower.likelihood() - pooled.likelihood()).max(0.0)
+        } else {
+            0.0
         }
     }
 

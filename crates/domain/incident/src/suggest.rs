@@ -35,7 +35,7 @@ pub struct TrafficClass {
 impl TrafficClass {
     fn requests(&self, window: &Window, service: &str, period: &Period) -> Sketch {
         let latency = |name: &String| window.latency(&Operation::new(service, name), period);
-        Sketch::sum(&Vec::from_iter(self.routes.iter().map(latency)))
+        Sketch::sum(&self.routes.iter().map(latency).collect::<Vec<_>>())
     }
 
     fn rate(&self, window: &Window, service: &str, period: &Period) -> f64 {

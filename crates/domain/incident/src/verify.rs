@@ -153,9 +153,10 @@ impl Baseline {
         let mut checks = Vec::new();
         let mut check = |passed, text| checks.push(RecoveryCheck { text, passed });
         let [value, limit] = [p95, self.limits.p95].map(millis);
-        let text = match p95 > 0.0 {
-            true => format!("Highest p95 of {INTERVALS} intervals: {value} (limit {limit})"),
-            false => "The p95 is unknown, because the endpoint has no requests".to_owned(),
+        let text = if p95 > 0.0 {
+            format!("Highest p95 of {INTERVALS} intervals: {value} (limit {limit})")
+        } else {
+            "The p95 is unknown, because the endpoint has no requests".to_owned()
         };
         check(p95 > 0.0 && p95 <= self.limits.p95, text);
         let share = (ratio(goodput, self.goodput) * 100.0).floor() / 100.0;

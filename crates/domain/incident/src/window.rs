@@ -325,10 +325,12 @@ impl Window {
                 || Quantity::of(name).is_some()
                 || Signal::named(name).is_some()
                 || **name == *SERVICE_GRAPH;
-            match (self.quota).admit(&mut self.series, &key, is_known, max) {
-                true => {}
-                false if is_known => return Err(Defect::OverLimit),
-                false => return Err(self.surplus()),
+            if !self.quota.admit(&mut self.series, &key, is_known, max) {
+                return Err(if is_known {
+                    Defect::OverLimit
+                } else {
+                    self.surplus()
+                });
             }
         }
         self.quota.stale.remove(&key);

@@ -136,10 +136,12 @@ impl Verdict {
             if decision.bound == u64::MAX {
                 continue;
             }
-            let wait = match is_refused {
-                true if decision.is_violated() => decision.retry_after,
-                true => continue,
-                false => until_next_token(limit, decision),
+            let wait = if !is_refused {
+                until_next_token(limit, decision)
+            } else if decision.is_violated() {
+                decision.retry_after
+            } else {
+                continue;
             };
             item(&mut field, limit.name());
             parameter(&mut field, ";r=", decision.remaining);

@@ -58,9 +58,10 @@ fn apply_profile(raster: &Raster, profile: &[u8]) -> Option<Raster> {
         Channels::Rgba => (DataColorSpace::Rgb, Layout::Rgba),
         Channels::Cmyk => (DataColorSpace::Cmyk, Layout::Rgba),
     };
-    let (to, channels) = match raster.channels.has_alpha() {
-        true => (Layout::Rgba, Channels::Rgba),
-        false => (Layout::Rgb, Channels::Rgb),
+    let (to, channels) = if raster.channels.has_alpha() {
+        (Layout::Rgba, Channels::Rgba)
+    } else {
+        (Layout::Rgb, Channels::Rgb)
     };
     if profile.color_space != space {
         return None;

@@ -130,9 +130,10 @@ impl Coverage {
     fn at(&self, x: i32, y: i32) -> f32 {
         let column = (x - self.bounds.left) as u32;
         let row = (y - self.bounds.top) as u32;
-        match column < self.bounds.width && row < self.bounds.height {
-            true => f32::from(self.shares[(row * self.bounds.width + column) as usize]) / 255.0,
-            false => 0.0,
+        if column < self.bounds.width && row < self.bounds.height {
+            f32::from(self.shares[(row * self.bounds.width + column) as usize]) / 255.0
+        } else {
+            0.0
         }
     }
 

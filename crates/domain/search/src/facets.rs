@@ -146,8 +146,9 @@ fn facet(query: &Query, name: &str, counts: &HashMap<&str, Tally<'_>>) -> Facet 
     let unmatched = selected
         .iter()
         .filter(|(key, _)| !counts.contains_key(key.as_str()));
-    let mut values =
-        Vec::from_iter(counted.chain(unmatched.map(|(_, value)| (Reverse(0), *value, true))));
+    let mut values: Vec<_> = counted
+        .chain(unmatched.map(|(_, value)| (Reverse(0), *value, true)))
+        .collect();
     values.sort_unstable();
     let kept = values
         .into_iter()
@@ -170,11 +171,10 @@ fn facet(query: &Query, name: &str, counts: &HashMap<&str, Tally<'_>>) -> Facet 
 
 /// Sorts the values if most of them are sizes or numbers. The others, such as `One size`, follow in their present order.
 fn in_natural_order(values: Vec<FacetValue>) -> Vec<FacetValue> {
-    let mut keyed = Vec::from_iter(
-        values
-            .into_iter()
-            .map(|value| (NaturalKey::of(&value.value), value)),
-    );
+    let mut keyed: Vec<_> = values
+        .into_iter()
+        .map(|value| (NaturalKey::of(&value.value), value))
+        .collect();
     if 2 * keyed.iter().filter(|(key, _)| key.is_some()).count() > keyed.len() {
         keyed.sort_by(|(a, _), (b, _)| {
             (a.is_none(), a)

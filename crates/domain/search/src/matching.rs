@@ -210,9 +210,10 @@ impl Matches {
             let mut same = rest.clone();
             let mut dropped = 0;
             for (at, word) in self.words.iter().enumerate() {
-                match word.docs().contains(doc) {
-                    true => same.intersect_with(word.docs()),
-                    false => dropped |= 1 << at,
+                if word.docs().contains(doc) {
+                    same.intersect_with(word.docs())
+                } else {
+                    dropped |= 1 << at
                 }
             }
             rest.difference_with(&same);
@@ -266,7 +267,7 @@ impl Matches {
         let with_one = sets[1].clone();
         let mut docs = sets[2].clone();
         sets = sets.into_iter().take(kept + 1).skip(2).rev().collect();
-        let mut by_rarity = Vec::from_iter(self.words.iter().zip(&rarities));
+        let mut by_rarity: Vec<_> = self.words.iter().zip(&rarities).collect();
         by_rarity.sort_by_key(|(word, rarity)| (word.wanted.is_stop_word, Reverse(**rarity)));
         for (word, _) in by_rarity {
             docs.union_with(&(word.docs() & &with_one));

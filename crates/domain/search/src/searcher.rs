@@ -243,9 +243,12 @@ impl Snapshot {
         relevance: impl Fn(Doc<'_>) -> i64,
     ) -> Vec<(Key<&'a str>, Doc<'a>)> {
         let is_ascending = matches!(query.sort, Sort::Name | Sort::Price);
-        let order = |one: &Key<&str>, other: &Key<&str>| match is_ascending {
-            true => one.cmp(other),
-            false => other.cmp(one),
+        let order = |one: &Key<&str>, other: &Key<&str>| {
+            if is_ascending {
+                one.cmp(other)
+            } else {
+                other.cmp(one)
+            }
         };
         let after = query
             .after

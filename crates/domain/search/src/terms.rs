@@ -181,7 +181,7 @@ impl Collector {
         for word in words.iter().filter(|word| !marks_nouns || is_capital(word)) {
             let forms = self.language.forms(&word.text).into_iter();
             for form in forms.chain(written_stem(self.language, word)) {
-                let end = String::from_iter(form.chars().skip(MIN_PART));
+                let end: String = form.chars().skip(MIN_PART).collect();
                 ending(&end).iter().for_each(|term| self.add(term));
             }
         }

@@ -27,7 +27,11 @@ impl BundleHints {
             return Vec::new();
         };
         let hints = self.0.read().unwrap_or_else(PoisonError::into_inner);
-        let mut skus = Vec::from_iter(lines.skus().filter_map(|sku| hints.get(sku)).flatten());
+        let mut skus: Vec<_> = lines
+            .skus()
+            .filter_map(|sku| hints.get(sku))
+            .flatten()
+            .collect();
         skus.sort_unstable();
         skus.dedup();
         if skus.len() > MAX_CART_SKUS {
@@ -44,7 +48,11 @@ impl BundleHints {
         }
         let mut all = Vec::new();
         for bundle in bundles {
-            let skus = Vec::from_iter(bundle.components.into_iter().map(|component| component.sku));
+            let skus: Vec<_> = bundle
+                .components
+                .into_iter()
+                .map(|component| component.sku)
+                .collect();
             all.extend(skus.iter().cloned());
             hints.insert(bundle.sku, skus);
         }

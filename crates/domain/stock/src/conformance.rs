@@ -235,7 +235,7 @@ impl Subject {
         let levels = row
             .locations()
             .map(|(code, level)| format!("{code} {}/{}", level.on_hand, level.reserved));
-        Vec::from_iter(levels).join(", ")
+        levels.collect::<Vec<_>>().join(", ")
     }
 
     async fn hold(&self, lines: &[(&str, i64)]) -> Reservation {

@@ -195,8 +195,10 @@ impl Decider {
             let fingerprint = key.fingerprint;
             (scope(&key), (fingerprint, outcome))
         });
-        let mut rows =
-            BTreeMap::from_iter(rows.into_iter().map(|row| (row.sku.clone(), entry(row))));
+        let mut rows: BTreeMap<_, _> = rows
+            .into_iter()
+            .map(|row| (row.sku.clone(), entry(row)))
+            .collect();
         for sku in batch.commands.iter().flat_map(Command::skus) {
             if !rows.contains_key(sku) {
                 rows.insert(sku.to_owned(), Slot::default());
@@ -289,7 +291,7 @@ impl Decider {
     /// Returns [`Outcome::Unexpanded`] if the batch has not asked for all components of the bundles among `skus`.
     fn unexpanded<'a>(&self, skus: impl IntoIterator<Item = &'a str>) -> Option<Outcome> {
         let rows = skus.into_iter().filter_map(|sku| self.row(sku));
-        let bundles = Vec::from_iter(rows.filter(|row| !row.components.is_empty()));
+        let bundles: Vec<_> = rows.filter(|row| !row.components.is_empty()).collect();
         let mut components = bundles.iter().flat_map(|row| &row.components);
         let is_incomplete = components.any(|component| !self.rows.contains_key(&component.sku));
         is_incomplete.then(|| Outcome::Unexpanded(bundles.into_iter().cloned().collect()))
@@ -297,10 +299,15 @@ impl Decider {
 
     fn check_locations<'a>(&self, codes: impl IntoIterator<Item = &'a str>) -> Result<(), Refusal> {
         let is_unknown = |code: &&str| !self.locations.iter().any(|known| known == code);
-        let codes = Vec::from_iter(codes.into_iter().filter(is_unknown).map(str::to_owned));
-        match codes.is_empty() {
-            true => Ok(()),
-            false => Err(Refusal::UnknownLocations { codes }),
+        let codes: Vec<_> = codes
+            .into_iter()
+            .filter(is_unknown)
+            .map(str::to_owned)
+            .collect();
+        if codes.is_empty() {
+            Ok(())
+        } else {
+            Err(Refusal::UnknownLocations { codes })
         }
     }
 

@@ -159,7 +159,10 @@ impl Retention {
                 balance(row, "on_hand_delta", "reserved_delta")
             })
             .await?;
-        let old = Vec::from_iter(oldest.iter().take_while(|movement| movement.at < cutoff));
+        let old: Vec<_> = oldest
+            .iter()
+            .take_while(|movement| movement.at < cutoff)
+            .collect();
         let mut sums: BTreeMap<&str, OpeningBalance> = BTreeMap::new();
         for movement in &old {
             let sum = sums.entry(&movement.location).or_default();

@@ -106,7 +106,11 @@ impl DefaultThreshold {
             let rows = self.stock.rows_after(&after, CHUNK).await?;
             let Some(last) = rows.last() else { break };
             after.clone_from(&last.sku);
-            let outdated = Vec::from_iter(rows.into_iter().filter(is_outdated).map(|row| row.sku));
+            let outdated: Vec<_> = rows
+                .into_iter()
+                .filter(is_outdated)
+                .map(|row| row.sku)
+                .collect();
             if !outdated.is_empty() {
                 is_complete &= self.stock.copy_default_threshold(outdated).await?;
             }

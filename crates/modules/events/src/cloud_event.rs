@@ -148,21 +148,26 @@ impl Types {
         if self.contains(JOB_DEAD) {
             caller.require_all_queues()?;
         }
-        let needed = Vec::from_iter(self.0.iter().filter_map(|name| scope(name)));
+        let needed: Vec<_> = self.0.iter().filter_map(|name| scope(name)).collect();
         let is_missing = |scope: &Scope| needed.contains(scope) && !caller.scopes.allows(*scope);
-        let missing = Vec::from_iter(Scope::ALL.into_iter().filter(is_missing));
+        let missing: Vec<_> = Scope::ALL.into_iter().filter(is_missing).collect();
         let Some(first) = missing.first() else {
             return Ok(());
         };
-        let names = Vec::from_iter(missing.iter().map(|scope| scope.as_str())).join(", ");
+        let names = missing
+            .iter()
+            .map(|scope| scope.as_str())
+            .collect::<Vec<_>>()
+            .join(", ");
         Err(forbidden(*first).detail(format!("the event types also require the scopes {names}")))
     }
 
     /// Like [`Types::authorize`], for actions that reveal no event. An operator must be able to see and stop every subscription.
     pub(crate) fn authorize_unless_operator(&self, caller: &Caller) -> Result<(), Problem> {
-        match caller.scopes.allows(Scope::Ops) {
-            true => Ok(()),
-            false => self.authorize(caller),
+        if caller.scopes.allows(Scope::Ops) {
+            Ok(())
+        } else {
+            self.authorize(caller)
         }
     }
 

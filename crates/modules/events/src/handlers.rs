@@ -152,9 +152,10 @@ pub(crate) fn dead_letter(
         reason,
         message_id: message.id.as_ref().map(clip),
         bytes: message.body.len(),
-        body: match is_whole && fits {
-            true => KeptBody::Text(text.to_owned()),
-            false => KeptBody::Binary(BASE64_STANDARD.encode(kept)),
+        body: if is_whole && fits {
+            KeptBody::Text(text.to_owned())
+        } else {
+            KeptBody::Binary(BASE64_STANDARD.encode(kept))
         },
     };
     let job = services
@@ -210,9 +211,10 @@ impl Events {
             key: args.key,
             body: args.event.get().to_owned(),
         };
-        let sent = match subscription.spec.endpoint.is_webhook() {
-            true => Some(subscription.send_to_webhook(&event).await),
-            false => subscription.send_to_broker(&mut None, &[event]).await.pop(),
+        let sent = if subscription.spec.endpoint.is_webhook() {
+            Some(subscription.send_to_webhook(&event).await)
+        } else {
+            subscription.send_to_broker(&mut None, &[event]).await.pop()
         };
         match (sent.and_then(|sent| sent.error), subscription.wait()) {
             (None, _) => Ok(()),

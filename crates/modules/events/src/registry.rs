@@ -54,9 +54,10 @@ impl Labels {
         if self.0.len() < MAX_LABELS {
             self.0.insert(name.to_owned());
         }
-        match self.0.contains(name) {
-            true => name,
-            false => "(other)",
+        if self.0.contains(name) {
+            name
+        } else {
+            "(other)"
         }
     }
 }
@@ -146,9 +147,10 @@ impl Registry {
                 None => Arc::clone(self.configured.get(&record.name)?),
             };
             self.changed.notify_one();
-            let label = match spec.is_configured() {
-                true => &record.name,
-                false => labels.of(&record.name),
+            let label = if spec.is_configured() {
+                &record.name
+            } else {
+                labels.of(&record.name)
             };
             let subscription = Subscription::new(spec, label, record, &self.services);
             Some(Arc::new(subscription))

@@ -80,9 +80,10 @@ impl Incidents {
         window: WindowConfig,
         config: InvestigatorConfig,
     ) -> Self {
-        let mut window = match config.auto.is_empty() {
-            true => Window::new(window),
-            false => Window::with_trusted_copy(window),
+        let mut window = if config.auto.is_empty() {
+            Window::new(window)
+        } else {
+            Window::with_trusted_copy(window)
         };
         window.advance(store.clock().now().as_micros());
         gauge!("stanchion_incidents_open").set(0.0);
@@ -407,7 +408,7 @@ mod tests {
             incidents.close_abandoned().await.unwrap();
             let timeline = incidents.get(incident.id).await.unwrap().unwrap().timeline;
             assert_eq!(
-                Vec::from_iter(timeline.iter().map(|event| event.kind)),
+                timeline.iter().map(|event| event.kind).collect::<Vec<_>>(),
                 all[..expected]
             );
         }

@@ -55,18 +55,17 @@ fn mismatch(row: &StockRow, product: Option<&Product>) -> Option<(Breach, String
             format!("{} on hand, but no product has this SKU", row.on_hand),
         ));
     }
-    let mut listed = Vec::from_iter(
-        product
-            .iter()
-            .flat_map(|product| &product.components)
-            .map(|component| (&component.sku, component.quantity)),
-    );
+    let mut listed: Vec<_> = product
+        .iter()
+        .flat_map(|product| &product.components)
+        .map(|component| (&component.sku, component.quantity))
+        .collect();
     listed.sort_unstable();
-    let sold = Vec::from_iter(
-        row.components
-            .iter()
-            .map(|component| (&component.sku, component.quantity)),
-    );
+    let sold: Vec<_> = row
+        .components
+        .iter()
+        .map(|component| (&component.sku, component.quantity))
+        .collect();
     (listed != sold).then(|| {
         (
             Breach::Bundle,

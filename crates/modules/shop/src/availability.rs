@@ -58,12 +58,12 @@ impl Supply {
             .iter()
             .flat_map(|row| &row.components)
             .map(|component| component.sku.clone());
-        let skus = Vec::from_iter(BTreeSet::from_iter(skus));
+        let skus: Vec<_> = skus.collect::<BTreeSet<_>>().into_iter().collect();
         let mut components = HashMap::new();
         // A page of bundles can have thousands of components, and a product can be large.
         for skus in skus.chunks(200) {
             rows.extend(products.stock().rows(skus.to_vec()).await?);
-            let skus = Vec::from_iter(skus.iter().map(String::as_str));
+            let skus: Vec<_> = skus.iter().map(String::as_str).collect();
             let found = products
                 .catalog()
                 .products_by_sku(&skus, usize::MAX)

@@ -193,7 +193,7 @@ impl From<ShopError> for Problem {
                     |(sku, on_hand): &(String, i64)| json!({"sku": sku, "on_hand": on_hand});
                 Self::new(ShopProblem::STOCK_CHANGED)
                     .detail(error.to_string())
-                    .with("stock", Vec::from_iter(stock.iter().map(level)))
+                    .with("stock", stock.iter().map(level).collect::<Vec<_>>())
             }
             ShopError::SwitchedOff(error) => error.into(),
             ShopError::Once(error) => error.into(),

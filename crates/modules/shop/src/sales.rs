@@ -213,7 +213,8 @@ impl Sales {
         let catalog = self.products.catalog();
         let mut tx = self.products.begin().await?;
         let mut skus: Vec<&str> = open.iter().map(|(count, _)| &*count.sku).collect();
-        let locked = HashSet::<String>::from_iter(catalog.lock_skus(&mut tx, &skus, false).await?);
+        let locked = catalog.lock_skus(&mut tx, &skus, false).await?;
+        let locked: HashSet<String> = locked.into_iter().collect();
         let is_ours = |count: &Count| locked.contains(&count.sku);
         let ours = open.iter().filter(|(count, _)| is_ours(count));
         let ours: Vec<Count> = ours.map(|(count, _)| (*count).clone()).collect();
@@ -223,9 +224,10 @@ impl Sales {
         skus.retain(|sku| !locked.contains(*sku));
         let mut statuses = catalog.statuses(&skus).await?.into_iter();
         open.retain_mut(|(count, result)| {
-            **result = match is_ours(count) {
-                true => counted.next(),
-                false => statuses.next().flatten().map(|_| Counted::Locked),
+            **result = if is_ours(count) {
+                counted.next()
+            } else {
+                statuses.next().flatten().map(|_| Counted::Locked)
             };
             !is_ours(count) && result.is_some()
         });

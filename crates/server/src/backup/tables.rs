@@ -100,9 +100,10 @@ pub(super) fn add_column(
     column: &str,
     kind: &str,
 ) -> Result<(), StoreError> {
-    let add = match database.table_exists(Some("main"), table)? {
-        true => ADD_COLUMN,
-        false => ADD_TABLE,
+    let add = if database.table_exists(Some("main"), table)? {
+        ADD_COLUMN
+    } else {
+        ADD_TABLE
     };
     let column = format!("{} {kind}", quoted(column));
     let add = add.replace("{table}", &quoted(table));

@@ -18,20 +18,27 @@ fn sections(path: &str, parent: &Command) -> String {
 }
 
 fn item(argument: &Arg) -> String {
-    let mut words = Vec::from_iter(argument.get_long().map(|name| format!("--{name}")));
+    let mut words: Vec<_> = argument
+        .get_long()
+        .map(|name| format!("--{name}"))
+        .collect();
     let mut help = argument.get_help().expect("a description").to_string();
     if argument.get_action().takes_values() {
         let names = argument.get_value_names().unwrap_or_default();
         words.extend(names.iter().map(ToString::to_string));
         let values = argument.get_possible_values();
-        let values = Vec::from_iter(values.iter().map(|value| format!("`{}`", value.get_name())));
+        let values: Vec<_> = values
+            .iter()
+            .map(|value| format!("`{}`", value.get_name()))
+            .collect();
         if !values.is_empty() {
             help = format!("{help}: {}", values.join(", "));
         }
     }
     let defaults = argument.get_default_values().iter();
-    let mut notes =
-        Vec::from_iter(defaults.map(|value| format!(" (default `{}`)", value.display())));
+    let mut notes: Vec<_> = defaults
+        .map(|value| format!(" (default `{}`)", value.display()))
+        .collect();
     notes.extend(
         argument
             .get_env()

@@ -104,9 +104,10 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let (result, shown) = tokio::join!(import, show(events, progress, &read, arguments.json));
     let report = result?;
     shown?;
-    match arguments.json {
-        true => print_json(&report)?,
-        false => print_report(&report, arguments.dry_run)?,
+    if arguments.json {
+        print_json(&report)?
+    } else {
+        print_report(&report, arguments.dry_run)?
     }
     Ok(if report.summary.failed == 0 {
         ExitCode::SUCCESS

@@ -79,15 +79,16 @@ impl Output {
             std::fs::write(path, render(incident))
                 .with_context(|| format!("cannot write {}", path.display()))?;
         }
-        match self.json {
-            true => print_json(incident)?,
-            false => print(
+        if self.json {
+            print_json(incident)?
+        } else {
+            print(
                 report::plain(incident)
                     .lines()
                     .map(printable)
                     .collect::<Vec<_>>()
                     .join("\n"),
-            )?,
+            )?
         }
         Ok(ExitCode::SUCCESS)
     }

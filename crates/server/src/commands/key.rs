@@ -175,11 +175,12 @@ async fn adopt_secret(store: &Store, keys: &Keys, revoke: bool, json: bool) -> a
     if json {
         return print_json(&json!({ "changed": changes, "keys": count }));
     }
-    Ok(print(match changes {
-        true => format!(
+    Ok(print(if changes {
+        format!(
             "changed the secret and revoked {count} keys; restart all servers and workers with it"
-        ),
-        false => "the database already has this secret; no key was revoked".to_owned(),
+        )
+    } else {
+        "the database already has this secret; no key was revoked".to_owned()
     })?)
 }
 

@@ -31,9 +31,10 @@ enum Action {
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let Action::Adopt { force } = arguments.action;
-    let if_alive = match force {
-        true => IfAlive::Force,
-        false => IfAlive::Refuse,
+    let if_alive = if force {
+        IfAlive::Force
+    } else {
+        IfAlive::Refuse
     };
     let store = database::open(session).await?;
     let objects = session.config.media.objects(&store)?;

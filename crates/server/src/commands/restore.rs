@@ -46,13 +46,12 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let config = database::store_config(&session.config, IfMissing::Create);
     let configured = config.secret.clone();
     let mut revived = Vec::new();
-    let target = match arguments.check {
-        true => None,
-        false => {
-            let sources = (session.clock.clone(), session.entropy.clone());
-            let objects = (session.config.media.store.reveal(), &variables[..]);
-            Some(Target::open(config, sources, objects).await?)
-        }
+    let target = if arguments.check {
+        None
+    } else {
+        let sources = (session.clock.clone(), session.entropy.clone());
+        let objects = (session.config.media.store.reveal(), &variables[..]);
+        Some(Target::open(config, sources, objects).await?)
     };
     let mut unreadable = Ok(Vec::new());
     let prepare = |file: &Connection| {
@@ -83,9 +82,10 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             "restored"
         },
     )?;
-    Ok(match unreadable.is_empty() {
-        true => code,
-        false => ExitCode::FAILURE,
+    Ok(if unreadable.is_empty() {
+        code
+    } else {
+        ExitCode::FAILURE
     })
 }
 
@@ -122,9 +122,10 @@ fn print_revived(revived: &[Revived], arguments: &Arguments) -> anyhow::Result<(
     }
     kinds.dedup();
     if !kinds.is_empty() {
-        let how = match arguments.check {
-            true => "restore",
-            false => "use `stanchion key revoke ID` and the like, or restore to a new database",
+        let how = if arguments.check {
+            "restore"
+        } else {
+            "use `stanchion key revoke ID` and the like, or restore to a new database"
         };
         eprintln!(
             "note: the listed state may have been revoked or finished after the backup; to end it, {how} with `--end {}`",

@@ -45,9 +45,10 @@ pub(crate) async fn run(
     session: &Session,
     telemetry: &Telemetry,
 ) -> anyhow::Result<ExitCode> {
-    match arguments.check {
-        true => check::run(session).await,
-        false => serve(arguments.demo, session, telemetry).await,
+    if arguments.check {
+        check::run(session).await
+    } else {
+        serve(arguments.demo, session, telemetry).await
     }
 }
 
@@ -83,9 +84,10 @@ async fn serve(
         let modules = Modules::open(opened.insert(host.clone()), config, startup).await?;
         let products = &modules.shop.products;
         let keys = modules.ops.auth.keys();
-        let key = match is_demo {
-            true => Some(demo::fill::prepare(products, keys).await?),
-            false => None,
+        let key = if is_demo {
+            Some(demo::fill::prepare(products, keys).await?)
+        } else {
+            None
         };
         let mut routers = modules.routers(telemetry.adopt_context())?;
         if is_demo {
@@ -204,9 +206,10 @@ fn greeting(listening: &Listening, session: &Session, key: Option<&ApiKey>) -> S
     };
     // Browsers do not send a fragment, so that the key reaches no log.
     let sign_in = key.map(|key| format!("#key={key}")).unwrap_or_default();
-    let console = match session.config.console.enabled {
-        true => format!("\n  console    {base}/{sign_in}"),
-        false => String::new(),
+    let console = if session.config.console.enabled {
+        format!("\n  console    {base}/{sign_in}")
+    } else {
+        String::new()
     };
     let mut text = format!(
         "Stanchion {} listens on {scheme}://{}{console}\n  products   {base}/v1/products\n  docs       {base}/docs\n  \

@@ -26,7 +26,7 @@ pub(super) struct ServerArguments {
 impl ServerArguments {
     pub(super) fn connect(self, session: &Session) -> anyhow::Result<Servers> {
         Servers::new(
-            Vec::from_iter(self.server),
+            self.server.into_iter().collect::<Vec<_>>(),
             self.key,
             &session.config.server,
         )
@@ -154,10 +154,11 @@ impl Servers {
 
 /// Prepares a client for a server. `is_own` means that it runs on this machine, with this configuration.
 pub(super) fn client(url: &str, is_own: bool) -> ClientBuilder {
-    match is_own {
+    if is_own {
         // The certificate has the public name of the server, and not its address on this machine.
-        true => stanchion_http_client::direct().tls_danger_accept_invalid_certs(true),
-        false => stanchion_http_client::for_url(url),
+        stanchion_http_client::direct().tls_danger_accept_invalid_certs(true)
+    } else {
+        stanchion_http_client::for_url(url)
     }
 }
 

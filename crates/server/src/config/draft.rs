@@ -96,9 +96,10 @@ impl Draft {
             self.check_conflicts(&config);
         }
         config.warnings = self.warnings;
-        match self.errors.is_empty() {
-            true => Ok(config),
-            false => Err(ConfigError(self.errors)),
+        if self.errors.is_empty() {
+            Ok(config)
+        } else {
+            Err(ConfigError(self.errors))
         }
     }
 

@@ -159,11 +159,10 @@ async fn feature(catalog: &Catalog, products: &[NewProduct]) -> Result<(), Catal
             && product.options.is_empty()
             && !product.collections.is_empty()
     });
-    let slugs = Vec::from_iter(
-        on_sale
-            .filter_map(|product| product.slug.as_ref())
-            .take(FEATURED),
-    );
+    let slugs: Vec<_> = on_sale
+        .filter_map(|product| product.slug.as_ref())
+        .take(FEATURED)
+        .collect();
     let edit = CategoryEdit::Patch(json!({"featured": slugs}));
     catalog.save_category(demo::SALE, edit).await.map(drop)
 }

@@ -108,7 +108,9 @@ async fn a_save_changes_only_what_it_mentions(shop: Shop) {
         ("/stock/0/on_hand", json!([5, 5, 5])),
     ] {
         let variants = saved["variants"].as_array().unwrap().iter();
-        let values = Value::from_iter(variants.map(|variant| variant.pointer(pointer).cloned()));
+        let values: Value = variants
+            .map(|variant| variant.pointer(pointer).cloned())
+            .collect();
         assert_eq!(values, expected, "{pointer}");
     }
     // Only a group may be stale for anonymous callers, unless they refuse that.

@@ -51,11 +51,11 @@ impl Shop {
             let product: Value = serde_json::from_str(line).unwrap();
             products.insert(product["sku"].as_str().unwrap().to_owned(), product);
         }
-        let skus = Vec::from_iter(products.keys().cloned());
-        let names = Vec::from_iter(skus.iter().map(String::as_str));
+        let skus: Vec<_> = products.keys().cloned().collect();
+        let names: Vec<_> = skus.iter().map(String::as_str).collect();
         for list in self.world.catalog.image_lists(None, &names).await.unwrap() {
             let images = list.listed.iter().map(|image| (&image.source, &image.alt));
-            products.get_mut(&list.sku).unwrap()["listed"] = json!(Vec::from_iter(images));
+            products.get_mut(&list.sku).unwrap()["listed"] = json!(images.collect::<Vec<_>>());
         }
         for row in self.world.stock.rows(skus).await.unwrap() {
             let product = products.get_mut(&row.sku).unwrap();
@@ -72,9 +72,9 @@ impl Shop {
 
     async fn clear(&self) {
         let products = self.products().await;
-        let skus = Vec::from_iter(products.keys().map(String::as_str));
+        let skus: Vec<_> = products.keys().map(String::as_str).collect();
         let stored = self.world.catalog.products_by_sku(&skus, 1 << 24).await;
-        let mut stored = Vec::from_iter(stored.unwrap().into_iter().flatten());
+        let mut stored: Vec<_> = stored.unwrap().into_iter().flatten().collect();
         // Neither a component nor a product with backorders can be deleted.
         stored.sort_by_key(|product| product.components.is_empty());
         for product in stored {
@@ -230,7 +230,10 @@ async fn a_copy_in_another_batch_leaves_the_sku_to_the_original(shop: Shop) {
     let original = "mug,Mug,100,9";
     shop.import("currency=EUR", &format!("{header}\n{original}"))
         .await;
-    let between = Vec::from_iter((0..1_000).map(|n| format!("p{n},P,P{n},1"))).join("\n");
+    let between = (0..1_000)
+        .map(|n| format!("p{n},P,P{n},1"))
+        .collect::<Vec<_>>()
+        .join("\n");
     let file = format!("{header}\nmug-copy,Mug,100,5\n{between}\n{original}");
     let report = shop.import("currency=EUR", &file).await;
     assert_eq!(report[0]["summary"]["unchanged"], 1, "{report:?}");
@@ -245,7 +248,7 @@ async fn an_export_with_bundles_can_be_imported(shop: Shop) {
     let between = (0..1_000).map(|n| crate::world::product(&format!("P{n}"), "active"));
     let part = crate::world::product("Z-PART", "draft");
     let lines = [kit].into_iter().chain(between).chain([part]);
-    let file = String::from_iter(lines.map(|line| format!("{line}\n")));
+    let file: String = lines.map(|line| format!("{line}\n")).collect();
     assert_eq!(shop.import("", &file).await[0]["summary"]["created"], 1_002);
     let export = shop.world.get_as(&shop.key, "/v1/products/export");
     let report = shop.import("replace=true", &export.read_text().await).await;

@@ -37,9 +37,12 @@ async fn shared_caches_store_only_public_files() {
     ] {
         let world = world(anonymous_read).await;
         let key = world.key(&[Scope::CatalogRead]).await;
-        let get = || match has_key {
-            true => world.get_as(&key, RENDITION),
-            false => world.get(RENDITION),
+        let get = || {
+            if has_key {
+                world.get_as(&key, RENDITION)
+            } else {
+                world.get(RENDITION)
+            }
         };
         for (request, status) in [
             (get(), StatusCode::OK),

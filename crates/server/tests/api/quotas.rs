@@ -471,8 +471,10 @@ async fn the_client_address_comes_from_trusted_proxies() {
     ] {
         let limit = route_limit("browsing", 1, PER_CLIENT, Callers::Anonymous);
         let mut options = Options::default();
-        options.http.trusted_proxies =
-            Vec::from_iter(trusted.then(|| "127.0.0.0/8".parse().unwrap()));
+        options.http.trusted_proxies = trusted
+            .then(|| "127.0.0.0/8".parse().unwrap())
+            .into_iter()
+            .collect::<Vec<_>>();
         let server = LimitedServer::with(vec![limit], options).await;
         let from = async |address: IpAddr| {
             let request = server.world.get("/v1/products");

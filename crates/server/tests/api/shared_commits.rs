@@ -42,10 +42,11 @@ async fn a_refused_product_does_not_fail_the_others(world: World) {
     {
         let skus: Vec<_> = (0..16).map(|n| format!("NEW-{round}-{n}")).collect();
         let good = |skus: &[String]| {
-            join_all(Vec::from_iter(
+            join_all(
                 skus.iter()
-                    .map(|sku| create(&world, &writer, sku, sku).fetch().created()),
-            ))
+                    .map(|sku| create(&world, &writer, sku, sku).fetch().created())
+                    .collect::<Vec<_>>(),
+            )
         };
         let (first, refused, last) = tokio::join!(good(&skus[..8]), bad.status(), good(&skus[8..]));
         assert_eq!(refused, status);
@@ -76,9 +77,10 @@ async fn new_products_share_commits_and_do_not_wait_for_a_locked_sku() {
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let create_many = |prefix: &str| {
         let skus = (0..64).map(|n| format!("{prefix}-{n}"));
-        join_all(Vec::from_iter(skus.map(|sku| {
-            create(&world, &writer, &sku, &sku).fetch().created()
-        })))
+        join_all(
+            skus.map(|sku| create(&world, &writer, &sku, &sku).fetch().created())
+                .collect::<Vec<_>>(),
+        )
     };
     create_many("A").await;
     let commits = "SELECT count(DISTINCT xmin::text) < count(*) FROM stanchion_catalog.products";

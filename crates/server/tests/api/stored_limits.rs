@@ -110,7 +110,9 @@ async fn all_errors_of_a_placement_are_named() {
     ] {
         let problem = put(&world, "a", fields).refused(422, "validation").await;
         let errors = problem["errors"].as_array().unwrap().iter();
-        let pointers = Vec::from_iter(errors.map(|error| error["pointer"].as_str().unwrap()));
+        let pointers: Vec<_> = errors
+            .map(|error| error["pointer"].as_str().unwrap())
+            .collect();
         assert_eq!(pointers.join(" "), expected);
     }
     let listed = call(&world, Method::GET, "", None).ok().await;

@@ -35,9 +35,10 @@ impl FromWorld for Shop {
 
 impl Shop {
     async fn send(&self, method: Method, path: &str, body: Value) -> (StatusCode, Value) {
-        let request = match path.starts_with("/v1/categories") || method == Method::POST {
-            true => self.world.request(method, path),
-            false => self.world.overwrite(method, path),
+        let request = if path.starts_with("/v1/categories") || method == Method::POST {
+            self.world.request(method, path)
+        } else {
+            self.world.overwrite(method, path)
         };
         let response = request.bearer_auth(&self.key).json(&body).fetch().await;
         (response.status(), response.json().await.unwrap_or_default())
@@ -85,12 +86,11 @@ impl Shop {
     async fn slugs(&self, query: &str) -> String {
         let (_, page) = self.public(&format!("/v1/search?{query}")).await;
         let items = page["items"].as_array().unwrap_or_else(|| panic!("{page}"));
-        Vec::from_iter(
-            items
-                .iter()
-                .map(|product| product["slug"].as_str().unwrap()),
-        )
-        .join(" ")
+        items
+            .iter()
+            .map(|product| product["slug"].as_str().unwrap())
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     async fn import(&self, query: &str, file: &str) -> String {
@@ -356,7 +356,7 @@ async fn featured_products_survive_swapped_and_shifted_slugs(shop: Shop) {
         let (_, category) = shop.public("/v1/categories/home").await;
         assert_eq!(
             category["featured"],
-            json!(Vec::from_iter(listed.split(' '))),
+            json!(listed.split(' ').collect::<Vec<_>>()),
             "{rows}"
         );
         let (_, page) = shop.public("/v1/search?category=home").await;
@@ -365,7 +365,7 @@ async fn featured_products_survive_swapped_and_shifted_slugs(shop: Shop) {
             .unwrap()
             .iter()
             .filter_map(|product| product["slug"].as_str());
-        assert_eq!(Vec::from_iter(slugs).join(" "), searched, "{rows}");
+        assert_eq!(slugs.collect::<Vec<_>>().join(" "), searched, "{rows}");
     }
     // The old slug of an active product is now that of a featured draft.
     shop.create("D", json!({"slug": "z", "status": "draft"}))
@@ -478,13 +478,12 @@ async fn changes_of_categories_reach_only_editors(shop: Shop) {
     let only = format!("{path}&topic=category");
     let has_all = async || {
         let page = shop.world.get_as(&shop.key, &only).read_json().await;
-        let changes = Vec::from_iter(
-            page["items"]
-                .as_array()
-                .unwrap()
-                .iter()
-                .map(|change| json!([change["key"], change["kind"]])),
-        );
+        let changes: Vec<_> = page["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|change| json!([change["key"], change["kind"]]))
+            .collect();
         json!(changes)
             == json!([
                 ["Home", "created"],
@@ -617,7 +616,7 @@ async fn a_dry_run_lists_the_fields_that_would_change(shop: Shop) {
 
 async fn a_dry_run_lists_the_first_products_by_sku(shop: Shop) {
     let line = |number| product(&format!("S{number:03}"), "active").to_string();
-    let file = Vec::from_iter((0..250).rev().map(line)).join("\n");
+    let file = (0..250).rev().map(line).collect::<Vec<_>>().join("\n");
     let listed = changes(&shop.import("dry_run=true", &file).await);
     assert_eq!(listed.as_array().unwrap().len(), 200);
     assert_eq!([&listed[0]["sku"], &listed[199]["sku"]], ["S000", "S199"]);

@@ -108,7 +108,7 @@ async fn partial_exports_of_woocommerce_mix_up_neither_products_nor_prices() {
     let products = products
         .lines()
         .map(|line| serde_json::from_str(line).unwrap());
-    let [a, b]: [Value; 2] = Vec::from_iter(products).try_into().unwrap();
+    let [a, b]: [Value; 2] = products.collect::<Vec<_>>().try_into().unwrap();
     assert_eq!(a["slug"], "ring", "{a}");
     assert!(
         a["price"]["amount"] == 800 && a["compare_at_amount"] == 1200,

@@ -25,7 +25,7 @@ async fn the_version_shows_the_commit_and_each_feature_of_a_full_build() {
     let version = Site::new().succeed(&["--version"]).await;
     let manifest: toml::Table = include_str!("../../Cargo.toml").parse().expect("TOML");
     let full = manifest["features"]["full"].as_array().expect("a list");
-    let names = Vec::from_iter(full.iter().filter_map(toml::Value::as_str));
+    let names: Vec<_> = full.iter().filter_map(toml::Value::as_str).collect();
     let expected = format!("\nfeatures: {}\n", names.join(" "));
     assert_contains(&version.replace(['+', '-'], ""), &expected);
     assert_eq!(version.contains("+s3"), cfg!(feature = "s3"));

@@ -59,9 +59,10 @@ fn shared_paths(directory: &Path) -> (Vec<String>, usize) {
             if found.permissions().mode() & 0o077 != 0 {
                 shared.push(entry.path().display().to_string());
             }
-            match found.is_dir() {
-                true => directories.push(entry.path()),
-                false => files += 1,
+            if found.is_dir() {
+                directories.push(entry.path())
+            } else {
+                files += 1
             }
         }
     }

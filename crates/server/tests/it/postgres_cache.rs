@@ -49,7 +49,7 @@ async fn a_command_shows_the_statistics_and_removes_entries_from_running_servers
     let url = format!("{}/metrics", server.base);
     let stats = || stanchion(directory.path()).args(["cache", "stats", "--url", &url]);
     let table = succeed(stats()).await;
-    let table = Vec::from_iter(table.split_whitespace()).join(" ");
+    let table = table.split_whitespace().collect::<Vec<_>>().join(" ");
     assert_contains(&table, "products 1 entries");
     let json = succeed(stats().arg("--json")).await;
     let json: serde_json::Value = serde_json::from_str(&json).expect("JSON");

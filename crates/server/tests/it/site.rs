@@ -55,12 +55,13 @@ impl Site {
             database.psql(sql).await;
             return;
         }
-        let words = sql
-            .split(' ')
-            .map(|word| match word.starts_with("stanchion_") {
-                true => word.replace('.', "_"),
-                false => word.to_owned(),
-            });
+        let words = sql.split(' ').map(|word| {
+            if word.starts_with("stanchion_") {
+                word.replace('.', "_")
+            } else {
+                word.to_owned()
+            }
+        });
         let sql = words.collect::<Vec<_>>().join(" ");
         self.connect().execute_batch(&sql).expect(&sql);
     }

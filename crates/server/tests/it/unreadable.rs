@@ -78,13 +78,15 @@ async fn change(site: &Site, sku: &str, change: &str) {
 
 /// Gives a product an image with unreadable renditions, and returns its id.
 async fn add_bad_image(site: &Site, sku: &str) -> &'static str {
-    let (id, product, rest) = match site.is_sqlite() {
-        true => ("unhex(printf('%032d', 7))", "number", "zeroblob(32), 0"),
-        false => ("lpad('7', 32, '0')::uuid", "id", "sha256(''), now()"),
+    let (id, product, rest) = if site.is_sqlite() {
+        ("unhex(printf('%032d', 7))", "number", "zeroblob(32), 0")
+    } else {
+        ("lpad('7', 32, '0')::uuid", "id", "sha256(''), now()")
     };
-    let (owner, time) = match site.is_sqlite() {
-        true => ("product", "created_at_us"),
-        false => ("product_id", "created_at"),
+    let (owner, time) = if site.is_sqlite() {
+        ("product", "created_at_us")
+    } else {
+        ("product_id", "created_at")
     };
     site.execute(&format!(
         "INSERT INTO stanchion_catalog.images (id, {owner}, position, state, media_type, bytes, width, height, renditions, content_hash, {time})
@@ -338,9 +340,10 @@ async fn commands_name_an_unreadable_product_and_a_backup_keeps_it(site: Site) {
     assert!(!site.has("all.ndjson"));
     let backed_up = output(&site, &["backup", "monday"], 0).await;
     let checked = output(&site, &["restore", "--check", "monday"], 1).await;
-    let copy = match site.is_sqlite() {
-        true => Site::new(),
-        false => Site::on_postgres().await,
+    let copy = if site.is_sqlite() {
+        Site::new()
+    } else {
+        Site::on_postgres().await
     };
     let backup = site.path().join("monday").display().to_string();
     let restored = output(&copy, &["restore", &backup], 1).await;
@@ -408,9 +411,10 @@ async fn odd_rows_of_other_tables_stop_no_start_list_or_follower(site: Site) {
         assert_eq!(page["items"].as_array().map(Vec::len), Some(1), "{list}");
     }
     server.post("/v1/reservations", cart).await;
-    let (column, now) = match site.is_sqlite() {
-        true => ("at_us", "unixepoch() * 1000000"),
-        false => ("at", "now()"),
+    let (column, now) = if site.is_sqlite() {
+        ("at_us", "unixepoch() * 1000000")
+    } else {
+        ("at", "now()")
     };
     let typo = format!(
         "INSERT INTO stanchion_store.feed (topic, key, version, kind, {column}) VALUES ('stock', 'A', 9, 'update', {now})"

@@ -142,7 +142,7 @@ async fn csv_rows_of_empty_cells_fit() {
 async fn a_csv_file_waits_for_the_one_before() {
     let target = Target::start().await;
     let row = |n: usize| format!("p{n},Lamp {n},1,,\n");
-    let rows = String::from_iter((0..1_000).map(row));
+    let rows: String = (0..1_000).map(row).collect();
     // The response starts with the bad row, before any product is written.
     let first = target.server.request(Method::POST, CSV);
     let first = first.body(format!("{HEADER}a,b,1,,,,x\n{rows}")).send();
@@ -165,7 +165,7 @@ async fn csv_cells_of_short_lines_fit() {
 #[tokio::test]
 async fn csv_files_of_short_rows_fit() {
     let target = Target::start().await;
-    let rows = String::from_iter((0..2_000_000 / 16).map(|n| format!("{n},,1,,\n")));
+    let rows: String = (0..2_000_000 / 16).map(|n| format!("{n},,1,,\n")).collect();
     // The last row ends the import when the index is complete.
     let file = format!("{HEADER}{rows}{}", ",".repeat(1_100_000));
     let response = target.send(1, CSV, "text/csv", file).await;
@@ -178,7 +178,7 @@ async fn csv_variants_that_copy_a_large_gallery_fit() {
     let target = Target::start().await;
     let image = |n| format!("lamp,,,,https://shop.example/{n}{}\n", "a".repeat(1_900));
     let variants = (0..2_000).map(|n| format!("lamp,,{n},,\n"));
-    let rows = String::from_iter((0..50).map(image).chain(variants));
+    let rows: String = (0..50).map(image).chain(variants).collect();
     let file = format!("{HEADER}lamp,Lamp,1,,\n{rows}");
     let response = target.send(1, CSV, "text/csv", file).await;
     // Four batches of this size can wait while one is written.

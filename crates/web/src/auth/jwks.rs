@@ -95,12 +95,13 @@ impl Jwks {
         config: &AuthConfig,
         clock: Clock,
     ) -> Result<Self, JwksError> {
-        let source = match source.starts_with("http://") || source.starts_with("https://") {
-            true => Source::Url(
+        let source = if source.starts_with("http://") || source.starts_with("https://") {
+            Source::Url(
                 client(source)?,
                 source.parse().map_err(|_| invalid_url(source))?,
-            ),
-            false => Source::File(PathBuf::from(source)),
+            )
+        } else {
+            Source::File(PathBuf::from(source))
         };
         let must_work = matches!(source, Source::File(_));
         let began = clock.monotonic();

@@ -136,9 +136,10 @@ async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
 ) {
     let activity = &open.activity;
     let service = service_fn(|request| respond(request, peer, &router, open));
-    let max_age = match open.activity.only_probes {
-        true => Duration::ZERO,
-        false => settings.max_age(peer),
+    let max_age = if open.activity.only_probes {
+        Duration::ZERO
+    } else {
+        settings.max_age(peer)
     };
     let stream = TokioIo::new(InspectReader::new(stream, {
         let activity = Arc::clone(activity);

@@ -88,9 +88,10 @@ impl<'a> RequestScope<'a> {
         if kind == Some(ProblemKind::OVERLOADED) {
             self.shared.metrics.refused.increment(1);
         }
-        match is_rejection(problem.as_ref()) {
-            true => self.route.metrics.count(response.status()),
-            false => self.route.metrics.record(response.status(), took),
+        if is_rejection(problem.as_ref()) {
+            self.route.metrics.count(response.status())
+        } else {
+            self.route.metrics.record(response.status(), took)
         }
         match response.status() {
             // No mitigation reaches these requests. As a surge, they would get the route limited for its real callers.

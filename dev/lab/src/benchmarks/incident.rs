@@ -79,12 +79,13 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let directory =
         |kept: &Option<PathBuf>, name| kept.clone().unwrap_or_else(|| temporary.path().join(name));
     let is_wanted = |part: &&Part| options.only.is_empty() || options.only.contains(part);
-    let cases = match [&Part::Files, &Part::Healthy, &Part::Live]
+    let cases = if [&Part::Files, &Part::Healthy, &Part::Live]
         .iter()
         .any(is_wanted)
     {
-        true => cases(&directory(&options.recordings, "recordings"), options.draws).await?,
-        false => Vec::new(),
+        cases(&directory(&options.recordings, "recordings"), options.draws).await?
+    } else {
+        Vec::new()
     };
     let report = &mut Report::new("Incidents, measured");
     let calibration = &mut Calibration::default();

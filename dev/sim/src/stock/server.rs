@@ -163,7 +163,6 @@ async fn served(
     }
 }
 
-#[expect(clippy::too_many_lines, reason = "one arm for each kind of change")]
 async fn serve(stock: &Stock, request: Request) -> Response {
     let row = |result: Result<_, _>| result.map_or_else(Response::Error, Response::Row);
     let operation = request.operation;

@@ -174,9 +174,9 @@ impl Workload {
     }
 
     fn reserve(&self) -> Change {
-        let mut locations = Vec::from_iter(
-            (0..2).filter_map(|_| self.location().filter(|_| self.random.permille(300))),
-        );
+        let mut locations: Vec<_> = (0..2)
+            .filter_map(|_| self.location().filter(|_| self.random.permille(300)))
+            .collect();
         locations.dedup();
         Change::Reserve {
             locations,
@@ -214,10 +214,12 @@ impl Workload {
             .skus
             .iter()
             .filter(|sku| known.rows.contains_key(**sku) && self.random.permille(600));
-        let components = Vec::from_iter(skus.map(|sku| Line {
-            sku: (*sku).to_owned(),
-            quantity: self.small(1, 2),
-        }));
+        let components: Vec<_> = skus
+            .map(|sku| Line {
+                sku: (*sku).to_owned(),
+                quantity: self.small(1, 2),
+            })
+            .collect();
         (!components.is_empty())
             .then(|| Change::SetComponents((*self.random.pick(&KITS)).to_owned(), components))
     }
@@ -336,7 +338,7 @@ impl Workload {
         let mut skus = vec![
             *self
                 .random
-                .pick(&Vec::from_iter(self.skus.iter().copied().chain(kits))),
+                .pick(&self.skus.iter().copied().chain(kits).collect::<Vec<_>>()),
         ];
         if self.random.permille(80) || (is_amendment && !known.contains(&skus[0])) {
             skus[0] = NO_SKU;

@@ -189,9 +189,10 @@ async fn sentinels_replace_a_killed_primary() {
 
     first.sigkill();
     let second = sentinels.primary_after(told).await;
-    let [promoted, other] = match replicas[0].port() == second {
-        true => [&replicas[0], &replicas[1]],
-        false => [&replicas[1], &replicas[0]],
+    let [promoted, other] = if replicas[0].port() == second {
+        [&replicas[0], &replicas[1]]
+    } else {
+        [&replicas[1], &replicas[0]]
     };
     assert_eq!(promoted.port(), second);
     assert_eq!(promoted.command(&["SET", "k2", "v2"]).await, "OK");

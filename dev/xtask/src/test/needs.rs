@@ -366,7 +366,7 @@ mod tests {
     fn only_the_tests_of_the_binary_need_other_languages() {
         let needs = of(&["stanchion-limiter", "stanchion-stock"], true);
         let expected = [REDIS, &[Postgres, NEXTEST]].concat();
-        assert_eq!(needs, BTreeSet::from_iter(expected));
+        assert_eq!(needs, expected.into_iter().collect::<BTreeSet<_>>());
         for need in [Jar(OPENAPI_GENERATOR), MongoDb] {
             assert!(of(&["stanchion"], true).contains(&need));
             assert!(!of(&["stanchion"], false).contains(&need));

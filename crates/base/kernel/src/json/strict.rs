@@ -108,9 +108,10 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Integer<V> {
     }
 
     fn visit_f64<E: Error>(self, value: f64) -> Result<V::Value, E> {
-        match value.fract() == 0.0 && value.abs() <= MAX_FLOAT {
-            true => self.0.visit_i64(value as i64),
-            false => self.0.visit_f64(value),
+        if value.fract() == 0.0 && value.abs() <= MAX_FLOAT {
+            self.0.visit_i64(value as i64)
+        } else {
+            self.0.visit_f64(value)
         }
     }
 }

@@ -164,9 +164,10 @@ fn has_valid_port(host: &str) -> bool {
 fn redact_query(query: &str) -> String {
     let parts = query.split('&').map(|part| {
         let name = part.split('=').next().unwrap_or_default();
-        match SHOWN_PARAMETERS.contains(&name) {
-            true => part.to_owned(),
-            false => format!("{name}={HIDDEN}"),
+        if SHOWN_PARAMETERS.contains(&name) {
+            part.to_owned()
+        } else {
+            format!("{name}={HIDDEN}")
         }
     });
     parts.collect::<Vec<_>>().join("&")

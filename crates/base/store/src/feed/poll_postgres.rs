@@ -171,9 +171,10 @@ pub(super) async fn poll(
     if seen.snapshot.is_empty() {
         // This fails on a standby, so that a consumer starts again only when it can.
         let state = state(postgres, &before(1)).await?;
-        return Ok(match state.is_original {
-            true => Read::Missed,
-            false => Read::Replaced(state.instance),
+        return Ok(if state.is_original {
+            Read::Missed
+        } else {
+            Read::Replaced(state.instance)
         });
     }
     let (rows, until) = match &position.reading {

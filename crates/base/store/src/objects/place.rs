@@ -233,7 +233,9 @@ mod tests {
         let pairs = variables
             .split(' ')
             .map(|pair| pair.split_once('=').unwrap());
-        let settings = Vec::from_iter(pairs.map(|(name, value)| (name.into(), value.into())));
+        let settings: Vec<_> = pairs
+            .map(|(name, value)| (name.into(), value.into()))
+            .collect();
         let Err(error) = super::open(url, &settings, "media.url") else {
             return false;
         };

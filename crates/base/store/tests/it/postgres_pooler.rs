@@ -57,9 +57,10 @@ async fn statements_stay_prepared_only_if_the_pooler_tracks_them() {
         let count = sqlx::query_scalar(count).bind(count);
         calls = calls.max(count.fetch_one(backend(&store).pool()).await.unwrap());
     }
-    match PgBouncer::tracks_statements().await {
-        true => assert!(calls >= 10, "one prepared statement served {calls} calls"),
-        false => assert_eq!(calls, 0),
+    if PgBouncer::tracks_statements().await {
+        assert!(calls >= 10, "one prepared statement served {calls} calls")
+    } else {
+        assert_eq!(calls, 0)
     }
 }
 

@@ -74,9 +74,10 @@ impl Coverage {
 
     /// Whether a value contains all known changes. `finished_before` is that of the server that loaded it, before the load.
     pub(crate) fn includes(&self, range: &ReadRange, slot: usize, finished_before: u64) -> bool {
-        let last = match self.incarnation == range.incarnation {
-            true => self.all.max(self.slots[slot]),
-            false => 0,
+        let last = if self.incarnation == range.incarnation {
+            self.all.max(self.slots[slot])
+        } else {
+            0
         };
         finished_before >= range.from && finished_before > last
     }

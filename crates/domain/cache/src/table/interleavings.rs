@@ -167,9 +167,10 @@ impl World {
             Request::Failed => Request::Done(self.stale_value().unwrap_or(ERROR)),
             Request::Registered(load) => Request::Read(load, self.version),
             Request::Read(load, value) if self.variant == Variant::CheckedAndStoredInTwoSteps => {
-                match self.table.loads().remove(&KEY, &load) {
-                    true => Request::Checked(load, value),
-                    false => finish(&load, value),
+                if self.table.loads().remove(&KEY, &load) {
+                    Request::Checked(load, value)
+                } else {
+                    finish(&load, value)
                 }
             }
             Request::Read(load, value) => {

@@ -40,9 +40,10 @@ impl Batch {
     pub(super) fn add(&mut self, line: SkuLine, is_repeated: bool) {
         self.bytes += line.text.len();
         self.skus.insert(line.sku.clone());
-        match is_repeated {
-            true => self.repeated.push(line),
-            false => self.lines.push(line),
+        if is_repeated {
+            self.repeated.push(line)
+        } else {
+            self.lines.push(line)
         }
     }
 

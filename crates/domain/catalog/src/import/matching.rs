@@ -50,7 +50,7 @@ pub(super) async fn apply(
         let has_slug = first.columns.slug || rows[0].patch.get("name").is_some();
         let products = groups.get(&first.slug.text).filter(|_| has_slug);
         let products = products.cloned().unwrap_or_default();
-        let members = Vec::from_iter(products.iter().map(Stored::new));
+        let members: Vec<_> = products.iter().map(Stored::new).collect();
         if is_stray_parent(&rows[0], &owners, &namesakes) {
             warnings.add_line(rows[0].line, "no_variants", &rows[0].sku);
             (rows[0].on_hand, rows[0].backorders, rows[0].images) = (None, None, Vec::new());
@@ -58,7 +58,7 @@ pub(super) async fn apply(
             continue;
         }
         let group = Group::new(rows, &members, &namesakes, &owners, file);
-        let skus = Vec::from_iter((0..rows.len()).map(|at| group.sku(at)));
+        let skus: Vec<_> = (0..rows.len()).map(|at| group.sku(at)).collect();
         let is_whole = group.is_whole(&skus);
         let sets_options = group.sets_options;
         let mut position = members
@@ -123,9 +123,10 @@ fn mark_renamed(owners: &mut Owners, rows: &[Variant]) {
 /// Checks that no other product has taken the SKU of a new variant since it was matched.
 pub(super) fn check_owner(row: &Variant, current: Option<&Product>) -> Result<(), CatalogError> {
     let is_other = |product: &Product| product.slug.as_ref() != Some(&row.identity.slug.text);
-    match row.matched.is_new && current.is_some_and(is_other) {
-        true => Err(unmatched(TAKEN)),
-        false => Ok(()),
+    if row.matched.is_new && current.is_some_and(is_other) {
+        Err(unmatched(TAKEN))
+    } else {
+        Ok(())
     }
 }
 
@@ -180,7 +181,7 @@ fn choose_slug(rows: &mut [Variant], groups: &Groups) -> Vec<Stored> {
         .into_iter()
         .filter_map(|candidate| groups.get(candidate))
         .flatten();
-    let namesakes = Vec::from_iter(products.map(Stored::new));
+    let namesakes: Vec<_> = products.map(Stored::new).collect();
     let is_own = |namesake: &&Stored| match namesake.shop_id.as_deref().zip(shop_id(&rows[0])) {
         Some((stored, listed)) if stored == listed => true,
         ids => rows.iter().any(|row| {

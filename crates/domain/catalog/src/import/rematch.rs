@@ -39,12 +39,16 @@ pub(super) async fn apply(
     let moves_away = |product: &Stored| file.claims(product) && !denied.contains(&product.sku);
     for (range, products) in groups {
         let is_open = |at: &usize| outcomes[*at].is_none() && variants[*at].matched.sets_options;
-        let listed = Vec::from_iter(range.clone().filter(is_open).map(|at| Row {
-            at,
-            sku: variants[at].sku.clone(),
-            options: variants[at].identity.options(),
-        }));
-        let stored = Vec::from_iter(products.iter().map(Stored::new));
+        let listed: Vec<_> = range
+            .clone()
+            .filter(is_open)
+            .map(|at| Row {
+                at,
+                sku: variants[at].sku.clone(),
+                options: variants[at].identity.options(),
+            })
+            .collect();
+        let stored: Vec<_> = products.iter().map(Stored::new).collect();
         let renames = renames(&stored, &listed, moves_away);
         for (old, product) in products.iter().enumerate() {
             let renamed = renames

@@ -51,7 +51,7 @@ async fn sharing_owners(
     let stated = variants
         .iter()
         .filter(|variant| variant.pool.is_some() || variant.has_own_stock());
-    let skus = Vec::from_iter(stated.map(|variant| variant.sku.as_str()));
+    let skus: Vec<_> = stated.map(|variant| variant.sku.as_str()).collect();
     catalog
         .pick_by_sku(&skus, |product| Some(product).filter(is_sharing))
         .await
@@ -70,8 +70,9 @@ impl Pools {
         let owners = sharing_owners(catalog, variants).await?;
         for (range, stored) in groups {
             let known = range.clone().filter_map(|at| owners.get(&variants[at].sku));
-            let linked =
-                Vec::from_iter(known.chain(stored.iter().filter(|product| is_sharing(product))));
+            let linked: Vec<_> = known
+                .chain(stored.iter().filter(|product| is_sharing(product)))
+                .collect();
             let is_linked = |at: &usize| {
                 linked
                     .iter()

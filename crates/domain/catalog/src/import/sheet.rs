@@ -86,11 +86,11 @@ async fn find_skus(
     let parse = |line: SkuLine| serde_json::from_str(&line.text).map(|row: SheetRow| (line, row));
     let rows = lines.into_iter().map(parse).collect::<Result<Vec<_>, _>>();
     let mut rows = rows.map_err(|error| crate::error::corrupt(&error))?;
-    let ids = Vec::from_iter(
-        rows.iter()
-            .filter(|entry| entry.1.sku().is_none())
-            .filter_map(|entry| entry.1.id().ok()?),
-    );
+    let ids: Vec<_> = rows
+        .iter()
+        .filter(|entry| entry.1.sku().is_none())
+        .filter_map(|entry| entry.1.id().ok()?)
+        .collect();
     let mut skus = HashMap::new();
     for ids in ids.chunks(50) {
         skus.extend(
@@ -138,7 +138,7 @@ async fn write_rows(
             backorders: None,
         })
     };
-    let stocks = Vec::from_iter(rows.iter().map(stated));
+    let stocks: Vec<_> = rows.iter().map(stated).collect();
     let by_sku = stocks
         .iter()
         .flatten()
@@ -150,7 +150,7 @@ async fn write_rows(
         (false, true) => Mode::Write(None),
         (false, false) => Mode::Write(Some(&counts)),
     };
-    let skus = Vec::from_iter(rows.iter().map(|(line, _)| line.sku.as_str()));
+    let skus: Vec<_> = rows.iter().map(|(line, _)| line.sku.as_str()).collect();
     let edit = |at: usize, current: Option<&Product>| {
         rows[at]
             .1

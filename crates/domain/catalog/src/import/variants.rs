@@ -87,7 +87,10 @@ pub(super) struct FirstCounts<'a> {
 #[async_trait]
 impl OnCreate for FirstCounts<'_> {
     async fn created(&self, tx: &mut Tx, skus: &[&str]) -> Result<(), CatalogError> {
-        let stocks = Vec::from_iter(skus.iter().filter_map(|sku| self.by_sku.get(sku).copied()));
+        let stocks: Vec<_> = skus
+            .iter()
+            .filter_map(|sku| self.by_sku.get(sku).copied())
+            .collect();
         self.target.first_stock(tx, &stocks).await
     }
 }
@@ -193,7 +196,7 @@ async fn write_products(
     let stocked = open
         .iter()
         .filter(|variant| variant.on_hand.is_some() || variant.backorders == Some(true));
-    let stocks = Vec::from_iter(stocked.copied().map(stated));
+    let stocks: Vec<_> = stocked.copied().map(stated).collect();
     let by_sku = stocks
         .iter()
         .map(|stock| (stock.sku.as_str(), stock))

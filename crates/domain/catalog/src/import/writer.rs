@@ -254,7 +254,7 @@ async fn check_components(
 ) -> Result<(), CatalogError> {
     let skus = components(edit);
     let mut errors = Vec::new();
-    let skus = Vec::from_iter(skus.iter().map(String::as_str));
+    let skus: Vec<_> = skus.iter().map(String::as_str).collect();
     let stored = catalog
         .pick_by_sku(&skus, |product| Some(!product.components.is_empty()))
         .await?;
@@ -268,9 +268,10 @@ async fn check_components(
         };
         reject(&mut errors, &format!("/components/{at}/sku"), &message);
     }
-    match errors.is_empty() {
-        true => Ok(()),
-        false => Err(CatalogError::Invalid(errors)),
+    if errors.is_empty() {
+        Ok(())
+    } else {
+        Err(CatalogError::Invalid(errors))
     }
 }
 

@@ -40,7 +40,7 @@ pub(super) fn meaning(section: &'static str, text: &str) -> Option<&'static str>
 }
 
 fn number(header: &str) -> Option<u32> {
-    let digits = String::from_iter(header.matches(char::is_numeric));
+    let digits: String = header.matches(char::is_numeric).into_iter().collect();
     digits.parse().ok()
 }
 
@@ -201,7 +201,7 @@ impl Columns {
             .headers
             .iter()
             .filter_map(|header| header.split(':').next());
-        let numbers = Vec::from_iter(labels.map(number));
+        let numbers: Vec<_> = labels.map(number).collect();
         let mut at = 0;
         for run in numbers.chunk_by(|a, b| a == b) {
             if run[0].is_some() && matches!(run.len(), 4 | 5) {

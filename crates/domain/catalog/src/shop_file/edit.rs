@@ -186,7 +186,7 @@ impl Variant {
             .all(|variant| variant.status != Status::Active)
         {
             let private = json!(other.private_attributes.reveal());
-            let causes = Vec::from_iter(strings(&private[HIDDEN_BY]));
+            let causes: Vec<_> = strings(&private[HIDDEN_BY]).into_iter().collect();
             let main = self.main_status_column();
             let hides =
                 |column: &&str| causes.contains(column) || (causes.is_empty() && *column == main);
@@ -197,9 +197,10 @@ impl Variant {
     }
 
     fn main_status_column(&self) -> &'static str {
-        match self.identity.is_shopify() {
-            true => "status",
-            false => "published",
+        if self.identity.is_shopify() {
+            "status"
+        } else {
+            "published"
         }
     }
 
@@ -326,10 +327,12 @@ impl Variant {
         }
         let recorded = (old != Status::Active).then_some(&private[HIDDEN_BY]);
         let record = &mut patch["private_attributes"][HIDDEN_BY];
-        let status = match is_off(&cells.hidden, main, recorded, record) {
-            false => Status::Active,
-            true if is_archived => Status::Archived,
-            true => Status::Draft,
+        let status = if !is_off(&cells.hidden, main, recorded, record) {
+            Status::Active
+        } else if is_archived {
+            Status::Archived
+        } else {
+            Status::Draft
         };
         patch["status"] = status.as_str().into();
     }
@@ -420,10 +423,13 @@ impl Cells {
             return;
         };
         let old = current.map_or("", |product| &product.description);
-        let names = Vec::from_iter(strings(&private[DESCRIPTION_PARTS]));
-        let stored_parts = |whole| match names.len() == str::split(whole, "\n\n").count() {
-            true => split(whole, PARTS.map(|name| names.contains(&name))),
-            false => ["", whole, ""],
+        let names: Vec<_> = strings(&private[DESCRIPTION_PARTS]).into_iter().collect();
+        let stored_parts = |whole| {
+            if names.len() == str::split(whole, "\n\n").count() {
+                split(whole, PARTS.map(|name| names.contains(&name)))
+            } else {
+                ["", whole, ""]
+            }
         };
         let mut parts = stored_parts(old);
         let mut formatted = stored_parts(
@@ -442,11 +448,10 @@ impl Cells {
         let html = join_html(parts, has_parts, formatted);
         let text = clip(&text, MAX_DESCRIPTION).to_owned();
         let names = PARTS.iter().zip(split(&text, has_parts));
-        let names = Vec::from_iter(
-            names
-                .filter(|entry| !entry.1.is_empty())
-                .map(|entry| *entry.0),
-        );
+        let names: Vec<_> = names
+            .filter(|entry| !entry.1.is_empty())
+            .map(|entry| *entry.0)
+            .collect();
         let is_usual = matches!(names[..], [] | ["long"]);
         patch["private_attributes"][DESCRIPTION_PARTS] = json!((!is_usual).then_some(names));
         patch["description"] = text.into();
@@ -490,7 +495,7 @@ impl Cells {
 ///
 /// `recorded` is the earlier record of a field that is off now. It answers for the columns that the file lacks.
 fn is_off(vetoes: &Vetoes, main: &str, recorded: Option<&Value>, record: &mut Value) -> bool {
-    let mut causes = BTreeSet::from_iter(recorded.into_iter().flat_map(strings));
+    let mut causes: BTreeSet<_> = recorded.into_iter().flat_map(strings).collect();
     if recorded.is_some() && causes.is_empty() {
         causes.insert(main);
     }
@@ -514,7 +519,7 @@ pub(super) fn join_description(mut parts: [&str; 3]) -> (String, [bool; 3]) {
     if parts[0] == parts[1] {
         parts[0] = "";
     }
-    let texts = Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty()));
+    let texts: Vec<_> = parts.into_iter().filter(|part| !part.is_empty()).collect();
     (texts.join("\n\n"), parts.map(|part| !part.is_empty()))
 }
 

@@ -102,7 +102,7 @@ fn damage(row: &Row, delimiter: u8) -> Option<&'static str> {
     // A quote that is not closed swallows the next rows, with their empty cells.
     let has_rows = |cell: &str| {
         cell.contains('\n')
-            && cell.contains(&String::from_iter([delimiter; 4]))
+            && cell.contains(&[delimiter; 4].into_iter().collect::<String>())
             && cell.matches(delimiter).count() >= width - 1
     };
     if row.cells.iter().any(has_rows) {
@@ -152,7 +152,12 @@ impl Index {
                 index.damaged.push_back((table.row, reason));
                 continue;
             }
-            let cells = Vec::from_iter(row.cells.iter().take(index.filled.len())).join("\0");
+            let cells = row
+                .cells
+                .iter()
+                .take(index.filled.len())
+                .collect::<Vec<_>>()
+                .join("\0");
             // A row without a handle and a name continues the product above it, so it can equal a row of another product.
             let continues = row.is_shopify() && has_groups(&row) && handle(&row).is_empty();
             if !continues && !seen.insert(hash(cells)) {

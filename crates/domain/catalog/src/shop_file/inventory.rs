@@ -54,17 +54,16 @@ impl InventoryRow {
     /// Returns the SKUs of the variants that the row may describe.
     fn candidates(&self, variants: &[Choice]) -> Vec<String> {
         let values = |options: &[(String, String)]| {
-            let mut values = Vec::from_iter(options.iter().map(|(_, value)| value.clone()));
+            let mut values: Vec<_> = options.iter().map(|(_, value)| value.clone()).collect();
             values.sort_unstable();
             values
         };
         // An option may have another name or place by now, so names only separate variants such as 1 × 2 m and 2 × 1 m.
         let own = values(&self.options);
-        let mut found = Vec::from_iter(
-            variants
-                .iter()
-                .filter(|variant| values(&variant.options) == own),
-        );
+        let mut found: Vec<_> = variants
+            .iter()
+            .filter(|variant| values(&variant.options) == own)
+            .collect();
         let has_names = |variant: &&Choice| {
             self.options
                 .iter()
@@ -120,13 +119,12 @@ impl<R: Read + Seek> Inventory<R> {
     pub fn open(input: R) -> Result<Self, ShopFileError> {
         let invalid = |reason: &str| Err(ShopFileError::Invalid(reason.to_owned()));
         let mut table = Table::open(input)?;
-        let headers = Vec::from_iter(
-            table
-                .columns
-                .headers
-                .iter()
-                .map(|header| letters(header).replace("noteditable", "")),
-        );
+        let headers: Vec<_> = table
+            .columns
+            .headers
+            .iter()
+            .map(|header| letters(header).replace("noteditable", ""))
+            .collect();
         let find = |name: &str| headers.iter().position(|header| header == name);
         let fixed = table
             .columns
@@ -236,10 +234,13 @@ impl Layout {
         if levels.iter().any(|(name, _)| name.is_empty()) {
             return Err(bad_row(row.place.0, "it has a quantity, but no location"));
         }
-        let mut options = Vec::from_iter(row.options().map(|[name, value, _]| {
-            let value = text(&value.replace("\\,", ","), MAX_ATTRIBUTE_TEXT);
-            (attribute_name(name), value)
-        }));
+        let mut options: Vec<_> = row
+            .options()
+            .map(|[name, value, _]| {
+                let value = text(&value.replace("\\,", ","), MAX_ATTRIBUTE_TEXT);
+                (attribute_name(name), value)
+            })
+            .collect();
         options
             .retain(|(_, value)| !value.is_empty() && !value.eq_ignore_ascii_case("Default Title"));
         Ok(InventoryRow {
@@ -298,9 +299,17 @@ impl Catalog {
         &self,
         rows: &[InventoryRow],
     ) -> Result<Vec<Result<String, BadLine>>, CatalogError> {
-        let slugs = BTreeSet::from_iter(rows.iter().flat_map(|row| possible_slugs(&row.handle)));
+        let slugs: BTreeSet<_> = rows
+            .iter()
+            .flat_map(|row| possible_slugs(&row.handle))
+            .collect();
         let mut groups: HashMap<String, Vec<Choice>> = HashMap::new();
-        for slugs in Vec::from_iter(slugs.iter().map(String::as_str)).chunks(50) {
+        for slugs in slugs
+            .iter()
+            .map(String::as_str)
+            .collect::<Vec<_>>()
+            .chunks(50)
+        {
             for product in self.backend().variants(slugs).await? {
                 let choice = Choice::from(&product);
                 groups
@@ -314,7 +323,11 @@ impl Catalog {
             slugs.iter().find_map(|slug| groups.get(slug))
         };
         let strays = rows.iter().filter(|row| group_of(row).is_none());
-        let skus = Vec::from_iter(BTreeSet::from_iter(strays.map(|row| row.sku.as_str())));
+        let skus: Vec<_> = strays
+            .map(|row| row.sku.as_str())
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .collect();
         let names = self
             .pick_by_sku(&skus, |product| Some(product.name))
             .await?;

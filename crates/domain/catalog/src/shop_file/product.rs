@@ -218,9 +218,10 @@ impl Mapper {
         }
         // `cap™` must not become `cap`, which another file can have.
         let has_lost_symbols = handle.to_lowercase().replace(' ', "-") != stem;
-        slug.text = match head.is_shopify() && has_lost_symbols {
-            true => second_slug(stem, &id),
-            false => stem.to_owned(),
+        slug.text = if head.is_shopify() && has_lost_symbols {
+            second_slug(stem, &id)
+        } else {
+            stem.to_owned()
         };
         while self.index.groups.contains_key(&hash(&slug.text))
             || !self.slugs.insert(hash(&slug.text))

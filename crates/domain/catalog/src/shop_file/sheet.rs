@@ -70,7 +70,7 @@ pub(super) fn is_column(header: &str) -> bool {
 
 /// Whether the headers identify a product and have a further column of ours.
 pub(super) fn is_header(headers: &[String]) -> bool {
-    let columns = Vec::from_iter(headers.iter().filter_map(|header| column(header)));
+    let columns: Vec<_> = headers.iter().filter_map(|header| column(header)).collect();
     columns.len() > 1
         && columns
             .iter()
@@ -139,7 +139,7 @@ impl SheetColumns {
 
     /// Keeps the columns of the 500 most common attributes, and returns the line with the headers.
     pub fn finish(&mut self) -> Vec<u8> {
-        let mut all = Vec::from_iter(std::mem::take(&mut self.attributes));
+        let mut all: Vec<_> = std::mem::take(&mut self.attributes).collect();
         all.sort_by_key(|(_, products)| std::cmp::Reverse(*products));
         self.attributes = all.into_iter().take(MAX_ATTRIBUTE_COLUMNS).collect();
         line(self.names())
@@ -203,7 +203,12 @@ impl<R: Read + Seek> Sheet<R> {
             return Err(ShopFileError::Currency(unknown.clone()));
         }
         let mut table = Table::open(input)?;
-        let columns = Vec::from_iter(table.columns.headers.iter().map(|header| column(header)));
+        let columns: Vec<_> = table
+            .columns
+            .headers
+            .iter()
+            .map(|header| column(header))
+            .collect();
         let mut seen = HashSet::new();
         if let Some(twice) = columns
             .iter()

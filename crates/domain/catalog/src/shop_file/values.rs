@@ -111,9 +111,12 @@ pub(super) fn paragraphs(text: &str) -> String {
         .split("\n\n")
         .map(str::trim)
         .filter(|block| !block.is_empty());
-    let marked = blocks.map(|block| match html::has_block(block) {
-        true => block.to_owned(),
-        false => format!("<p>{}</p>", block.replace('\n', "<br>")),
+    let marked = blocks.map(|block| {
+        if html::has_block(block) {
+            block.to_owned()
+        } else {
+            format!("<p>{}</p>", block.replace('\n', "<br>"))
+        }
     });
     join(marked, "\n")
 }

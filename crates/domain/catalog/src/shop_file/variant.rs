@@ -409,7 +409,10 @@ impl Mapper {
             (first, false) if first == row.place.0 => Claim::Sole,
             (first, _) => Claim::Shared(first.into()),
         };
-        let values = String::from_iter(identity.filled().map(|slot| format!("_{}", slot.value)));
+        let values: String = identity
+            .filled()
+            .map(|slot| format!("_{}", slot.value))
+            .collect();
         let text = match row.text("id") {
             "" => identity.slug.text.clone() + &values,
             id => format!("woo-{id}"),

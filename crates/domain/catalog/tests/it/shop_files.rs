@@ -88,7 +88,7 @@ fn each_file_has_the_expected_result() {
 #[test]
 fn slugs_and_derived_skus_do_not_depend_on_the_order_of_rows() {
     let rows = "tee,Tee,A+,,1 tee,,A*,,2 cap,Cap,,S,3 cap™,Cap,,S,4";
-    let mut rows = Vec::from_iter(rows.split(' '));
+    let mut rows: Vec<_> = rows.split(' ').collect();
     let results = [(); 2].map(|()| {
         rows.reverse();
         let file = format!("Handle,Title,Option1 Value,SKU,Price\n{}", rows.join("\n"));
@@ -97,9 +97,9 @@ fn slugs_and_derived_skus_do_not_depend_on_the_order_of_rows() {
             .iter()
             .flat_map(|product| &product.variants)
             .map(created);
-        BTreeSet::from_iter(
-            patches.map(|patch| format!("{} {} {}", patch["sku"], patch["slug"], patch["price"])),
-        )
+        patches
+            .map(|patch| format!("{} {} {}", patch["sku"], patch["slug"], patch["price"]))
+            .collect::<BTreeSet<_>>()
     });
     assert_eq!(results[0], results[1]);
 }
@@ -139,7 +139,7 @@ fn no_value_in_any_cell_makes_an_invalid_product() {
             let mut writer = csv::Writer::from_writer(Vec::new());
             writer.write_record(&header).unwrap();
             for row in &rows {
-                let mut cells = Vec::from_iter(row);
+                let mut cells: Vec<_> = row.into_iter().collect();
                 cells[column] = value;
                 writer.write_record(cells).unwrap();
             }

@@ -87,9 +87,10 @@ impl Mitigations {
             .into_iter()
             .filter(|(server, _)| server != self.server())
         {
-            match applied.get(&subject) >= Some(&entry.id) {
-                true => confirmation.confirmed.push(server),
-                false => confirmation.unconfirmed.push(server),
+            if applied.get(&subject) >= Some(&entry.id) {
+                confirmation.confirmed.push(server)
+            } else {
+                confirmation.unconfirmed.push(server)
             }
         }
         confirmation.unconfirmed.is_empty()

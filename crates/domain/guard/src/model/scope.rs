@@ -84,7 +84,7 @@ impl fmt::Display for Scope {
             Self::Route(route) => write!(f, "route:{route}"),
             Self::Client(address) => write!(f, "client:{address}"),
             Self::Keyless(addresses) => {
-                let addresses = Vec::from_iter(addresses.iter().map(IpAddr::to_string));
+                let addresses: Vec<_> = addresses.iter().map(IpAddr::to_string).collect();
                 write!(f, "keyless:{}", addresses.join(","))
             }
             Self::Key(id) => write!(f, "key:{id}"),

@@ -84,9 +84,10 @@ impl ClassQueue {
         let backlog = &mut self.backlogs[client.backlog()];
         Ok(Some(Ticket {
             granted: backlog.push(client, now),
-            timeout: match backlog.is_overloaded(now) {
-                true => self.waits.target,
-                false => self.waits.burst,
+            timeout: if backlog.is_overloaded(now) {
+                self.waits.target
+            } else {
+                self.waits.burst
             },
         }))
     }
@@ -161,9 +162,10 @@ impl ClassQueue {
         let other = 1 - client.backlog();
         let weighted =
             |at: usize, more| (self.backlogs[at].waiting() + more) * [VERIFIED_WEIGHT, 1][at];
-        let (backlog, than) = match weighted(other, 0) > weighted(own, 1) {
-            true => (other, 0),
-            false => (own, self.backlogs[own].open(client) + 1),
+        let (backlog, than) = if weighted(other, 0) > weighted(own, 1) {
+            (other, 0)
+        } else {
+            (own, self.backlogs[own].open(client) + 1)
         };
         Some((backlog, self.backlogs[backlog].place_of_busiest(than)?))
     }

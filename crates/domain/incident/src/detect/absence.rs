@@ -98,7 +98,10 @@ pub(crate) fn silence(window: &Window, service: &Name, period: &Period) -> Optio
         return None;
     }
     let before = window.traces.within(&baseline);
-    let usual = BTreeSet::from_iter(before.iter().flat_map(|trace| calls_to(trace, service)));
+    let usual: BTreeSet<_> = before
+        .iter()
+        .flat_map(|trace| calls_to(trace, service))
+        .collect();
     // Calls must still fail in the second half, because a restart is not an outage.
     let later = onset + MIN_DURATION / 2..period.end.min(onset + COMPARED);
     let [old, new] = [before, window.traces.within(&later)].map(|all| failures(&all, &usual));

@@ -46,11 +46,18 @@ impl Symptom {
         let [usual, rate] = rates(window, operation, question);
         let rest = window.requests(&operation.service, &question.incident);
         // Slow responses also reduce the requests of clients that wait for them.
-        match rate <= MIN_FACTOR * DROP * usual && usual > 0.0 && 2.0 * slow <= new.total() {
-            true if endpoint.publisher.is_some() => Self::Stall,
-            true if endpoint.is_entry && !endpoint.is_own => Self::Drop,
-            true if new.total() + rest.total() == 0.0 => Self::Silence,
-            _ => Self::Latency,
+        let has_dropped =
+            rate <= MIN_FACTOR * DROP * usual && usual > 0.0 && 2.0 * slow <= new.total();
+        if !has_dropped {
+            Self::Latency
+        } else if endpoint.publisher.is_some() {
+            Self::Stall
+        } else if endpoint.is_entry && !endpoint.is_own {
+            Self::Drop
+        } else if new.total() + rest.total() == 0.0 {
+            Self::Silence
+        } else {
+            Self::Latency
         }
     }
 
@@ -143,9 +150,9 @@ pub(crate) fn spike(
     period: &Period,
 ) -> Option<(Micros, String)> {
     let spikes = window.endpoints.iter().filter_map(|(operation, endpoint)| {
-        let slots = Vec::from_iter(within(&endpoint.slots, period));
+        let slots: Vec<_> = within(&endpoint.slots, period).into_iter().collect();
         let usual = |level: fn(&Sketch) -> f64| {
-            median(&Vec::from_iter(slots.iter().map(|slot| level(slot.1))))
+            median(&slots.iter().map(|slot| level(slot.1)).collect::<Vec<_>>())
         };
         let p95 = usual(Sketch::p95);
         let errors = usual(|sketch| sketch.errors().value());

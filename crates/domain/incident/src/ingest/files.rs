@@ -269,15 +269,18 @@ impl Recording {
         let is_scan = has_traces || onsets.is_empty();
         if is_scan {
             let step = (end - start) / ONSET_STEPS;
-            onsets = Vec::from_iter((1..ONSET_STEPS).map(|index| latest.min(start + step * index)));
+            onsets = (1..ONSET_STEPS)
+                .map(|index| latest.min(start + step * index))
+                .collect::<Vec<_>>();
         }
         let onsets = onsets.into_iter().take(ONSET_STEPS as usize);
         let searched = |onset| Question {
             is_searched: true,
             ..self.split(onset)
         };
-        let rated =
-            Vec::from_iter(onsets.map(|onset| (rate_onset(&self.window, &searched(onset)), onset)));
+        let rated: Vec<_> = onsets
+            .map(|onset| (rate_onset(&self.window, &searched(onset)), onset))
+            .collect();
         let best = (rated.iter())
             .max_by(|one, other| one.0.partial_cmp(&other.0).unwrap_or(Ordering::Equal));
         // The rating ignores a few healthy points after the onset, so a small step just before the fault rates about as well as the
@@ -305,7 +308,9 @@ impl Recording {
             .endpoints
             .values()
             .flat_map(|endpoint| endpoint.slots.keys());
-        let mut ends = BTreeSet::from_iter(slots.map(|slot| floor(*slot, 2 * SLOT) + 2 * SLOT));
+        let mut ends: BTreeSet<_> = slots
+            .map(|slot| floor(*slot, 2 * SLOT) + 2 * SLOT)
+            .collect();
         // The traffic can stop before the metrics do.
         let last = ends.last().copied().unwrap_or(self.period.end);
         ends.extend((last..self.period.end.min(last + MINUTE)).step_by(2 * SLOT as usize));

@@ -245,7 +245,7 @@ impl Query {
         let matcher = |(label, value): (&String, &String)| {
             format!("{label}={}", serde_json::Value::from(value.as_str()))
         };
-        let mut matchers = Vec::from_iter(series.metric.iter().map(matcher));
+        let mut matchers: Vec<_> = series.metric.iter().map(matcher).collect();
         if !self.matcher.is_empty() && self.split != Split::Route {
             matchers.push(self.matcher.to_owned());
         }
@@ -297,7 +297,7 @@ impl Metrics {
     /// Adds the result of a query, with at most `max_points` of each series.
     pub fn add(&mut self, query: &Query, result: &[RangeSeries], max_points: usize) {
         let same = self.queries.keys().filter(|key| key.metric == query.metric);
-        let measured = BTreeSet::from_iter(same.map(|key| key.service.clone()));
+        let measured: BTreeSet<_> = same.map(|key| key.service.clone()).collect();
         for series in result {
             // The service graph counts only sampled requests, so a service's own metrics are better.
             let is_new = |key: &SeriesKey| {
@@ -316,7 +316,12 @@ impl Metrics {
                     value: Value::Gauge(value * query.factor),
                 })
             };
-            let points = Vec::from_iter(series.values.iter().filter_map(point).take(max_points));
+            let points: Vec<_> = series
+                .values
+                .iter()
+                .filter_map(point)
+                .take(max_points)
+                .collect();
             // Most routes of a server have no requests.
             let is_used =
                 |point: &Point| query.split != Split::Route || point.value != Value::Gauge(0.0);

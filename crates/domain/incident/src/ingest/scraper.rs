@@ -134,8 +134,9 @@ fn values<'a>(signal: &Signal, samples: &Samples<'a>) -> Vec<(&'a str, Value)> {
 
 /// Whether labels match a selector with `=` or `!=`. An empty selector matches all.
 fn matches(labels: &str, selector: &str) -> bool {
-    match selector.contains("!=") {
-        true => !labels.contains(&selector.replace("!=", "=")),
-        false => labels.contains(selector),
+    if selector.contains("!=") {
+        !labels.contains(&selector.replace("!=", "="))
+    } else {
+        labels.contains(selector)
     }
 }

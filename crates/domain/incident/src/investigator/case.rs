@@ -296,9 +296,10 @@ impl Case {
         };
         self.incident.status = status;
         let event = IncidentEvent::new(now, kind, text);
-        match status.is_final() {
-            true => self.incident.announce(event),
-            false => self.incident.record(event),
+        if status.is_final() {
+            self.incident.announce(event)
+        } else {
+            self.incident.record(event)
         }
     }
 }

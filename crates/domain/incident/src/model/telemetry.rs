@@ -23,9 +23,10 @@ impl Name {
 impl From<&str> for Name {
     fn from(text: &str) -> Self {
         let text = text[..text.floor_char_boundary(200)].trim();
-        Self(match text.contains(char::is_control) {
-            true => text.replace(char::is_control, " ").into(),
-            false => text.into(),
+        Self(if text.contains(char::is_control) {
+            text.replace(char::is_control, " ").into()
+        } else {
+            text.into()
         })
     }
 }

@@ -57,7 +57,7 @@ fn render(
                             quantity(span.duration_ms, "ms"),
                             "  ".repeat(span.depth as usize),
                             span.name,
-                            String::from_iter(error)
+                            error.collect::<String>()
                         )
                     })
                     .collect()

@@ -312,7 +312,7 @@ impl<'a> Budget<'a> {
                 known.take_if(|known| *known != callee);
             }
         }
-        let mut parts = Vec::from_iter(phases[1].parts.keys().copied());
+        let mut parts: Vec<_> = phases[1].parts.keys().copied().collect();
         parts.sort_by_cached_key(|part| {
             let cost =
                 |usage: &Usage| usage.time + FAILURE_COST * f64::from(part.role.is_failure());
@@ -324,7 +324,10 @@ impl<'a> Budget<'a> {
             callees,
         };
         let parts = parts.into_iter().take(MAX_PARTS);
-        let mut changes = Vec::from_iter(parts.flat_map(|part| budget.changes_of(part)).flatten());
+        let mut changes: Vec<_> = parts
+            .flat_map(|part| budget.changes_of(part))
+            .flatten()
+            .collect();
         changes
             .retain(|change| !question.is_searched || change.likelihood >= MIN_SEARCHED_LIKELIHOOD);
         changes.sort_by(|one, other| other.harm.total_cmp(&one.harm));
@@ -349,7 +352,9 @@ impl<'a> Budget<'a> {
         let peers = |phase: &Phase<'_>, endpoints: &HashSet<&Operation>| {
             let is_peer =
                 |request: &usize| endpoints.contains(&phase.requests[*request].span.operation);
-            Vec::from_iter((0..phase.requests.len()).filter(is_peer))
+            (0..phase.requests.len())
+                .filter(is_peer)
+                .collect::<Vec<_>>()
         };
         let before = peers(old, &endpoints);
         endpoints = (before
@@ -357,9 +362,10 @@ impl<'a> Budget<'a> {
             .map(|request| &old.requests[*request].span.operation))
         .collect();
         let peers = [before, peers(new, &endpoints)];
-        match part.role.is_failure() {
-            true => [self.failing(part, &peers), None],
-            false => [self.slower(part, &peers), self.more(part, &peers)],
+        if part.role.is_failure() {
+            [self.failing(part, &peers), None]
+        } else {
+            [self.slower(part, &peers), self.more(part, &peers)]
         }
     }
 
@@ -412,9 +418,11 @@ impl<'a> Budget<'a> {
             MIN_SLOWDOWN,
         )?;
         let usages = self.phases[1].usages(&part).iter();
-        let cost = median(&Vec::from_iter(
-            usages.map(|usage| usage.duration / usage.calls),
-        ));
+        let cost = median(
+            &usages
+                .map(|usage| usage.duration / usage.calls)
+                .collect::<Vec<_>>(),
+        );
         let is_more = |usage: &Usage| usage.successes > MIN_RISE * more.usual;
         Some(self.change(part, Way::More, &more, cost, peers, is_more))
     }
@@ -428,7 +436,7 @@ impl<'a> Budget<'a> {
             [0, 1].map(|phase| self.phases[phase].of_peers(&peers[phase], &part, |_| 1.0));
         let rise = rise(&failures, margin).filter(|rise| rise.excess >= margin)?;
         let usages = self.phases[1].usages(&part).iter();
-        let cost = FAILURE_COST + median(&Vec::from_iter(usages.map(|usage| usage.time)));
+        let cost = FAILURE_COST + median(&usages.map(|usage| usage.time).collect::<Vec<_>>());
         Some(self.change(part, Way::Failing, &rise, cost, peers, |_| true))
     }
 

@@ -30,9 +30,10 @@ pub(crate) fn charts(
         let p95 = |at| (at, requests(at).p95().round() / 1e3);
         let p95 = starts.clone().map(p95);
         charts.push(chart(
-            match window.is_queue(endpoint) {
-                true => format!("Wait in the queue {} (p95)", endpoint.name),
-                false => format!("p95 of {}", endpoint.name),
+            if window.is_queue(endpoint) {
+                format!("Wait in the queue {} (p95)", endpoint.name)
+            } else {
+                format!("p95 of {}", endpoint.name)
             },
             ("ms", 1.0),
             p95.filter(|(_, p95)| *p95 > 0.0).collect(),

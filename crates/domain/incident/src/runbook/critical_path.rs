@@ -184,9 +184,10 @@ fn is_remote(parent: &Span, child: &Span) -> bool {
 /// Returns the start of a child after the start of its parent. A span of another process is moved into its parent.
 fn start_within(parent: &Span, child: &Span) -> Micros {
     let start = child.start - parent.start;
-    match is_remote(parent, child) {
-        true => start.clamp(0, (parent.duration - child.duration).max(0)),
-        false => start,
+    if is_remote(parent, child) {
+        start.clamp(0, (parent.duration - child.duration).max(0))
+    } else {
+        start
     }
 }
 

@@ -38,9 +38,10 @@ fn message(window: &Window, request: &Request<'_>, origin: &Span) -> Name {
 /// Returns what the messages of one kind of failure have in common. Ids and durations differ, while a status tells them apart.
 fn pattern(message: &str) -> String {
     let is_constant = |word: &&str| !word.contains(|c: char| c.is_ascii_digit());
-    match message.starts_with("HTTP status") {
-        true => message.to_owned(),
-        false => message.split(' ').filter(is_constant).collect(),
+    if message.starts_with("HTTP status") {
+        message.to_owned()
+    } else {
+        message.split(' ').filter(is_constant).collect()
     }
 }
 
@@ -57,7 +58,7 @@ pub(super) fn groups(context: &Context<'_>, budget: &Budget<'_>) -> Vec<FailureG
                 )
             });
             // A request counts once, however often it has retried.
-            for (key, (origin, message)) in BTreeMap::from_iter(failures) {
+            for (key, (origin, message)) in failures.collect::<BTreeMap<_, _>>() {
                 groups.entry(key).or_insert(([0.0; 2], origin, message)).0[index] += request.weight;
             }
         }
@@ -72,12 +73,11 @@ pub(super) fn groups(context: &Context<'_>, budget: &Budget<'_>) -> Vec<FailureG
         after: after.round() as u64,
         is_new: ratio(after, all[1]) > MIN_FACTOR * ratio(before, all[0]),
     };
-    let mut groups = Vec::from_iter(
-        groups
-            .into_values()
-            .map(group)
-            .filter(|group| group.after > 0),
-    );
+    let mut groups: Vec<_> = groups
+        .into_values()
+        .map(group)
+        .filter(|group| group.after > 0)
+        .collect();
     groups.sort_by_key(|group| std::cmp::Reverse((group.is_new, group.after)));
     groups.truncate(MAX_GROUPS);
     groups
@@ -94,7 +94,7 @@ pub(super) fn exemplar(
         .affected
         .iter()
         .map(|index| &budget.phases[1].requests[*index]);
-    let mut requests = Vec::from_iter(requests);
+    let mut requests: Vec<_> = requests.collect();
     let is_failure =
         change.way == Way::Failing || requests.iter().all(|request| !request.failures.is_empty());
     let quality = |request: &Request<'_>| {
@@ -116,7 +116,7 @@ pub(super) fn exemplar(
     requests.retain(|request| quality(request) == best);
     requests.sort_by_key(|request| request.span.duration);
     let Request { span, trace, .. } = requests[requests.len() / 2];
-    let mut lines = Vec::from_iter(&trace.logs);
+    let mut lines: Vec<_> = trace.logs.iter().collect();
     lines.sort_by_key(|line| line.at);
     let line = |line: &TraceLine| {
         let service = &window.templates.by_id.get(&line.template)?.service;
@@ -125,7 +125,7 @@ pub(super) fn exemplar(
             without_secrets(line.text.as_ref()?)
         ))
     };
-    let mut logs = Vec::from_iter(lines.into_iter().filter_map(line));
+    let mut logs: Vec<_> = lines.into_iter().filter_map(line).collect();
     // The last lines are nearest to a failure.
     logs.drain(..logs.len().saturating_sub(MAX_LINES));
     Some(Exemplar {

@@ -45,7 +45,7 @@ impl Finding {
             subject: seen.subject.clone(),
             texts: None,
             evidence: vec![seen.evidence.clone()],
-            measures: Vec::from_iter(seen.measure.clone()),
+            measures: seen.measure.clone().into_iter().collect(),
             strengths,
         }
     }
@@ -100,7 +100,7 @@ pub(super) fn of_traces(
         0 => place.change.is_noticeable || is_slow,
         _ => place.change.is_noticeable && place.harm >= COMPARABLE * places[0].harm,
     };
-    let causes = Vec::from_iter(places.iter().enumerate().take_while(is_cause));
+    let causes: Vec<_> = places.iter().enumerate().take_while(is_cause).collect();
     let explained: f64 = causes
         .iter()
         .take(MAX_CAUSES)
@@ -110,7 +110,7 @@ pub(super) fn of_traces(
         2.0 * explained >= budget.harm() && budget.phases[1].damaged.value() < MAX_DAMAGED;
     let explain =
         |(_, place): &(usize, &Place<'_>)| explain(context, budget, place, observations, is_clear);
-    let mut findings = Vec::from_iter(causes.iter().map(explain));
+    let mut findings: Vec<_> = causes.iter().map(explain).collect();
     if let (Some(main), Some(evidence)) = (findings.first(), shared_slowdown(budget))
         && main.kind <= NetworkDelay
     {

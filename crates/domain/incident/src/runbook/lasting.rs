@@ -69,16 +69,16 @@ fn slots(samples: &[Sample]) -> Vec<Slot> {
 /// Compares the incident with the baseline. A slot is bad if its mean or its p95 is above the usual one by half, and by `margin`.
 pub(super) fn rise(samples: &[Vec<Sample>; 2], margin: f64) -> Option<Rise> {
     let [old, new] = samples.each_ref().map(|samples| slots(samples));
-    let usual = median(&Vec::from_iter(old.iter().map(|slot| slot.mean)));
+    let usual = median(&old.iter().map(|slot| slot.mean).collect::<Vec<_>>());
     let test = |level: fn(&Slot) -> f64| {
-        let high = quantile(&Vec::from_iter(old.iter().map(level)), USUAL);
+        let high = quantile(&old.iter().map(level).collect::<Vec<_>>(), USUAL);
         let is_bad = |slot: &&Slot| level(slot) > (MIN_RISE * high).max(high + margin);
-        let bad = Vec::from_iter(new.iter().filter(is_bad));
+        let bad: Vec<_> = new.iter().filter(is_bad).collect();
         let before = Share::new(old.iter().filter(is_bad).count() as f64, old.len() as f64);
         let after = Share::new(bad.len() as f64, new.len() as f64);
         let rise = Rise {
             usual,
-            excess: median(&Vec::from_iter(bad.iter().map(|slot| slot.mean - usual))),
+            excess: median(&bad.iter().map(|slot| slot.mean - usual).collect::<Vec<_>>()),
             weight: bad.iter().map(|slot| slot.weight).sum(),
             likelihood: after.exceeds(before),
         };

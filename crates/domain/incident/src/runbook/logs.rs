@@ -116,12 +116,11 @@ fn count_successions<'a>(context: &Context<'a>) -> HashMap<Succession<'a>, [f64;
             .iter()
             .filter(|trace| !trace.logs.is_empty() && !has_failed(trace))
         {
-            let mut logs = Vec::from_iter(
-                trace
-                    .logs
-                    .iter()
-                    .map(|line| (line.span, line.at, line.template)),
-            );
+            let mut logs: Vec<_> = trace
+                .logs
+                .iter()
+                .map(|line| (line.span, line.at, line.template))
+                .collect();
             logs.sort_unstable();
             logs.dedup();
             let mut seen = HashSet::default();

@@ -57,9 +57,10 @@ impl Shift {
             0.0
         };
         // Rare events have no usual level from which a resolution follows, so that their surprise is limited.
-        let resolution = match usual == 0.0 || is_success_share(&key.metric) {
-            true => size / 20.0,
-            false => (0.02 * before.abs()).max(size / 10_000.0),
+        let resolution = if usual == 0.0 || is_success_share(&key.metric) {
+            size / 20.0
+        } else {
+            (0.02 * before.abs()).max(size / 10_000.0)
         };
         let spread = quantile(&all, 0.75) - quantile(&all, 0.25);
         let scale = spread.max(drift).max(resolution);
@@ -115,7 +116,7 @@ pub(crate) fn likely_onsets(window: &Window, period: &Period, latest: Micros) ->
         .iter()
         .filter(|(key, _)| is_symptom(&key.metric));
     let steps = symptoms.filter_map(|(key, series)| step(key, series, period, latest));
-    let mut steps = Vec::from_iter(steps);
+    let mut steps: Vec<_> = steps.collect();
     let mut known = BTreeSet::new();
     steps.sort_by(|one, other| other.0.total_cmp(&one.0));
     let onsets = steps.into_iter().map(|(_, onset)| onset);
@@ -156,14 +157,13 @@ fn step(
             *value
         }
     };
-    let values = Vec::from_iter(values.iter().map(badness));
+    let values: Vec<_> = values.iter().map(badness).collect();
     // The logarithm makes series of any unit comparable. The offset keeps it from magnifying the values near zero.
     let offset = values.iter().sum::<f64>() / values.len() as f64;
-    let levels = Vec::from_iter(
-        values
-            .iter()
-            .map(|value| ratio(value.max(0.0), offset).ln_1p()),
-    );
+    let levels: Vec<_> = values
+        .iter()
+        .map(|value| ratio(value.max(0.0), offset).ln_1p())
+        .collect();
     let splits = MIN_POINTS..points.partition_point(|(at, _)| *at <= latest);
     let (mut split, _) = change_point(&levels, splits)?;
     // The best step of a gradual rise is in its middle.
@@ -209,11 +209,10 @@ pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observa
         .series
         .keys()
         .filter(|key| *key.metric == *SERVICE_GRAPH);
-    let calls = BTreeSet::from_iter(
-        edges
-            .map(|key| (&key.service, &key.labels))
-            .chain(budget.calls()),
-    );
+    let calls: BTreeSet<_> = edges
+        .map(|key| (&key.service, &key.labels))
+        .chain(budget.calls())
+        .collect();
     for kind in [SlowCode, Errors].into_iter().filter(|_| !calls.is_empty()) {
         subtract_callees(context, &calls, kind, &shifts, &mut found);
     }
@@ -304,9 +303,10 @@ pub(super) fn observation(
     shift: &Shift,
     kind: CauseKind,
 ) -> Observation {
-    let instance = match has_twin(context, key) {
-        true => format!(" on {}", key.instance),
-        false => String::new(),
+    let instance = if has_twin(context, key) {
+        format!(" on {}", key.instance)
+    } else {
+        String::new()
     };
     let measure = Measure::Series(key.clone());
     let [before, after] = [shift.before, shift.after].map(|value| measure.format(value));

@@ -24,7 +24,7 @@ pub(super) fn observe(
     budget: &Budget<'_>,
     place: &Place<'_>,
 ) -> Vec<Observation> {
-    let mut found = Vec::from_iter(attribute(budget, place));
+    let mut found: Vec<_> = attribute(budget, place).into_iter().collect();
     found.extend(retries(budget, place));
     // Stanchion measures its pool and its round trips.
     if !context.is_stanchion(place.service) {
@@ -197,7 +197,7 @@ fn round_trips(budget: &Budget<'_>, place: &Place<'_>) -> Option<Observation> {
             && part.operation.service == *place.service
     });
     let added = |change: &Change<'_>| {
-        let times = |usages: &[Usage]| Vec::from_iter(usages.iter().map(Usage::per_call));
+        let times = |usages: &[Usage]| usages.iter().map(Usage::per_call).collect::<Vec<_>>();
         let [old, new] = [0, 1].map(|phase| times(budget.phases[phase].usages(&change.part)));
         [0.25, 0.75].map(|share| quantile(&new, share) - quantile(&old, share))
     };

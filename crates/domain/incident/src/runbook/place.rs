@@ -100,9 +100,10 @@ impl Place<'_> {
     /// Returns the operation, with its service if that is a caller.
     pub(super) fn subject(&self) -> Name {
         let Operation { service, name } = self.change.part.operation;
-        match service == self.service {
-            true => name.clone(),
-            false => format!("calls from {service} ({name})").into(),
+        if service == self.service {
+            name.clone()
+        } else {
+            format!("calls from {service} ({name})").into()
         }
     }
 
@@ -115,7 +116,7 @@ impl Place<'_> {
 
 /// Lists a service and all services that it calls, also indirectly.
 fn reachable<'a>(budget: &Budget<'a>, service: &'a Name) -> BTreeSet<&'a Name> {
-    let calls = BTreeSet::from_iter(budget.calls());
+    let calls: BTreeSet<_> = budget.calls().into_iter().collect();
     let mut reached = BTreeSet::new();
     let mut open = vec![service];
     while let Some(next) = open.pop() {
@@ -216,7 +217,11 @@ pub(super) fn shared_slowdown(budget: &Budget<'_>) -> Option<Evidence> {
         }
     }
     groups.retain(|(_, class), [old, new]| *class != "waiting" && old[0] > 0.0 && new[0] > 0.0);
-    let services = BTreeSet::from_iter(groups.keys().map(|(service, _)| service)).len();
+    let services = groups
+        .keys()
+        .map(|(service, _)| service)
+        .collect::<BTreeSet<_>>()
+        .len();
     let factor = |[old, new]: &[[f64; 2]; 2]| (new[0] / new[1]) / (old[0] / old[1]);
     let least = groups.values().map(factor).reduce(f64::min)?;
     let most = ratio(main.levels[1], main.levels[0]);

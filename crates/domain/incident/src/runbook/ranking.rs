@@ -49,7 +49,7 @@ pub(super) fn suspects(observations: &[Observation]) -> Vec<Suspect<'_>> {
             evidence,
         }
     };
-    let mut suspects = Vec::from_iter(strongest.into_iter().map(suspect));
+    let mut suspects: Vec<_> = strongest.into_iter().map(suspect).collect();
     suspects.sort_by(|one, other| other.surprise.total_cmp(&one.surprise));
     suspects
 }
@@ -81,9 +81,10 @@ pub(super) fn finding(
         return None;
     }
     let leads = (suspects.get(1)).is_none_or(|next| first.surprise >= MIN_RISE * next.surprise);
-    let service = match leads && (has_symptom || is_skipped) {
-        true => Strength::Correlated,
-        false => Strength::Weak,
+    let service = if leads && (has_symptom || is_skipped) {
+        Strength::Correlated
+    } else {
+        Strength::Weak
     };
     let mut finding = Finding::new(strongest, [service, Strength::Weak]);
     let others = first.evidence[1..]

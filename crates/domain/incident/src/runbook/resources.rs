@@ -54,12 +54,11 @@ pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observa
         found.extend(resource.observe(*quantity));
     }
     // The subject names an instance only if the others are healthy.
-    let labels = Vec::from_iter(
-        found
-            .iter()
-            .filter(|(observation, _)| observation.is_label)
-            .map(|(observation, metric)| (observation.service.clone(), *metric)),
-    );
+    let labels: Vec<_> = found
+        .iter()
+        .filter(|(observation, _)| observation.is_label)
+        .map(|(observation, metric)| (observation.service.clone(), *metric))
+        .collect();
     let name = |(mut seen, metric): (Observation, &Name)| {
         if labels
             .iter()

@@ -15,14 +15,17 @@ pub(super) fn describe(budget: &Budget<'_>) -> String {
     for change in &budget.changes {
         *classes.entry(class(&change.part)).or_default() += ratio(change.harm, budget.harm());
     }
-    let mut classes = Vec::from_iter(classes.into_iter().filter(|(_, share)| *share >= 0.005));
+    let mut classes: Vec<_> = classes
+        .into_iter()
+        .filter(|(_, share)| *share >= 0.005)
+        .collect();
     classes.sort_by(|one, other| other.1.total_cmp(&one.1));
     let shares = classes
         .iter()
         .map(|(class, share)| format!("{} {class}", percent(*share)));
     format!(
         "The harm to requests is in these parts: {}.",
-        Vec::from_iter(shares).join(", ")
+        shares.collect::<Vec<_>>().join(", ")
     )
 }
 

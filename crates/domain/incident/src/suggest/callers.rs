@@ -45,7 +45,10 @@ pub(super) fn limit_callers(reach: &Reach<'_>, broad: &Choice) -> Option<Choice>
     let before = loads(&reach.before, broad);
     let after = loads(&reach.after, broad);
     let usual = |caller: &str| before.get(caller).map_or(0.0, |load| load.rate);
-    let mut heavy = Vec::from_iter(after.iter().map(|(caller, load)| (*caller, *load)));
+    let mut heavy: Vec<_> = after
+        .iter()
+        .map(|(caller, load)| (*caller, *load))
+        .collect();
     heavy.retain(|(caller, load)| {
         !caller.is_empty()
             && load.samples >= MIN_SAMPLES
@@ -67,16 +70,22 @@ pub(super) fn limit_callers(reach: &Reach<'_>, broad: &Choice) -> Option<Choice>
     let is_cause = !group.is_empty()
         && new - old >= added / 4.0
         && time(&group) >= MIN_SHARE * after.values().map(|load| load.time).sum::<f64>();
-    is_cause.then(|| limit(reach, &Vec::from_iter(group.iter().map(|entry| entry.0))))
+    is_cause.then(|| {
+        limit(
+            reach,
+            &group.iter().map(|entry| entry.0).collect::<Vec<_>>(),
+        )
+    })
 }
 
 /// Limits an API key, or addresses together, to 1.5 times the usual rate.
 ///
 /// The limit of an address spares API keys, because the shop's backend can share its address with an attacker, as behind a proxy.
 pub(super) fn limit(reach: &Reach<'_>, callers: &[&str]) -> Choice {
-    let scope = match callers.iter().all(|caller| is_address(caller)) {
-        true => "keyless",
-        false => "key",
+    let scope = if callers.iter().all(|caller| is_address(caller)) {
+        "keyless"
+    } else {
+        "key"
     };
     let mut callers = callers.to_vec();
     callers.sort_unstable();

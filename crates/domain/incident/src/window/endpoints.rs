@@ -14,9 +14,10 @@ pub(crate) fn without_ids(name: &Name) -> Name {
         let is_id = digits >= word.len().clamp(1, 4);
         result.extend([if is_id { "{id}" } else { word }, &part[word.len()..]]);
     }
-    match result == **name {
-        true => name.clone(),
-        false => result.into(),
+    if result == **name {
+        name.clone()
+    } else {
+        result.into()
     }
 }
 

@@ -20,10 +20,11 @@ impl TraceKeys {
     pub(super) fn by_request(spans: &[Span]) -> Self {
         let mut keys = Self::default();
         for span in spans.iter().filter(|span| span.parent != 0) {
-            let key = match span.is_endpoint() {
+            let key = if span.is_endpoint() {
                 // The server draws the id of the span at random.
-                true => Some(span.trace ^ (u128::from(span.id) << 64)),
-                false => keys.by_span.get(&(span.trace, span.parent)).copied(),
+                Some(span.trace ^ (u128::from(span.id) << 64))
+            } else {
+                keys.by_span.get(&(span.trace, span.parent)).copied()
             };
             if let Some(key) = key {
                 keys.by_span.insert((span.trace, span.id), key);

@@ -189,12 +189,11 @@ fn an_attribute_of_only_the_slow_requests_is_named() {
 fn faults_in_two_services_are_two_causes() {
     let late = |span: &Span| span.id == 1 && span.start >= ONSET * SECOND;
     let incident = incident(slow, spans(late, |span| span.duration += 60_000));
-    let causes = Vec::from_iter(
-        incident
-            .causes
-            .iter()
-            .map(|cause| (cause.kind, &*cause.service)),
-    );
+    let causes: Vec<_> = incident
+        .causes
+        .iter()
+        .map(|cause| (cause.kind, &*cause.service))
+        .collect();
     assert_eq!(causes, [(SlowStatement, "shop"), (SlowCode, "web")]);
     assert!(
         incident

@@ -48,7 +48,7 @@ impl Arrivals {
             ..WindowConfig::default()
         });
         let mut investigator = investigator(InvestigatorConfig::new("web"));
-        let seconds = Vec::from_iter(self.0.keys().copied());
+        let seconds: Vec<_> = self.0.keys().copied().collect();
         let mut opened = Vec::new();
         for at in seconds[0] - 2..seconds[seconds.len() - 1] + 4 {
             window.add(self.0.remove(&at).unwrap_or_default());

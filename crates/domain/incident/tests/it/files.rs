@@ -42,7 +42,7 @@ fn a_resource_in_a_table_outweighs_the_latency_of_its_callers() {
             format!("{at},{latency},{cpu},NaN,\n")
         });
         let header = "time,front-end_lat_90,carts-db_cpu,carts_mem,user_err";
-        format!("{header}\n{}", String::from_iter(rows))
+        format!("{header}\n{}", rows.collect::<String>())
     };
     // The normal period can be later than the fault, and the onset can be late.
     for (normal, onset) in [(700, None), (5_000, None), (700, Some(1_060))] {

@@ -67,9 +67,10 @@ impl Server {
             ..InvestigatorConfig::new("shop")
         };
         let mut server = Self {
-            window: match auto.is_empty() {
-                true => Window::new(WindowConfig::default()),
-                false => Window::with_trusted_copy(WindowConfig::default()),
+            window: if auto.is_empty() {
+                Window::new(WindowConfig::default())
+            } else {
+                Window::with_trusted_copy(WindowConfig::default())
             },
             investigator: investigator(config),
             second: 0,
@@ -146,7 +147,9 @@ impl Server {
             .investigator
             .incidents()
             .flat_map(|incident| &incident.timeline);
-        let events = Vec::from_iter(events.filter(|event| event.announcement.is_some()));
+        let events: Vec<_> = events
+            .filter(|event| event.announcement.is_some())
+            .collect();
         let reasons = events.iter().filter_map(|event| event.end_reason).collect();
         (events.iter().map(|event| event.kind).collect(), reasons)
     }
@@ -420,7 +423,7 @@ fn a_late_alert_finds_the_onset_of_each_kind_of_error() {
         let onsets = investigator
             .incidents()
             .map(|incident| incident.onset.as_micros());
-        assert_eq!(Vec::from_iter(onsets), [ONSET * SECOND], "{outcome:?}");
+        assert_eq!(onsets.collect::<Vec<_>>(), [ONSET * SECOND], "{outcome:?}");
     }
 }
 

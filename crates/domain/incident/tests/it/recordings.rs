@@ -35,7 +35,9 @@ fn each_recording_has_its_cause_with_and_without_the_onset() {
         let Period { start, end } = recording.period;
         let onsets = match label["onset"].as_i64() {
             Some(onset) => vec![onset * SECOND],
-            None => Vec::from_iter((1..12).map(|step| start + (end - start) / 12 * step)),
+            None => (1..12)
+                .map(|step| start + (end - start) / 12 * step)
+                .collect::<Vec<_>>(),
         };
         for onset in onsets.into_iter().map(Some).chain([None]) {
             recording.onset = onset;

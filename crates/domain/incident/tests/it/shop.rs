@@ -126,9 +126,12 @@ fn add(request: &Request, start: Micros, entropy: &Entropy, batch: &mut Batch) {
 
 /// Lists the telemetry of each second, with a fault from [`ONSET`].
 pub(crate) fn batches(fault: impl Fn(&mut Request)) -> impl Iterator<Item = Batch> {
-    (0..END).map(move |at| match at < ONSET {
-        true => second(at, |_| {}),
-        false => second(at, &fault),
+    (0..END).map(move |at| {
+        if at < ONSET {
+            second(at, |_| {})
+        } else {
+            second(at, &fault)
+        }
     })
 }
 

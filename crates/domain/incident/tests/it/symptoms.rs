@@ -134,7 +134,7 @@ fn telemetry(build: impl Fn(&mut Trace)) -> Batch {
         });
         let up = json!({"name": "up", "gauge": {"dataPoints": [{"timeUnixNano": trace.nanos(0.0), "asDouble": 1}]}});
         let metrics = [json!({"resource": resource("web"), "scopeMetrics": [{"metrics": [up]}]})];
-        text += &json!({"resourceSpans": Vec::from_iter(spans), "resourceLogs": Vec::from_iter(logs), "resourceMetrics": metrics}).to_string();
+        text += &json!({"resourceSpans": spans.collect::<Vec<_>>(), "resourceLogs": logs.collect::<Vec<_>>(), "resourceMetrics": metrics}).to_string();
     }
     let mut batch = Batch::default();
     assert!(read_json(text.as_bytes(), &mut batch).unwrap());
@@ -166,7 +166,9 @@ fn assert_found(build: impl Fn(&mut Trace), kind: CauseKind, service: &str) -> I
         live.len(),
         1,
         "{:?}",
-        Vec::from_iter(live.iter().map(|incident| &incident.title))
+        live.iter()
+            .map(|incident| &incident.title)
+            .collect::<Vec<_>>()
     );
     assert_cause(&live[0], kind, service);
     file
@@ -206,7 +208,7 @@ fn a_database_that_times_out_is_failing_and_not_slow() {
     };
     let incident = assert_found(build, Errors, "api");
     let text = report::plain(&incident);
-    let top = Vec::from_iter(text.lines().take(3)).join("\n");
+    let top = text.lines().take(3).collect::<Vec<_>>().join("\n");
     assert_contains(
         &top,
         "Cause: Failing database in api: SELECT a FROM b (high confidence)",
@@ -291,7 +293,7 @@ fn the_wait_of_a_message_is_a_symptom_through_parents_and_links() {
             "The wait in the queue orders in worker rose",
         );
         let exemplar = incident.exemplar.unwrap();
-        let names = Vec::from_iter(exemplar.spans.iter().map(|span| &span.name));
+        let names: Vec<_> = exemplar.spans.iter().map(|span| &span.name).collect();
         assert_eq!(
             names,
             ["worker: wait in the queue orders", "worker: orders process"]
@@ -456,10 +458,12 @@ fn a_rare_slow_call_does_not_explain_a_hanging_service() {
     let build = |trace: &mut Trace| {
         // Each 25th request still gets through `api`, and then waits for a service behind it.
         let is_rare = (trace.at * 5.0).round() % 25.0 == 0.0;
-        match trace.is_faulty() {
-            true if is_rare => trace.times[3] += 300.0,
-            true => trace.times[1] += 2_000.0,
-            false => {}
+        if trace.is_faulty() {
+            if is_rare {
+                trace.times[3] += 300.0;
+            } else {
+                trace.times[1] += 2_000.0;
+            }
         }
         trace.request();
         let [web, gap, api, call] = trace.times;

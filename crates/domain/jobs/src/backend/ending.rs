@@ -170,9 +170,12 @@ pub(crate) fn by_fence(
 /// Returns one verdict for each fence of a call. Each of the valid fences is used once.
 pub(crate) fn verdicts(fences: &[Fence], valid: impl IntoIterator<Item = Fence>) -> Vec<Verdict> {
     let mut valid: HashSet<Fence> = valid.into_iter().collect();
-    let verdict = |fence| match valid.remove(fence) {
-        true => Verdict::Held,
-        false => Verdict::Lost,
+    let verdict = |fence| {
+        if valid.remove(fence) {
+            Verdict::Held
+        } else {
+            Verdict::Lost
+        }
     };
     fences.iter().map(verdict).collect()
 }

@@ -130,7 +130,7 @@ pub(super) async fn steps_pass_jobs_that_stay_dead(subject: Subject) {
     let mut selection = Selection::default();
     for expected in [None, Some(dying), Some(last)] {
         let (changed, next) = subject.step(&Action::Retry(None), &selection, 1).await;
-        assert_eq!(changed.jobs, Vec::from_iter(expected));
+        assert_eq!(changed.jobs, expected.into_iter().collect::<Vec<_>>());
         if expected.is_some() {
             subject.attempt(dead(Reason::Error)).await;
         }

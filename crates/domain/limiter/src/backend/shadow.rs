@@ -86,10 +86,12 @@ impl Backend for Shadow {
         let mut decided = decided.into_iter();
         let mut decisions = Vec::with_capacity(checks.len());
         for check in checks {
-            let decision = match check.limit().is_shadow() {
-                false => decided.next().unwrap_or_else(|| unknown(check)),
-                true if allowed => self.check_in_shadow(check).await,
-                true => unknown(check),
+            let decision = if !check.limit().is_shadow() {
+                decided.next().unwrap_or_else(|| unknown(check))
+            } else if allowed {
+                self.check_in_shadow(check).await
+            } else {
+                unknown(check)
             };
             decisions.push(Decision {
                 allowed,

@@ -50,9 +50,10 @@ impl WithLocal {
         let mut local = local.into_iter();
         let mut shared = shared.into_iter();
         let decide = |check: &Check<'_>| {
-            let decision = match check.limit().is_local() {
-                true => local.next(),
-                false => shared.next(),
+            let decision = if check.limit().is_local() {
+                local.next()
+            } else {
+                shared.next()
             };
             decision.unwrap_or_else(|| Decision::not_asked(check))
         };

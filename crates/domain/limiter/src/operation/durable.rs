@@ -193,9 +193,10 @@ impl DurableBuckets {
         let is_own = self.loaded.contains_key(&bucket.key)
             || bucket.origin.is_override
             || self.has_room(&bucket.key);
-        let key = match is_own {
-            true => bucket.key.clone(),
-            false => bucket.overflow_key(),
+        let key = if is_own {
+            bucket.key.clone()
+        } else {
+            bucket.overflow_key()
         };
         (key, self.state(now_us, bucket))
     }

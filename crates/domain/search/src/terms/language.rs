@@ -114,7 +114,7 @@ impl Language {
     /// A word can have several, because only a dictionary knows that `cookies` comes from `cookie` and not from `cooky`.
     pub(super) fn stems(self, word: &str) -> Vec<String> {
         let Some(endings) = self.endings() else {
-            return Vec::from_iter(self.snowball(word));
+            return self.snowball(word).into_iter().collect::<Vec<_>>();
         };
         let mut stems: Vec<String> = without_endings(word, endings).collect();
         if self == Self::GERMAN {

@@ -101,7 +101,7 @@ pub(super) fn join_dimensions(words: &mut Vec<Word>) {
             && three[0].text.len() + three[2].text.len() < MAX_NUMBER
     };
     while let Some(at) = words.windows(3).position(is_dimension) {
-        let rest = String::from_iter(words.drain(at + 1..at + 3).map(|word| word.text));
+        let rest: String = words.drain(at + 1..at + 3).map(|word| word.text).collect();
         words[at].text.push_str(&rest);
     }
 }

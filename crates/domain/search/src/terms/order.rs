@@ -60,7 +60,7 @@ fn size(text: &str) -> Option<i32> {
 }
 
 fn quantity(words: &[Word]) -> Option<NaturalKey> {
-    let runs = Vec::from_iter(words.iter().flat_map(Word::runs));
+    let runs: Vec<_> = words.iter().flat_map(Word::runs).collect();
     let start = runs
         .iter()
         .position(|run| numbers::is_number(run))
@@ -98,11 +98,10 @@ mod tests {
             "EU 9|EU 42|US 8",
             "9x12|30x30|30 x 32|32x30",
         ] {
-            let keys = Vec::from_iter(
-                values
-                    .split('|')
-                    .map(|value| NaturalKey::of(value).unwrap()),
-            );
+            let keys: Vec<_> = values
+                .split('|')
+                .map(|value| NaturalKey::of(value).unwrap())
+                .collect();
             assert!(keys.is_sorted_by(|a, b| a < b), "{values}: {keys:?}");
         }
         for other in ["Red", "Pearl", "Moss", "NaN", "", "Made in 1990"] {

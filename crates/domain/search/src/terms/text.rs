@@ -98,9 +98,10 @@ impl Analyzer {
     fn synonyms_at(&self, words: &[Word], at: usize) -> Vec<Vec<Vec<String>>> {
         let near = at.saturating_sub(MAX_WORDS)..words.len().min(at + MAX_WORDS);
         let stems = |word: &Word| self.language.forms(&word.text);
-        let forms: Vec<_> = match self.synonyms.is_empty() {
-            true => return Vec::new(),
-            false => words[near.clone()].iter().map(stems).collect(),
+        let forms: Vec<_> = if self.synonyms.is_empty() {
+            return Vec::new();
+        } else {
+            words[near.clone()].iter().map(stems).collect()
         };
         let at = at - near.start;
         let occurs = |phrase: &Vec<String>| {

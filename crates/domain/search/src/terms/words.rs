@@ -89,7 +89,7 @@ impl Word {
         if !self.text.bytes().any(|byte| byte.is_ascii_digit()) {
             return Vec::new();
         }
-        let mut parts = Vec::from_iter(self.runs());
+        let mut parts: Vec<_> = self.runs().into_iter().collect();
         let is_code =
             parts.len() > MAX_PARTS && numbers::dimensions(std::slice::from_ref(self)).is_empty();
         if parts.len() < 2 || is_code {
@@ -179,9 +179,10 @@ fn split_folded(text: &str) -> Vec<Word> {
                 let has_point =
                     c.is_ascii_digit() && text[..at].strip_suffix('.').is_some_and(is_point);
                 words.push(Word {
-                    text: match has_point {
-                        true => format!("0.{c}"),
-                        false => as_katakana(c).to_string(),
+                    text: if has_point {
+                        format!("0.{c}")
+                    } else {
+                        as_katakana(c).to_string()
                     },
                     gap,
                     script,

@@ -255,7 +255,7 @@ fn a_facet_shows_the_most_common_spelling_and_orders_sizes() {
         attributes: vec![attribute(if id == 0 { "size" } else { "Size" }, size)],
         ..variant(id, size, "Shirt", "")
     };
-    let mut shirts = Vec::from_iter(sizes.iter().enumerate().map(shirt));
+    let mut shirts: Vec<_> = sizes.iter().enumerate().map(shirt).collect();
     shirts.extend((20..25).map(|id| Variant {
         status: "draft".to_owned(),
         ..shirt((id, &"xl"))
@@ -280,7 +280,7 @@ fn a_facet_shows_the_most_common_spelling_and_orders_sizes() {
         )
     });
     assert_eq!(
-        Vec::from_iter(values),
+        values.collect::<Vec<_>>(),
         ["s 1", "m 3", "L 3!", "XL 1", "One size 4"]
     );
     assert_eq!((&*facet.name, results.total), ("Size", 3));

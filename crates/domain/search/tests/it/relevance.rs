@@ -99,12 +99,11 @@ fn searches_of_real_products_count_and_sort_only_complete_matches() {
     let index = index_with(Analyzer::default(), &products);
     let mut filled = 0;
     for product in products.iter().step_by(products.len() / 100) {
-        let words = Vec::from_iter(
-            product
-                .name
-                .split(' ')
-                .filter(|word| word.chars().all(char::is_alphabetic)),
-        );
+        let words: Vec<_> = product
+            .name
+            .split(' ')
+            .filter(|word| word.chars().all(char::is_alphabetic))
+            .collect();
         let text = words[words.len().saturating_sub(2)..].join(" ");
         let by_name = |mode| Query {
             sort: Sort::Name,

@@ -283,12 +283,11 @@ fn without_a_complete_match_the_rare_words_are_kept_on_all_pages() {
         let mut products = vec![("SOAP", "Soap for dogs", "")];
         products.extend([("BOARD", "Cutting board", "")].repeat(3));
         products.extend([("TREX", "Trex railing", "")].repeat(trex));
-        let mut products = Vec::from_iter(
-            products
-                .iter()
-                .enumerate()
-                .map(|(id, product)| variant(100 - id, product.0, product.1, product.2)),
-        );
+        let mut products: Vec<_> = products
+            .iter()
+            .enumerate()
+            .map(|(id, product)| variant(100 - id, product.0, product.1, product.2))
+            .collect();
         products.extend((0..5).map(|id| Variant {
             status: "draft".to_owned(),
             ..variant(id, "DRAFT", "Trex board", "")

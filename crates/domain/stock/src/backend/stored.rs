@@ -100,7 +100,7 @@ impl Stored {
 
 /// The column `lines` of a reservation.
 pub(super) fn lines(reservation: &Reservation) -> Result<String, StoreError> {
-    let lines = Vec::from_iter(reservation.lines.iter().map(StoredLine::from));
+    let lines: Vec<_> = reservation.lines.iter().map(StoredLine::from).collect();
     serde_json::to_string(&lines).map_err(corrupt)
 }
 

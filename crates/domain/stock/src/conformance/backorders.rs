@@ -40,12 +40,11 @@ pub(super) async fn concurrent_backorders_on_two_servers_stay_within_the_limit(s
         let stock = subject.server(n);
         tokio::spawn(async move { stock.reserve(reserve(&[("A", 1)]), None).await })
     });
-    let results = Vec::from_iter(
-        join_all(calls)
-            .await
-            .into_iter()
-            .map(|call| call.expect("a call")),
-    );
+    let results: Vec<_> = join_all(calls)
+        .await
+        .into_iter()
+        .map(|call| call.expect("a call"))
+        .collect();
     assert_eq!(
         results.iter().filter(|result| is_short(result)).count(),
         7,

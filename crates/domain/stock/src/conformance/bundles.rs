@@ -57,12 +57,11 @@ pub(super) async fn the_last_units_are_sold_once_alone_or_in_bundles(subject: Su
         let sku = ["A", "KIT"][n / 2 % 2];
         tokio::spawn(async move { stock.reserve(reserve(&[(sku, 1)]), None).await })
     });
-    let results = Vec::from_iter(
-        join_all(calls)
-            .await
-            .into_iter()
-            .map(|call| call.expect("a call")),
-    );
+    let results: Vec<_> = join_all(calls)
+        .await
+        .into_iter()
+        .map(|call| call.expect("a call"))
+        .collect();
     assert_eq!(
         results.iter().filter(|result| is_short(result)).count(),
         11,
@@ -124,11 +123,11 @@ pub(super) async fn each_component_follows_its_own_settings(subject: Subject) {
         .await;
     tx.commit().await.expect("committed");
     let line = order.expect("reserved").lines.remove(0);
-    let parts = Vec::from_iter(
-        line.components
-            .iter()
-            .map(|component| (component.counted, component.backordered)),
-    );
+    let parts: Vec<_> = line
+        .components
+        .iter()
+        .map(|component| (component.counted, component.backordered))
+        .collect();
     assert_eq!(
         (line.counted, line.backordered, parts),
         (true, 2, vec![(true, 3), (false, 0)])
@@ -223,13 +222,13 @@ pub(super) async fn the_expansion_of_a_cart_is_bounded(subject: Subject) {
         .reserve(reserve(&[("PALLET", MAX_QUANTITY)]), None)
         .await;
     assert!(matches!(refusal(huge), Refusal::TooManyUnits { .. }));
-    let kits = Vec::from_iter((0..26).map(|n| format!("KIT-{n}")));
+    let kits: Vec<_> = (0..26).map(|n| format!("KIT-{n}")).collect();
     for kit in &kits {
-        let parts = Vec::from_iter((0..MAX_COMPONENTS).map(|n| format!("{kit}-{n}")));
-        let parts = Vec::from_iter(parts.iter().map(|sku| (&**sku, 1)));
+        let parts: Vec<_> = (0..MAX_COMPONENTS).map(|n| format!("{kit}-{n}")).collect();
+        let parts: Vec<_> = parts.iter().map(|sku| (&**sku, 1)).collect();
         subject.bundle(kit, &parts).await.expect("a bundle");
     }
-    let cart = Vec::from_iter(kits.iter().map(|sku| (&**sku, 1)));
+    let cart: Vec<_> = kits.iter().map(|sku| (&**sku, 1)).collect();
     assert!(is_short(
         &subject.stock.reserve(reserve(&cart[1..]), None).await
     ));

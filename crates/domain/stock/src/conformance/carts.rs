@@ -169,7 +169,7 @@ pub(super) async fn concurrent_amendments_and_ends_keep_the_ledger_exact(subject
         }
         versions.sort_unstable();
         let last = subject.reservation(id).await.expect("a reservation");
-        assert_eq!(versions, Vec::from_iter(2..=last.version));
+        assert_eq!(versions, (2..=last.version).collect::<Vec<_>>());
         assert_eq!(
             (
                 subject.row("A").await.reserved,

@@ -17,7 +17,7 @@ pub(super) fn allocated(reservation: &Reservation) -> String {
             )
         })
     });
-    Vec::from_iter(all).join(", ")
+    all.collect::<Vec<_>>().join(", ")
 }
 
 /// Other systems have checked the sum of all locations, and then reserved everything at the first one.
@@ -132,11 +132,10 @@ pub(super) async fn a_transfer_moves_only_available_units(subject: Subject) {
         .await
         .expect("a page")
         .items;
-    let ledger = Vec::from_iter(
-        ledger
-            .iter()
-            .map(|movement| (movement.kind, &*movement.location, movement.on_hand_delta)),
-    );
+    let ledger: Vec<_> = ledger
+        .iter()
+        .map(|movement| (movement.kind, &*movement.location, movement.on_hand_delta))
+        .collect();
     let kind = MovementKind::Transferred;
     assert_eq!(ledger, [(kind, "berlin", 3), (kind, "default", -3)]);
 }

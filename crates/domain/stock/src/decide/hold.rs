@@ -148,7 +148,9 @@ impl Decider {
             lines.push(line);
         }
         let parts = || lines.iter().flat_map(HeldLine::parts).map(|part| &part.sku);
-        if parts().count() > MAX_CART_SKUS && BTreeSet::from_iter(parts()).len() > MAX_CART_SKUS {
+        if parts().count() > MAX_CART_SKUS
+            && parts().into_iter().collect::<BTreeSet<_>>().len() > MAX_CART_SKUS
+        {
             return Err(Refusal::TooManySkus);
         }
         Ok(lines)
@@ -210,7 +212,7 @@ impl Decider {
     fn candidates<'a>(&'a self, listed: &'a [String], lines: &[HeldLine]) -> Vec<&'a str> {
         let mut locations = match listed {
             [] => self.locations.iter().map(String::as_str).collect(),
-            _ => Vec::from_iter(listed.iter().map(String::as_str)),
+            _ => listed.iter().map(String::as_str).collect::<Vec<_>>(),
         };
         let used = || {
             lines

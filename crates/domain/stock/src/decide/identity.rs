@@ -85,7 +85,7 @@ impl Decider {
             self.row(sku)
                 .is_some_and(|row| contains(&row.components, from))
         };
-        let bundles = Vec::from_iter(bundles.iter().filter(is_bundle));
+        let bundles: Vec<_> = bundles.iter().filter(is_bundle).collect();
         if i64::try_from(bundles.len()) != Ok(moved.bundle_count) {
             return Ok(Outcome::Stale);
         }
@@ -162,7 +162,7 @@ impl Decider {
         let entry = |(location, units): (_, Units)| {
             Entry::adjustment(location, sign * units.on_hand, Some(reason))
         };
-        let mut entries = Vec::from_iter(source.locations().map(entry));
+        let mut entries: Vec<_> = source.locations().map(entry).collect();
         let last = entries.pop().unwrap_or(Entry::setting(reason));
         for entry in entries {
             self.change(sku, entry);

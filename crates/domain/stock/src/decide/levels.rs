@@ -111,9 +111,10 @@ impl Decider {
         if !current.components.is_empty() {
             return Err(Refusal::IsBundle { sku: current.sku });
         }
-        match if_version.is_none_or(|version| version == current.version) {
-            true => Ok(current),
-            false => Err(Refusal::VersionConflict { current }),
+        if if_version.is_none_or(|version| version == current.version) {
+            Ok(current)
+        } else {
+            Err(Refusal::VersionConflict { current })
         }
     }
 

@@ -56,16 +56,18 @@ impl HeldLine {
     /// The components of a bundle, or else the line itself.
     #[must_use]
     pub fn parts(&self) -> &[Self] {
-        match self.components.is_empty() {
-            true => std::slice::from_ref(self),
-            false => &self.components,
+        if self.components.is_empty() {
+            std::slice::from_ref(self)
+        } else {
+            &self.components
         }
     }
 
     pub(crate) fn parts_mut(&mut self) -> &mut [Self] {
-        match self.components.is_empty() {
-            true => std::slice::from_mut(self),
-            false => &mut self.components,
+        if self.components.is_empty() {
+            std::slice::from_mut(self)
+        } else {
+            &mut self.components
         }
     }
 
@@ -142,7 +144,7 @@ impl From<StoredLine> for HeldLine {
             committed: line.committed,
         };
         let has_units = counted && line.components.is_empty();
-        let implied = || Vec::from_iter(has_units.then(at_default));
+        let implied = || has_units.then(at_default).into_iter().collect::<Vec<_>>();
         Self {
             allocations: line.allocations.unwrap_or_else(implied),
             sku: line.sku,

@@ -146,7 +146,7 @@ impl Stock {
             )
         };
         let valid = counts.iter().filter(|count| count.check().is_ok());
-        let batch = self.engine.batch(Vec::from_iter(valid.map(command)));
+        let batch = self.engine.batch(valid.map(command).collect::<Vec<_>>());
         let (outcomes, _unused_plan) = decide(self.engine.backend.view(&batch).await?, &batch);
         let mut results = outcomes.into_iter().map(counted);
         let result = |count: &Count| {
@@ -171,7 +171,7 @@ impl Stock {
         let commands = all
             .into_iter()
             .map(|configure| Command::new(Action::Configure(configure), None));
-        let batch = self.engine.batch(Vec::from_iter(commands));
+        let batch = self.engine.batch(commands.collect::<Vec<_>>());
         let outcomes = self.engine.backend.decide(Some(tx), batch).await?;
         Ok(outcomes.into_iter().map(super::row).collect())
     }
@@ -190,7 +190,9 @@ impl Stock {
                 };
                 Command::new(Action::Configure(configure), None)
             };
-            let mut batch = self.engine.batch(Vec::from_iter(skus.iter().map(command)));
+            let mut batch = self
+                .engine
+                .batch(skus.iter().map(command).collect::<Vec<_>>());
             batch.lock_wait = Some(LOCK_WAIT);
             match self.engine.backend.decide(None, batch).await {
                 Err(StoreError::Busy(_)) if is_first => {
@@ -233,7 +235,7 @@ impl Stock {
         let is_one_holder = matches!(groups.keys().next(), Some(Some(Some(_))));
         if is_one_holder || part.len() == 1 || waits.splits >= MAX_SPLITS {
             let is_in_time = self.engine.clock.monotonic() < until;
-            return Ok(Vec::from_iter(is_in_time.then_some(part)));
+            return Ok(is_in_time.then_some(part).into_iter().collect::<Vec<_>>());
         }
         waits.splits += 1;
         // A row that another client is adding cannot be seen.

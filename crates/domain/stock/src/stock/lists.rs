@@ -116,13 +116,14 @@ impl Stock {
             id: Uuid::max(),
             expires_at: Timestamp::from_micros(i64::MAX),
         });
-        let scan = match only_held {
-            true => ReservationScan::Held(cursor, max_count),
-            false => ReservationScan::Newest {
+        let scan = if only_held {
+            ReservationScan::Held(cursor, max_count)
+        } else {
+            ReservationScan::Newest {
                 reference: reference.map(str::to_owned),
                 after: cursor.id,
                 limit: max_count,
-            },
+            }
         };
         let found = self.engine.backend.reservations(scan).await?;
         let has_more = found.len() == max_count as usize;
@@ -182,7 +183,7 @@ mod tests {
                 limit,
                 has_more,
             );
-            (String::from_iter(page.items), page.next)
+            (page.items.into_iter().collect::<String>(), page.next)
         };
         assert_eq!(page(1, false), ("a".to_owned(), Some(2)));
         assert_eq!(page(2, false), ("ac".to_owned(), None));

@@ -205,14 +205,17 @@ async fn old_movements_become_opening_balances(subject: Subject) {
     let_a_month_pass(&subject).await;
     assert_eq!(apply().await, (1, 2));
     let balances = retention.opening_balances("A").await.unwrap();
-    let balances = Vec::from_iter(balances.iter().map(|balance| {
-        (
-            &*balance.location,
-            balance.on_hand,
-            balance.reserved,
-            balance.version,
-        )
-    }));
+    let balances: Vec<_> = balances
+        .iter()
+        .map(|balance| {
+            (
+                &*balance.location,
+                balance.on_hand,
+                balance.reserved,
+                balance.version,
+            )
+        })
+        .collect();
     assert_eq!(balances, [("berlin", 6, 1, 7), ("default", 1, 0, 9)]);
     assert_eq!(stock.movements("A", None, 9).await.unwrap().items, []);
     stock.commit(held, None, None, None).await.unwrap();

@@ -171,11 +171,13 @@ async fn a_locked_row_fails_only_its_own_count() {
             ..service()
         },
     );
-    let counts = Vec::from_iter((0..9).map(|n| Count {
-        sku: format!("S-{n}"),
-        on_hand: 5,
-        ..Count::default()
-    }));
+    let counts: Vec<_> = (0..9)
+        .map(|n| Count {
+            sku: format!("S-{n}"),
+            on_hand: 5,
+            ..Count::default()
+        })
+        .collect();
     let mut own = PgConnection::connect(database.url()).await.unwrap();
     let mut tx = own.begin().await.unwrap();
     let within = stock.count(&counts, None, Some(&mut tx)).await.unwrap();
@@ -184,7 +186,7 @@ async fn a_locked_row_fails_only_its_own_count() {
     tx.rollback().await.unwrap();
     for results in [within, stock.count(&counts, None, None).await.unwrap()] {
         let failed = (0..9).filter(|n| !matches!(results[*n], Counted::Changed(_)));
-        assert_eq!(Vec::from_iter(failed), [2, 7]);
+        assert_eq!(failed.collect::<Vec<_>>(), [2, 7]);
     }
 }
 

@@ -66,7 +66,10 @@ impl Inbox {
                 .collect()
         } else if notification["source"] == "aws.s3" {
             let is_created = notification["detail-type"] == "Object Created";
-            Vec::from_iter(is_created.then(|| (&notification["detail"], &notification["time"])))
+            is_created
+                .then(|| (&notification["detail"], &notification["time"]))
+                .into_iter()
+                .collect::<Vec<_>>()
         } else if notification["Event"] == "s3:TestEvent" {
             Vec::new()
         } else {

@@ -103,9 +103,10 @@ impl Registry {
             origin,
             sealed: secrets.seal(&host.store, &id),
         };
-        match is_new {
-            true => Record::insert(&mut tx, &name, &id, &definition, start).await?,
-            false => Record::update(&mut tx, host, &name, &definition, has_new_url).await?,
+        if is_new {
+            Record::insert(&mut tx, &name, &id, &definition, start).await?
+        } else {
+            Record::update(&mut tx, host, &name, &definition, has_new_url).await?
         }
         tx.commit().await?;
         Ok((is_new, has_new_secret.then_some(secrets.current)))
@@ -213,7 +214,7 @@ fn find<'a>(records: &'a [Record], name: &str) -> Result<(&'a str, Definition), 
 }
 
 fn require_room(records: &[Record], creator: &str) -> Result<(), Problem> {
-    let all = Vec::from_iter(records.iter().filter_map(Record::definition));
+    let all: Vec<_> = records.iter().filter_map(Record::definition).collect();
     let own = all
         .iter()
         .filter(|definition| definition.created_by == creator)

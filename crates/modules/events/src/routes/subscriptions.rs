@@ -90,9 +90,10 @@ fn require_operator_if_configured(
     subscription: &Subscription,
     caller: &Caller,
 ) -> Result<(), Problem> {
-    match subscription.spec.is_configured() && !caller.scopes.allows(Scope::Ops) {
-        true => Err(forbidden(Scope::Ops)),
-        false => Ok(()),
+    if subscription.spec.is_configured() && !caller.scopes.allows(Scope::Ops) {
+        Err(forbidden(Scope::Ops))
+    } else {
+        Ok(())
     }
 }
 
@@ -173,9 +174,10 @@ pub(crate) async fn put_subscription(
         subscription: status(&events, &stored).await?,
         secret,
     };
-    Ok(match is_new {
-        true => with_secret(StatusCode::CREATED, body),
-        false => with_secret(StatusCode::OK, body),
+    Ok(if is_new {
+        with_secret(StatusCode::CREATED, body)
+    } else {
+        with_secret(StatusCode::OK, body)
     })
 }
 

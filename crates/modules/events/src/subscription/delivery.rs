@@ -276,9 +276,10 @@ impl<'a> Delivery<'a> {
                 sleep(TICK).await;
             }
         }
-        let connection = match self.window.is_failing() {
-            true => ConnectionState::Failing,
-            false => ConnectionState::Connected,
+        let connection = if self.window.is_failing() {
+            ConnectionState::Failing
+        } else {
+            ConnectionState::Connected
         };
         self.state.send_if_modified(|state| {
             std::mem::replace(&mut state.connection, connection) != connection
@@ -319,7 +320,7 @@ async fn read_page(
     let gap = from
         .gap
         .map(|at| item(spec.encoder.gap(incarnation, at), 0, at));
-    let mut items = Vec::from_iter(gap);
+    let mut items: Vec<_> = gap.collect();
     for entry in &page.entries {
         if let Some(r#type) = spec.types.of(&entry.change)
             && !is_false_shortage(host, r#type, &entry.change.key).await?

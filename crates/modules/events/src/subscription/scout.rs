@@ -100,7 +100,7 @@ mod tests {
             let page = page.iter().map(|(r#type, key)| item(r#type, key));
             let picked = scout.pick(page.collect(), &window, has_room).into_iter();
             let name = |item: Item| item.event.key + if item.is_probe { "?" } else { "" };
-            Vec::from_iter(picked.map(name)).join(" ")
+            picked.map(name).collect::<Vec<_>>().join(" ")
         };
         let first = [
             ("created", "a"),

@@ -100,7 +100,10 @@ impl Subscription {
             Ok(connected) => sender.insert(connected).send(events).await,
             Err(error) => vec![Err(error); events.len()],
         };
-        let sent = Vec::from_iter(results.into_iter().map(|result| self.judge(result)));
+        let sent: Vec<_> = results
+            .into_iter()
+            .map(|result| self.judge(result))
+            .collect();
         if sent.iter().any(|sent| sent.outcome == Outcome::Unavailable) {
             *sender = None;
         }

@@ -191,9 +191,10 @@ impl<C> Window<C> {
         let mut started = Vec::new();
         while self.in_flight < self.limit {
             // Neither kind can starve the other: a pass gives the turn to a retry, and a failure to a new event.
-            let next = match self.has_just_passed {
-                true => self.next_retry(now).or_else(|| self.next_untried(now)),
-                false => self.next_untried(now).or_else(|| self.next_retry(now)),
+            let next = if self.has_just_passed {
+                self.next_retry(now).or_else(|| self.next_untried(now))
+            } else {
+                self.next_untried(now).or_else(|| self.next_retry(now))
             };
             let Some((number, pending)) =
                 next.and_then(|number| Some((number, self.events.get_mut(&number)?)))

@@ -101,11 +101,12 @@ pub(crate) async fn put_schedule(
         || job_store.put_schedule(row.clone()).await?.is_none()
     {
         let all = job_store.schedules().await?;
-        let detail = match all.iter().any(|other| other.name == row.name) {
-            true => "a schedule with this name belongs to other credentials".to_owned(),
-            false => format!(
+        let detail = if all.iter().any(|other| other.name == row.name) {
+            "a schedule with this name belongs to other credentials".to_owned()
+        } else {
+            format!(
                 "there can be at most {MAX_SCHEDULES} schedules, and {MAX_SCHEDULES_PER_PRODUCER} per API key"
-            ),
+            )
         };
         return Err(Problem::new(JobProblem::SCHEDULE_CONFLICT).detail(detail));
     }

@@ -107,9 +107,10 @@ async fn check(service: &super::Inner, buckets: &[Bucket]) -> Result<Vec<Decisio
     for bucket in buckets {
         let is_read_only = is_refused || bucket.exceeds_burst();
         let cost = if is_read_only { 0 } else { bucket.cost };
-        checks.push(match bucket.is_postpaid {
-            true => Check::postpaid(&bucket.limit, &bucket.key, bucket.cost)?,
-            false => Check::new(&bucket.limit, &bucket.key, cost)?,
+        checks.push(if bucket.is_postpaid {
+            Check::postpaid(&bucket.limit, &bucket.key, bucket.cost)?
+        } else {
+            Check::new(&bucket.limit, &bucket.key, cost)?
         });
     }
     let mut decisions = service.limiter.check(&checks).await?;

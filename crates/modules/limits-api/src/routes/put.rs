@@ -178,9 +178,10 @@ fn placement(api: &LimitsApi, input: &LimitInput) -> Result<Placement, Problem> 
             refuse(&format!("routes/{index}"), why);
         }
     }
-    match errors.is_empty() {
-        true => Ok(placement),
-        false => Err(Problem::new(ProblemKind::VALIDATION).errors(errors)),
+    if errors.is_empty() {
+        Ok(placement)
+    } else {
+        Err(Problem::new(ProblemKind::VALIDATION).errors(errors))
     }
 }
 

@@ -16,9 +16,10 @@ pub(crate) async fn page(
 ) -> Result<impl IntoResponse, Problem> {
     let section = section(&name).ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))?;
     let accept = headers.get(ACCEPT).and_then(|accept| accept.to_str().ok());
-    let (media_type, body) = match accept.is_some_and(|accept| accept.contains("text/html")) {
-        true => ("text/html; charset=utf-8", html(section)),
-        false => ("text/markdown; charset=utf-8", section.to_owned()),
+    let (media_type, body) = if accept.is_some_and(|accept| accept.contains("text/html")) {
+        ("text/html; charset=utf-8", html(section))
+    } else {
+        ("text/markdown; charset=utf-8", section.to_owned())
     };
     let headers = [
         (CONTENT_TYPE, media_type),

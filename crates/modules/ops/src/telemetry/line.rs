@@ -41,7 +41,7 @@ impl Line<'_> {
     /// Returns the message with its fields for the report of an incident, as in `slow request (status=200, duration_ms=312)`.
     pub(super) fn summary(&self) -> String {
         let field = |(name, value): &(&str, Value)| format!("{name}={value}");
-        match Vec::from_iter(self.fields.iter().map(field)).join(", ") {
+        match self.fields.iter().map(field).collect::<Vec<_>>().join(", ") {
             fields if fields.is_empty() => self.message.to_owned(),
             fields => format!("{} ({fields})", self.message),
         }

@@ -202,9 +202,10 @@ fn failed(url: &Url, error: reqwest::Error) -> ShopError {
     while let Some(source) = cause.source() {
         cause = source;
     }
-    match cause.is::<Refused>() {
-        true => BadUrl(describe(url, cause)),
-        false => Download(describe(url, cause)),
+    if cause.is::<Refused>() {
+        BadUrl(describe(url, cause))
+    } else {
+        Download(describe(url, cause))
     }
 }
 

@@ -88,9 +88,10 @@ impl Images {
             Ok(is_current)
         };
         let is_current = self.products.write(write, |_| Some(product)).await;
-        match is_current.map_err(failure)? {
-            true => Ok(()),
-            false => Err(Failure::Snooze(Duration::ZERO)),
+        if is_current.map_err(failure)? {
+            Ok(())
+        } else {
+            Err(Failure::Snooze(Duration::ZERO))
         }
     }
 
@@ -157,9 +158,10 @@ async fn renamed(inbox: &Inbox, former_names: Vec<String>) -> Result<Vec<String>
     let mut renamed = Vec::new();
     let mut copies = 0;
     for key in former_names {
-        match inbox.contains(&key).await? {
-            true => copies += 1,
-            false => renamed.push(key),
+        if inbox.contains(&key).await? {
+            copies += 1
+        } else {
+            renamed.push(key)
         }
     }
     if copies >= MAX_COPIES {

@@ -117,7 +117,7 @@ impl Products {
             tx.commit().await?;
         }
         // New jobs would leave another dead letter for each broken URL in each import.
-        let dead = Vec::from_iter(tally.dead);
+        let dead: Vec<_> = tally.dead.into_iter().collect();
         jobs.requeue(&dead, None).await?;
         Ok(stated)
     }

@@ -148,21 +148,24 @@ impl Products {
 
     /// Checks that the components of a product exist, and writes them to its stock row.
     async fn record_components(&self, tx: &mut Tx, product: &Product) -> Result<(), ShopError> {
-        let skus = Vec::from_iter(
-            product
-                .components
-                .iter()
-                .map(|component| component.sku.as_str()),
-        );
+        let skus: Vec<_> = product
+            .components
+            .iter()
+            .map(|component| component.sku.as_str())
+            .collect();
         let known = self.catalog().lock_skus(tx, &skus, true).await?;
         let unknown = skus
             .iter()
             .enumerate()
             .filter(|(_, sku)| !known.iter().any(|other| other == *sku));
-        let errors = Vec::from_iter(unknown.map(|(at, sku)| FieldError {
-            pointer: format!("/components/{at}/sku"),
-            message: format!("must be the SKU of an existing product, but no product has `{sku}`"),
-        }));
+        let errors: Vec<_> = unknown
+            .map(|(at, sku)| FieldError {
+                pointer: format!("/components/{at}/sku"),
+                message: format!(
+                    "must be the SKU of an existing product, but no product has `{sku}`"
+                ),
+            })
+            .collect();
         if !errors.is_empty() {
             return Err(CatalogError::Invalid(errors).into());
         }

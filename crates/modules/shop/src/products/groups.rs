@@ -35,7 +35,7 @@ impl Products {
                 if revisions.is_some_and(|revisions| !revisions.contains(&revision)) {
                     break;
                 }
-                let ids = Vec::from_iter(variants.iter().map(|variant| variant.id));
+                let ids: Vec<_> = variants.iter().map(|variant| variant.id).collect();
                 match self.update_all(variants, patch).await {
                     // Another client was faster. The next attempt checks the precondition again.
                     Err(ShopError::Catalog(
@@ -81,8 +81,9 @@ fn check_shared(patch: &Value) -> Result<(), CatalogError> {
         message: "cannot have this value for a whole group: change each product instead".to_owned(),
     };
     let errors: Vec<FieldError> = own.chain(dissolves.then_some("slug")).map(reject).collect();
-    match errors.is_empty() {
-        true => Ok(()),
-        false => Err(CatalogError::Invalid(errors)),
+    if errors.is_empty() {
+        Ok(())
+    } else {
+        Err(CatalogError::Invalid(errors))
     }
 }

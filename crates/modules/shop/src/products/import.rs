@@ -437,7 +437,10 @@ impl ImportTarget for Target {
 
     async fn first_stock(&self, tx: &mut Tx, stocks: &[&StatedStock]) -> Result<(), CatalogError> {
         let stock = self.products.stock();
-        let limits = Vec::from_iter(stocks.iter().filter_map(|stock| new_limit(stock, 0)));
+        let limits: Vec<_> = stocks
+            .iter()
+            .filter_map(|stock| new_limit(stock, 0))
+            .collect();
         if !limits.is_empty() {
             let results = stock.configure_all(limits, tx).await.map_err(to_catalog)?;
             results
@@ -445,7 +448,7 @@ impl ImportTarget for Target {
                 .try_for_each(|result| result.map(drop))
                 .map_err(to_catalog)?;
         }
-        let counts = Vec::from_iter(stocks.iter().filter_map(|stock| new_count(stock)));
+        let counts: Vec<_> = stocks.iter().filter_map(|stock| new_count(stock)).collect();
         let counted = stock.count(&counts, Some("import"), Some(tx)).await;
         counted
             .map_err(to_catalog)?

@@ -151,7 +151,7 @@ impl Products {
     ) -> Result<Vec<Product>, ShopError> {
         let changed = || StoreError::Conflict("variants were added or removed".into());
         lock_bundles(tx).await?;
-        let mut by_sku = Vec::from_iter(&mut variants);
+        let mut by_sku: Vec<_> = (&mut variants).into_iter().collect();
         by_sku.sort_unstable_by(|a, b| a.sku.cmp(&b.sku));
         for variant in by_sku {
             *variant = match self.catalog().lock_product(tx, variant.id).await {
@@ -160,9 +160,10 @@ impl Products {
                 Err(error) => return Err(error.into()),
             };
         }
-        match count_variants(tx, slug).await? == variants.len() {
-            true => Ok(variants),
-            false => Err(changed().into()),
+        if count_variants(tx, slug).await? == variants.len() {
+            Ok(variants)
+        } else {
+            Err(changed().into())
         }
     }
 
@@ -294,9 +295,10 @@ impl Products {
             errors.push(FieldError { pointer, message });
         }
         input::all_valid(errors)?;
-        match changed.is_empty() {
-            true => Ok(()),
-            false => Err(ShopError::StockChanged(changed)),
+        if changed.is_empty() {
+            Ok(())
+        } else {
+            Err(ShopError::StockChanged(changed))
         }
     }
 }
@@ -326,7 +328,7 @@ fn steps<'a>(input: &'a GroupInput, kept: Vec<&'a Product>) -> Vec<Step<'a>> {
             before: None,
             listed: Some(entry),
         });
-    let mut steps = Vec::from_iter(old.chain(new));
+    let mut steps: Vec<_> = old.chain(new).collect();
     steps.sort_by_key(Step::order);
     steps
 }

@@ -96,20 +96,19 @@ pub(crate) async fn get_availability(
         .await
         .map_err(to_problem)?;
     // Only a read by id has the images.
-    let ids = Vec::from_iter(
-        products
-            .iter()
-            .filter(|_| has_details)
-            .map(|product| product.id),
-    );
-    let detailed = match ids.is_empty() {
-        true => Vec::new(),
-        false => shop
-            .products
+    let ids: Vec<_> = products
+        .iter()
+        .filter(|_| has_details)
+        .map(|product| product.id)
+        .collect();
+    let detailed = if ids.is_empty() {
+        Vec::new()
+    } else {
+        shop.products
             .catalog()
             .products(&ids)
             .await
-            .map_err(to_problem)?,
+            .map_err(to_problem)?
     };
     let items = products.into_iter().map(|product| {
         let detailed = detailed.iter().find(|other| other.id == product.id);

@@ -49,9 +49,10 @@ impl CacheHeaders {
             directives.any(|directive| directive.trim().eq_ignore_ascii_case(wanted))
         };
         // Browsers send `no-cache` implicitly, so only an explicit directive (RFC 5861) forbids a stale response.
-        let freshness = match has("stale-if-error=0") {
-            true => Some(Freshness::Latest),
-            false => has("no-cache").then_some(Freshness::LatestOrStale),
+        let freshness = if has("stale-if-error=0") {
+            Some(Freshness::Latest)
+        } else {
+            has("no-cache").then_some(Freshness::LatestOrStale)
         };
         Ok(Self {
             freshness,
@@ -80,9 +81,10 @@ impl CacheHeaders {
             response.headers_mut().insert(CONTENT_TYPE, JSON);
             *response.body_mut() = Body::from(json);
         }
-        let caching = match shop.settings.anonymous_read && !self.has_credentials {
-            true => shop.public_caching.clone(),
-            false => PRIVATE,
+        let caching = if shop.settings.anonymous_read && !self.has_credentials {
+            shop.public_caching.clone()
+        } else {
+            PRIVATE
         };
         let headers = response.headers_mut();
         headers.insert(ETAG, tag.header());

@@ -93,9 +93,10 @@ pub(crate) async fn replace_category(
 ) -> Result<(StatusCode, Json<Category>), Problem> {
     let edit = CategoryEdit::Replace(body.value);
     let saved = shop.products.put_category(&name, edit).await?;
-    let status = match saved.is_new {
-        true => StatusCode::CREATED,
-        false => StatusCode::OK,
+    let status = if saved.is_new {
+        StatusCode::CREATED
+    } else {
+        StatusCode::OK
     };
     Ok((status, Json(saved.category)))
 }

@@ -61,9 +61,10 @@ impl Topic {
             Self::Job => return caller.require_all_queues(),
             Self::Product | Self::Image | Self::Reservation => return Ok(()),
         };
-        match caller.scopes.allows(scope) {
-            true => Ok(()),
-            false => Err(forbidden(scope)),
+        if caller.scopes.allows(scope) {
+            Ok(())
+        } else {
+            Err(forbidden(scope))
         }
     }
 

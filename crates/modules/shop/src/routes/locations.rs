@@ -108,9 +108,10 @@ pub(crate) async fn replace_location(
         name,
         priority,
     };
-    let status = match shop.sales.put_location(&location).await? {
-        true => StatusCode::CREATED,
-        false => StatusCode::OK,
+    let status = if shop.sales.put_location(&location).await? {
+        StatusCode::CREATED
+    } else {
+        StatusCode::OK
     };
     Ok((status, Json(location)))
 }
@@ -124,8 +125,9 @@ pub(crate) async fn delete_location(
     State(shop): State<Arc<Shop>>,
     Code(code): Code,
 ) -> Result<StatusCode, Problem> {
-    match shop.sales.delete_location(&code).await? {
-        true => Ok(StatusCode::NO_CONTENT),
-        false => Err(ProblemKind::NOT_FOUND.into()),
+    if shop.sales.delete_location(&code).await? {
+        Ok(StatusCode::NO_CONTENT)
+    } else {
+        Err(ProblemKind::NOT_FOUND.into())
     }
 }

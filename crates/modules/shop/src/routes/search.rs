@@ -208,7 +208,7 @@ fn page<'a>(
     let category = category
         .and_then(|name| index.categories.find(name))
         .map(|(category, _)| {
-            let mut ancestors = Vec::from_iter(index.categories.ancestors(category).map(link));
+            let mut ancestors: Vec<_> = index.categories.ancestors(category).map(link).collect();
             ancestors.reverse();
             SearchedCategory {
                 link: link(category),

@@ -39,7 +39,13 @@ impl Bundles {
         products: &Products,
     ) -> Result<Vec<(String, Availability)>, CatalogError> {
         let mut levels = Vec::new();
-        for skus in Vec::from_iter(self.outdated.iter().cloned()).chunks(PAGE) {
+        for skus in self
+            .outdated
+            .iter()
+            .cloned()
+            .collect::<Vec<_>>()
+            .chunks(PAGE)
+        {
             let supply = Supply::read(products, skus.to_vec()).await?;
             for sku in skus {
                 for (component, _) in supply.components(sku) {

@@ -267,7 +267,7 @@ impl<'a> Indexer<'a> {
                 _ => {}
             }
         }
-        let ids = Vec::from_iter(ids);
+        let ids: Vec<_> = ids.into_iter().collect();
         has_categories |= self.replace(&ids).await?;
         if has_categories {
             self.load_categories().await?;
@@ -310,7 +310,12 @@ impl<'a> Indexer<'a> {
             // The group that a variant has left may show its image.
             slugs.extend(earlier.into_values().chain(grouped.into_values()));
         }
-        for slugs in Vec::from_iter(slugs).chunks(GROUPS).map(<[_]>::to_vec) {
+        for slugs in slugs
+            .into_iter()
+            .collect::<Vec<_>>()
+            .chunks(GROUPS)
+            .map(<[_]>::to_vec)
+        {
             let names: Vec<&str> = slugs.iter().map(String::as_str).collect();
             let variants = catalog.variants(&names).await?;
             self.write(move |writer| {
@@ -389,7 +394,7 @@ impl<'a> Indexer<'a> {
         let cursor = self.search.products.host().store.change_cursor(position);
         let unreadable = self.search.products.catalog().known_unreadable();
         let words = std::iter::once(cursor).chain(unreadable.iter().map(Uuid::to_string));
-        let note = self.search.format.clone() + &Vec::from_iter(words).join(" ");
+        let note = self.search.format.clone() + &words.collect::<Vec<_>>().join(" ");
         self.saved_at = self.now();
         self.write(move |writer| writer.commit(&note)).await
     }

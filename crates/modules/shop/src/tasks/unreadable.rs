@@ -33,13 +33,20 @@ async fn purge_changes(
     catalog: &Catalog,
     purged: &mut BTreeSet<Uuid>,
 ) -> Result<(), CatalogError> {
-    let found = Vec::from_iter(catalog.known_unreadable().difference(purged).copied());
+    let found: Vec<_> = catalog
+        .known_unreadable()
+        .difference(purged)
+        .copied()
+        .collect();
     for id in found {
         CatalogCache::purge(store, Some(id)).await?;
         purged.insert(id);
     }
     catalog.forget_repaired().await?;
-    let repaired = Vec::from_iter(purged.difference(&catalog.known_unreadable()).copied());
+    let repaired: Vec<_> = purged
+        .difference(&catalog.known_unreadable())
+        .copied()
+        .collect();
     for id in repaired {
         CatalogCache::purge(store, Some(id)).await?;
         purged.remove(&id);

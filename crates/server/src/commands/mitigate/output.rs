@@ -29,9 +29,10 @@ pub(super) fn print_all(
             Some(_) => eprintln!("stanchion: {}: {}", response.url, problem(&response.body)),
         }
     }
-    Ok(match responses.iter().all(Response::is_success) {
-        true => ExitCode::SUCCESS,
-        false => ExitCode::FAILURE,
+    Ok(if responses.iter().all(Response::is_success) {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
     })
 }
 
@@ -117,9 +118,10 @@ fn change(item: &Value) -> String {
         _ if switch.is_empty() => format!("{name}: {scope} limited to {rate}/s for {ttl} s"),
         _ => format!("{name}: {switch} {} for {ttl} s", value(item)),
     };
-    match reason.is_empty() {
-        true => format!("{action} by {author}"),
-        false => format!("{action} by {author} ({reason})"),
+    if reason.is_empty() {
+        format!("{action} by {author}")
+    } else {
+        format!("{action} by {author} ({reason})")
     }
 }
 

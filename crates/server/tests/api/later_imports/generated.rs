@@ -35,7 +35,7 @@ impl Random {
     /// Chooses one of the alternatives `a|b` in each cell of `a|b,c|d`.
     fn row(&mut self, cells: &str) -> Row {
         let choose = |cell: &str| {
-            let choices = Vec::from_iter(cell.split('|'));
+            let choices: Vec<_> = cell.split('|').collect();
             choices[self.roll(choices.len())].replace(';', ",")
         };
         cells.split(',').map(choose).collect()
@@ -110,10 +110,17 @@ fn woocommerce(dice: &mut Random, n: usize) -> Vec<Row> {
 }
 
 fn file(header: &str, products: &[Vec<Row>], columns: &[usize]) -> String {
-    let header = Vec::from_iter(header.split(',').map(str::to_owned));
-    let line = |row: &Row| Vec::from_iter(columns.iter().map(|at| format!("\"{}\"", row[*at])));
+    let header: Vec<_> = header.split(',').map(str::to_owned).collect();
+    let line = |row: &Row| {
+        columns
+            .iter()
+            .map(|at| format!("\"{}\"", row[*at]))
+            .collect::<Vec<_>>()
+    };
     let rows = [&header].into_iter().chain(products.iter().flatten());
-    Vec::from_iter(rows.map(|row| line(row).join(","))).join("\n")
+    rows.map(|row| line(row).join(","))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 /// Imports a file, and returns its response if a row or the whole file was rejected.
@@ -126,11 +133,11 @@ async fn rejection(shop: &Shop, file: &str) -> Option<Vec<Value>> {
 async fn check(header: &str, identifying: usize, product: Generator) {
     let shop: Shop = crate::world::on(false).await;
     let mut runner = TestRunner::deterministic();
-    let all = Vec::from_iter(0..header.split(',').count());
+    let all: Vec<_> = (0..header.split(',').count()).collect();
     for _ in 0..SHOPS {
         let numbers = vec(any::<u16>(), 2_000).new_tree(&mut runner).unwrap();
         let mut dice = Random(numbers.current().into_iter());
-        let products = Vec::from_iter((0..5).map(|n| product(&mut dice, n)));
+        let products: Vec<_> = (0..5).map(|n| product(&mut dice, n)).collect();
         let whole = file(header, &products, &all);
         assert_eq!(rejection(&shop, &whole).await, None, "{whole}");
         let expected = shop.products().await;
@@ -159,7 +166,7 @@ async fn check(header: &str, identifying: usize, product: Generator) {
         }
         shop.clear().await;
         let parts = products.chunks(1 + dice.roll(3));
-        let parts = Vec::from_iter(parts.map(|part| file(header, part, &all)));
+        let parts: Vec<_> = parts.map(|part| file(header, part, &all)).collect();
         for part in parts.iter().chain(parts.iter().rev()) {
             assert_eq!(rejection(&shop, part).await, None, "{whole}\n\n{part}");
         }

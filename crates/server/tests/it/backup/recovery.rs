@@ -88,7 +88,11 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
     succeed(process(site.path(), SHOP, &["backup", "one"])).await;
 
     let (_, check) = finish(command(&["restore", "--check", "one"])).await;
-    let listed = Vec::from_iter(check.stdout().split_whitespace()).join(" ");
+    let listed = check
+        .stdout()
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
     let key = format!("keys {}", key["id"].as_str().expect("an id"));
     let others = "mitigations calm,reservations held 1,jobs mail.send 1,schedules nightly of token:reports,\
         switches imports disabled,limits mails,overrides mails 1000 tokens in 1.0 s for vip,subscriptions shop";

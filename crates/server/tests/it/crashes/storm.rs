@@ -107,9 +107,13 @@ impl Storm {
 
 async fn run(site: Site) {
     let storm = Storm::open(Shop::open(site.serve(), site.serve()).await).await;
-    let clients = Vec::from_iter((0..CLIENTS).map(|number| {
-        tokio::spawn(Client::new(Arc::clone(&storm), number, Entropy::seeded(number as u64)).run())
-    }));
+    let clients: Vec<_> = (0..CLIENTS)
+        .map(|number| {
+            tokio::spawn(
+                Client::new(Arc::clone(&storm), number, Entropy::seeded(number as u64)).run(),
+            )
+        })
+        .collect();
     for kill in 0..KILLS {
         storm.go_on().await;
         storm.shop.crash(kill % 2, site.serve()).await;

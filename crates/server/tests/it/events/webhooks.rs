@@ -127,7 +127,8 @@ async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl Async
     let first = shop.product("A-1").await;
     let timestamp = |request: &Request| request.headers["webhook-timestamp"].clone();
     eventually("a retry has a new timestamp", DEADLINE, || async {
-        HashSet::<_>::from_iter(hook.requests().iter().map(timestamp)).len() > 1
+        let timestamps: HashSet<_> = hook.requests().iter().map(timestamp).collect();
+        timestamps.len() > 1
     })
     .await;
     hook.respond(|_| Some(503));
@@ -152,7 +153,7 @@ async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl Async
         let mut events = hook.accepted();
         events.retain(|event| event["subject"] == *id);
         let versions = events.iter().map(|event| event["data"]["version"].clone());
-        assert_eq!(Vec::from_iter(versions), Vec::from_iter(1..=10));
+        assert_eq!(versions.collect::<Vec<_>>(), (1..=10).collect::<Vec<_>>());
     }
     assert_eq!(
         hook.event("product.created", &first).await,

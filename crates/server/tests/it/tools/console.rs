@@ -170,7 +170,7 @@ fn the_scripts_match_the_types_of_the_api() {
 fn the_unit_tests_of_the_scripts_pass() {
     let directory = in_repository("crates/server/tests/it/tools/console");
     let files = std::fs::read_dir(directory).expect("a directory");
-    let mut tests = Vec::from_iter(files.map(|file| file.expect("a file").path()));
+    let mut tests: Vec<_> = files.map(|file| file.expect("a file").path()).collect();
     tests.retain(|path| path.to_string_lossy().ends_with(".test.mjs"));
     assert!(!tests.is_empty());
     let (succeeded, output) = run(Command::new("node").arg("--test").args(tests));

@@ -120,13 +120,15 @@ fn process(container: &Value, site: &Site) -> Process {
     let secrets = mounts.find(|mount| mount["name"] == "secrets");
     let secrets = secrets.and_then(|mount| mount["mountPath"].as_str());
     let directory = site.path().display().to_string();
-    let local = |text: &str| match text.starts_with("0.0.0.0:") {
-        true => "127.0.0.1:0".to_owned(),
-        false => text
-            .replace("/tmp/", &format!("{directory}/"))
-            .replace(secrets.expect("a mount of the secrets"), &directory)
-            .replace("s3://", &format!("file:{directory}/"))
-            .replace("/usr/local/bin/stanchion", BINARY),
+    let local = |text: &str| {
+        if text.starts_with("0.0.0.0:") {
+            "127.0.0.1:0".to_owned()
+        } else {
+            text.replace("/tmp/", &format!("{directory}/"))
+                .replace(secrets.expect("a mount of the secrets"), &directory)
+                .replace("s3://", &format!("file:{directory}/"))
+                .replace("/usr/local/bin/stanchion", BINARY)
+        }
     };
     let arguments = container["args"].as_array().expect("arguments").iter();
     let variables = variables(container).into_iter();

@@ -139,7 +139,10 @@ async fn metrics_are_read_from_prometheus() {
     assert_lacks(&output, r#""kubelet""#);
 
     let rows = (0..60).map(|n| format!("{},{}\n", START + 30 * n, 1 + n / 41 * 90));
-    site.write("a.csv", format!("time,db_cpu\n{}", String::from_iter(rows)));
+    site.write(
+        "a.csv",
+        format!("time,db_cpu\n{}", rows.collect::<String>()),
+    );
     let output = succeed(investigate().arg("a.csv")).await;
     assert!(output.contains("\"db\"") && output.contains("\"orders\""));
     site.write("a.csv", "time,db_cpu\n5,1\n");

@@ -52,10 +52,14 @@ fn products() -> Vec<u8> {
             "private_attributes": {"note": text},
         })
     };
-    let mut lines = Vec::from_iter(TEXTS.into_iter().enumerate().map(product));
+    let mut lines: Vec<_> = TEXTS.into_iter().enumerate().map(product).collect();
     lines[0]["description_html"] = "<p>long</p>\n".repeat(4_000).into();
     [
-        String::from_iter(lines.iter().map(|line| format!("{line}\n"))).into_bytes(),
+        lines
+            .iter()
+            .map(|line| format!("{line}\n"))
+            .collect::<String>()
+            .into_bytes(),
         data::retail_products().1,
     ]
     .concat()

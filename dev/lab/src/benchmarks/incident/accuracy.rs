@@ -331,7 +331,7 @@ fn rank_by_baro<'a>(baseline: &Telemetry, case: &'a Telemetry, onset: Micros) ->
         let after = points.iter().filter(|(at, _)| *at >= onset);
         let score = baro(
             before.map(|point| point.1).collect(),
-            &Vec::from_iter(after.map(|point| point.1)),
+            &after.map(|point| point.1).collect::<Vec<_>>(),
         );
         scores.extend(score.map(|score| (score, series.service.as_str())));
     }

@@ -55,9 +55,10 @@ impl Calibration {
                     .reduce(pick)
                     .unwrap_or_default()
             });
-            let reported = match min < max {
-                true => format!("{min:.2} to {max:.2}"),
-                false => format!("{min:.2}"),
+            let reported = if min < max {
+                format!("{min:.2} to {max:.2}")
+            } else {
+                format!("{min:.2}")
             };
             let counts = self.sets.iter().map(|set| {
                 class.results.get(set).map_or_else(String::new, |results| {

@@ -54,7 +54,7 @@ impl Telemetry {
         }
         for (series, points) in &self.gauges {
             let point = |(at, value): &(Micros, f64)| json!({"timeUnixNano": nanos(*at), "asDouble": value});
-            let gauge = json!({"name": series.metric, "gauge": {"dataPoints": Vec::from_iter(points.iter().map(point))}});
+            let gauge = json!({"name": series.metric, "gauge": {"dataPoints": points.iter().map(point).collect::<Vec<_>>()}});
             add(
                 ("Metrics", "metrics"),
                 &series.service,

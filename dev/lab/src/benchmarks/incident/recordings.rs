@@ -126,7 +126,7 @@ pub(super) async fn measure(
         let others = text
             .lines()
             .filter(|line| !line.contains("\"resourceSpans\""));
-        let file = temporary(&Vec::from_iter(others).join("\n"))?;
+        let file = temporary(&others.collect::<Vec<_>>().join("\n"))?;
         untraced.push(case.score(&investigate(binary, file.path(), None, None).await?));
         let file = temporary(&text)?;
         let run = |onset| investigate(binary, file.path(), None, onset);
@@ -212,8 +212,12 @@ pub(super) fn summarize(report: &mut Report, mode: &str, results: &[Scored]) {
     for (group, results) in by_group(results) {
         let name = format!("{mode}, {}", group.name());
         let all = results.len();
-        let [services, causes] =
-            [0, 1].map(|index| Vec::from_iter(results.iter().map(|result| &result.claims[index])));
+        let [services, causes] = [0, 1].map(|index| {
+            results
+                .iter()
+                .map(|result| &result.claims[index])
+                .collect::<Vec<_>>()
+        });
         let [right_services, right] =
             [&services, &causes].map(|claims| claims.iter().filter(|claim| claim.is_right).count());
         let high = causes
@@ -260,7 +264,10 @@ fn draws(results: &[Scored]) -> String {
         .into_iter()
         .filter(|results| !results.is_empty())
     {
-        let columns = BTreeMap::from_iter(results.iter().map(|result| (result.draw, result.group)));
+        let columns: BTreeMap<_, _> = results
+            .iter()
+            .map(|result| (result.draw, result.group))
+            .collect();
         let title = |(draw, group): (&Option<u32>, &Group)| {
             draw.map_or(group.name().to_owned(), |draw| {
                 let load = if system::is_busy(draw) {

@@ -177,7 +177,7 @@ impl Day<'_> {
             .cart()
             .into_iter()
             .map(|sku| format!(r#"{{"sku":"{sku}","quantity":1}}"#));
-        format!(r#"{{"lines":[{}]}}"#, Vec::from_iter(lines).join(","))
+        format!(r#"{{"lines":[{}]}}"#, lines.collect::<Vec<_>>().join(","))
     }
 
     fn pick<'t, T>(&self, items: &'t [T]) -> &'t T {

@@ -168,7 +168,7 @@ async fn load(
 ) -> anyhow::Result<Load> {
     load_with(
         shop,
-        &Vec::from_iter(&shop.on_sale),
+        &shop.on_sale.iter().collect::<Vec<_>>(),
         function,
         connections,
         seconds,

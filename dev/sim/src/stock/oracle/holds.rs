@@ -47,7 +47,7 @@ impl Cart<'_> {
             .wanted
             .iter()
             .map(|line| (&*line.sku, line.quantity, self.recipe(&line.sku)));
-        require_equal("the lines", &Vec::from_iter(found), &wanted.collect())?;
+        require_equal("the lines", &found.collect::<Vec<_>>(), &wanted.collect())?;
         let before = placed(self.old);
         let after = placed(new);
         let growth = self.growth(&[]);

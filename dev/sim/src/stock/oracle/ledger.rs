@@ -83,7 +83,8 @@ fn ends(reservation: &Reservation, movements: &[Movement]) -> Result<(), String>
             .iter()
             .map(|allocation| (&part.sku, &allocation.location))
     });
-    let expected = BTreeSet::from_iter(places)
+    let expected = places
+        .collect::<BTreeSet<_>>()
         .into_iter()
         .map(|(sku, location)| (kind, sku, location))
         .collect();

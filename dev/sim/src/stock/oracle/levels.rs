@@ -17,7 +17,7 @@ pub(super) enum Cause<'a> {
 
 pub(super) fn require_known<'a>(codes: impl IntoIterator<Item = &'a str>) -> Decided<()> {
     let unknown = codes.into_iter().filter(|code| !LOCATIONS.contains(code));
-    let codes = Vec::from_iter(unknown.map(str::to_owned));
+    let codes: Vec<_> = unknown.map(str::to_owned).collect();
     codes
         .is_empty()
         .then_some(())
@@ -202,8 +202,9 @@ impl Model {
 
 fn require_available(current: StockRow, location: &str, units: i64) -> Decided<()> {
     let location = location.to_owned();
-    match current.at(&location).available() >= units {
-        true => Ok(()),
-        false => Err(Refusal::OutOfBounds { current, location }),
+    if current.at(&location).available() >= units {
+        Ok(())
+    } else {
+        Err(Refusal::OutOfBounds { current, location })
     }
 }

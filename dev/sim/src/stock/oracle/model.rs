@@ -78,9 +78,10 @@ impl Model {
         if let Some(first) = self.responses.get(&name(key))
             && first.until > at
         {
-            let again = match first.fingerprint == key.fingerprint {
-                true => first.outcome.clone(),
-                false => Outcome::Refused(Refusal::KeyReused),
+            let again = if first.fingerprint == key.fingerprint {
+                first.outcome.clone()
+            } else {
+                Outcome::Refused(Refusal::KeyReused)
             };
             if first.until > decision.ended || again == *told {
                 return again;
@@ -212,9 +213,10 @@ impl Model {
         let cart = Cart {
             old: &held.lines,
             wanted,
-            locations: match held.locations.is_empty() {
-                true => LOCATIONS.to_vec(),
-                false => held.locations.iter().map(String::as_str).collect(),
+            locations: if held.locations.is_empty() {
+                LOCATIONS.to_vec()
+            } else {
+                held.locations.iter().map(String::as_str).collect()
             },
             rows: &self.rows,
             bundles: self.read.as_ref().unwrap_or(&self.rows),
@@ -242,9 +244,10 @@ impl Model {
             }
         }
         for ((sku, location), delta) in deltas.into_iter().filter(|(_, delta)| *delta != 0) {
-            let kind = match allocations(&held.lines).any(|((of, _), _)| of == sku) {
-                true => MovementKind::Amended,
-                false => MovementKind::Reserved,
+            let kind = if allocations(&held.lines).any(|((of, _), _)| of == sku) {
+                MovementKind::Amended
+            } else {
+                MovementKind::Reserved
             };
             self.move_units(
                 sku,

@@ -165,7 +165,6 @@ fn is_key_of(key: Option<&IdempotencyKey>, request: &Request) -> bool {
     }
 }
 
-#[expect(clippy::too_many_lines, reason = "one arm for each kind of change")]
 fn is_action_of(action: &Action, request: &Request) -> bool {
     match (action, &request.change) {
         (

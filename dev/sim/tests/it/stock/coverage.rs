@@ -160,12 +160,11 @@ fn contents(outcome: &Outcome) -> Vec<&'static str> {
         ),
         _ => return Vec::new(),
     };
-    let held = Vec::from_iter(
-        reservation
-            .parts()
-            .filter(|part| part.counted)
-            .map(|part| &part.sku),
-    );
+    let held: Vec<_> = reservation
+        .parts()
+        .filter(|part| part.counted)
+        .map(|part| &part.sku)
+        .collect();
     let found = [
         reservation.parts().any(|part| part.backordered > 0),
         reservation
@@ -173,7 +172,7 @@ fn contents(outcome: &Outcome) -> Vec<&'static str> {
             .iter()
             .any(|line| !line.components.is_empty()),
         reservation.parts().any(|part| part.allocations.len() > 1),
-        BTreeSet::from_iter(&held).len() < held.len(),
+        held.iter().collect::<BTreeSet<_>>().len() < held.len(),
     ];
     names
         .into_iter()

@@ -271,9 +271,10 @@ impl Server {
         let mut server = self.clone();
         let is_lagged = self.range.incarnation != database.incarnation;
         let committed: BTreeSet<u64> = database.committed.keys().copied().collect();
-        let entries = match is_lagged {
-            true => BTreeSet::new(),
-            false => committed.difference(&self.read).copied().collect(),
+        let entries = if is_lagged {
+            BTreeSet::new()
+        } else {
+            committed.difference(&self.read).copied().collect()
         };
         if is_lagged {
             server.range = start(database.snapshot(), variant);

@@ -264,8 +264,13 @@ impl ImageRecords for PostgresCatalog {
                 let origins: Result<Vec<_>, _> = images.iter().map(inbox_column).collect();
                 let put = sqlx::query(PUT_INBOX)
                     .bind(owner)
-                    .bind(Vec::from_iter(images.iter().map(|image| image.id)))
-                    .bind(Vec::from_iter(images.iter().map(|image| image.position)))
+                    .bind(images.iter().map(|image| image.id).collect::<Vec<_>>())
+                    .bind(
+                        images
+                            .iter()
+                            .map(|image| image.position)
+                            .collect::<Vec<_>>(),
+                    )
                     .bind(origins?);
                 put.execute(&mut *connection).await?;
                 if let Some(image) = moved {

@@ -118,17 +118,19 @@ impl<'a> Group<'a> {
     }
 
     fn needs_options(&self) -> &'static str {
-        match self.rows[0].identity.is_shopify() {
-            true => NEEDS_OPTIONS,
-            false => NEEDS_ATTRIBUTES,
+        if self.rows[0].identity.is_shopify() {
+            NEEDS_OPTIONS
+        } else {
+            NEEDS_ATTRIBUTES
         }
     }
 
     /// Whether the option values of a row can be those of a stored variant.
     fn fits(&self, at: usize, stored: &Stored) -> bool {
-        match self.sets_options {
-            true => self.options[at] == stored.options,
-            false => self.rows[at].identity.fits(&stored.options),
+        if self.sets_options {
+            self.options[at] == stored.options
+        } else {
+            self.rows[at].identity.fits(&stored.options)
         }
     }
 
@@ -145,9 +147,10 @@ impl<'a> Group<'a> {
             }
             None => self.members.is_empty(),
         };
-        match is_safe && row.identity.claim == Claim::Sole {
-            true => Ok(row.sku.clone()),
-            false => Err(NEEDS_HANDLE),
+        if is_safe && row.identity.claim == Claim::Sole {
+            Ok(row.sku.clone())
+        } else {
+            Err(NEEDS_HANDLE)
         }
     }
 
@@ -178,7 +181,11 @@ impl<'a> Group<'a> {
             let has_other_id = identity.has_id && member.sku.starts_with("woo-");
             !has_other_id && !self.file.claims(member) && !self.rows.iter().any(is_listed)
         };
-        let fitting = Vec::from_iter(self.members.iter().filter(|member| self.fits(at, member)));
+        let fitting: Vec<_> = self
+            .members
+            .iter()
+            .filter(|member| self.fits(at, member))
+            .collect();
         match fitting[..] {
             [only] if is_free(&only) => Ok(only.sku.clone()),
             [_, ..] if !self.sets_options => Err(self.needs_options()),
@@ -193,8 +200,10 @@ impl<'a> Group<'a> {
         let sku = &row.sku;
         let has_sku =
             |member: &&Stored| member.sku == *sku || member.original_sku.as_ref() == Some(sku);
-        let holders = Vec::from_iter(self.members.iter().filter(has_sku));
-        let rivals = Vec::from_iter((0..self.rows.len()).filter(|at| self.rows[*at].sku == *sku));
+        let holders: Vec<_> = self.members.iter().filter(has_sku).collect();
+        let rivals: Vec<_> = (0..self.rows.len())
+            .filter(|at| self.rows[*at].sku == *sku)
+            .collect();
         let has_twins = holders.iter().any(|holder| holder.sku != *sku);
         let is_contested = has_twins || rivals.len() > 1;
         if is_contested && !self.sets_options {
@@ -273,9 +282,10 @@ impl<'a> Group<'a> {
         if !is_identified {
             return Err(NEEDS_ID);
         }
-        match identity.role == Role::Unknown && row.lacks_price() {
-            true => Err(NEEDS_TYPE),
-            false => Ok(()),
+        if identity.role == Role::Unknown && row.lacks_price() {
+            Err(NEEDS_TYPE)
+        } else {
+            Ok(())
         }
     }
 }
@@ -283,8 +293,9 @@ impl<'a> Group<'a> {
 /// Whether the owner of a row's SKU can be its product. Shopify allows repeated SKUs, so there another title means another product.
 fn is_same_product(row: &Variant, owner: &Stored) -> bool {
     let name = row.patch["name"].as_str();
-    match row.identity.is_shopify() {
-        true => name.is_none_or(|name| name == owner.name),
-        false => !owner.is_renamed,
+    if row.identity.is_shopify() {
+        name.is_none_or(|name| name == owner.name)
+    } else {
+        !owner.is_renamed
     }
 }

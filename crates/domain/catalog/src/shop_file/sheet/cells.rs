@@ -21,7 +21,7 @@ pub(super) fn text(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::String(text) => text.clone(),
-        Value::Array(items) => Vec::from_iter(items.iter().map(text)).join(SEPARATOR),
+        Value::Array(items) => items.iter().map(text).collect::<Vec<_>>().join(SEPARATOR),
         other => other.to_string(),
     }
 }
@@ -50,9 +50,10 @@ pub(super) fn protect(cell: String) -> String {
         && cell
             .parse::<u64>()
             .is_ok_and(|number| number.to_string() == cell);
-    match !is_integer && is_special(&cell) {
-        true => format!("'{cell}"),
-        false => cell,
+    if !is_integer && is_special(&cell) {
+        format!("'{cell}")
+    } else {
+        cell
     }
 }
 

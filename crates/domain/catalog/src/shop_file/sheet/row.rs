@@ -113,9 +113,10 @@ impl SheetRow {
             }
             _ => {}
         }
-        match errors.is_empty() {
-            true => Ok(patch),
-            false => Err(CatalogError::Invalid(errors)),
+        if errors.is_empty() {
+            Ok(patch)
+        } else {
+            Err(CatalogError::Invalid(errors))
         }
     }
 

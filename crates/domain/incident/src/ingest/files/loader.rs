@@ -58,9 +58,10 @@ impl Loader {
             }
             self.skipped.push(path.to_owned());
             // A directory can contain other files.
-            return match depth > 0 && !path.ends_with("anomalous.csv") {
-                true => Ok(()),
-                false => Err(failed(UNKNOWN_FORMAT.into())),
+            return if depth > 0 && !path.ends_with("anomalous.csv") {
+                Ok(())
+            } else {
+                Err(failed(UNKNOWN_FORMAT.into()))
             };
         }
         let entries = if depth < MAX_DEPTH {

@@ -178,9 +178,10 @@ impl Process {
             let temporality = numbers.aggregation_temporality;
             for point in &numbers.data_points {
                 let number = point.as_double.or(point.as_int.map(|number| number as f64));
-                let value = match numbers.is_monotonic {
-                    true => Value::Counter(number.unwrap_or(f64::NAN)),
-                    false => Value::Gauge(number.unwrap_or(f64::NAN)),
+                let value = if numbers.is_monotonic {
+                    Value::Counter(number.unwrap_or(f64::NAN))
+                } else {
+                    Value::Gauge(number.unwrap_or(f64::NAN))
                 };
                 let times = (point.start_time_unix_nano, point.time_unix_nano);
                 add(&point.attributes, times, temporality, value);
@@ -275,7 +276,7 @@ fn publisher(consumer: &messages::Span) -> Publisher {
     let words = consumer.name.split(' ').filter(|word| *word != "process");
     let queue = match first(&consumer.attributes, &keys) {
         Some(queue) => queue.to_owned(),
-        None => Vec::from_iter(words).join(" "),
+        None => words.collect::<Vec<_>>().join(" "),
     };
     Publisher {
         trace: u128::from_be_bytes(id(trace)),
@@ -385,7 +386,7 @@ fn labels(attributes: &[KeyValue]) -> Name {
     let values = attributes
         .iter()
         .filter_map(|attribute| scalar(attribute.value.as_ref()?));
-    Vec::from_iter(values).join(",").into()
+    values.collect::<Vec<_>>().join(",").into()
 }
 
 /// Returns the bytes of an id; zeros if it has a wrong length.

@@ -71,11 +71,15 @@ impl Case {
             .filter(|old| !active.iter().any(|mitigation| mitigation.is(old)))
         {
             // Mitigations expire by another clock, which is coarse.
-            let reason = (ended.incident == id).then_some(match ended.until <= now + SECOND {
-                _ if has_failed => MitigationEnd::NoEffect,
-                true => MitigationEnd::Expired,
-                false => MitigationEnd::Operator,
-            });
+            let has_expired = ended.until <= now + SECOND;
+            let end = if has_failed {
+                MitigationEnd::NoEffect
+            } else if has_expired {
+                MitigationEnd::Expired
+            } else {
+                MitigationEnd::Operator
+            };
+            let reason = (ended.incident == id).then_some(end);
             let event = IncidentEvent::mitigation_ended(now, &ended.name, reason);
             match reason {
                 Some(_) => self.incident.announce(event),

@@ -20,7 +20,8 @@ type Query = sqlx::query::Query<'static, sqlx::Postgres, PgArguments>;
 /// Writes a plan in the open transaction of a connection.
 pub(super) async fn write(connection: &mut PgConnection, plan: &Plan) -> Result<(), StoreError> {
     if !plan.restocked.is_empty() {
-        let lock = sqlx::query(LOCK_LOCATIONS).bind(Vec::from_iter(plan.restocked.iter().cloned()));
+        let lock =
+            sqlx::query(LOCK_LOCATIONS).bind(plan.restocked.iter().cloned().collect::<Vec<_>>());
         if lock.fetch_all(&mut *connection).await?.len() != plan.restocked.len() {
             return Err(conflict());
         }

@@ -95,7 +95,6 @@ fn end(how: u8, part: Option<i64>, sku: &str) -> End {
 }
 
 /// The command of a step. `asked` has the requested reservations.
-#[expect(clippy::too_many_lines, reason = "one arm for each kind of step")]
 fn command(step: &Step, asked: &mut Vec<(Uuid, Lines)>) -> Option<Command> {
     let (action, key) = match step {
         Step::Reserve(parts, ttl, number) => {

@@ -153,10 +153,10 @@ fn a_subject_waits_until_its_rejected_event_has_had_three_attempts_while_others_
 #[test]
 fn a_slow_response_holds_up_only_its_subject() {
     let mut run = Run::new((0..100).chain([0]));
-    assert_eq!(run.start(), Vec::from_iter(0..8));
+    assert_eq!(run.start(), (0..8).collect::<Vec<_>>());
     run.in_flight.extend(1..8);
     run.run(1, |_| Passed);
-    assert_eq!(run.delivered, Vec::from_iter(1..100));
+    assert_eq!(run.delivered, (1..100).collect::<Vec<_>>());
     assert_eq!(run.window.cursor(), Some(&0));
     run.window.settle(run.now, 0, Passed);
     assert_eq!(run.start(), [100]);
@@ -200,7 +200,7 @@ fn a_wrong_secret_sets_aside_only_the_events_that_were_overtaken() {
     let mut run = Run::new(0..1_000);
     run.run(7_200, |id| if id == 7 { Passed } else { Rejected });
     run.set_aside.sort_unstable();
-    assert_eq!(run.set_aside, Vec::from_iter(0..7));
+    assert_eq!(run.set_aside, (0..7).collect::<Vec<_>>());
     assert_eq!(run.window.cursor(), Some(&8));
 }
 
@@ -228,7 +228,7 @@ proptest! {
         run.run(1_000_000, |_| [Passed, Rejected, Unavailable, Throttled][responses.next().unwrap_or(0)]);
         let mut all = [run.delivered.clone(), run.set_aside.clone()].concat();
         all.sort_unstable();
-        prop_assert_eq!(all, Vec::from_iter(0..keys.len()));
+        prop_assert_eq!(all, (0..keys.len()).collect::<Vec<_>>());
         for key in 0..12 {
             prop_assert!(run.requests.iter().filter(|id| keys[**id] == key).is_sorted());
         }

@@ -13,8 +13,14 @@ pub(super) async fn complete(
     catalog: &Catalog,
     variants: &[&Variant],
 ) -> Result<(Vec<ProductImages>, Vec<Warning>), CatalogError> {
-    let variants = Vec::from_iter(variants.iter().filter(|variant| !variant.images.is_empty()));
-    let skus = Vec::from_iter(variants.iter().map(|variant| variant.sku.as_str()));
+    let variants: Vec<_> = variants
+        .iter()
+        .filter(|variant| !variant.images.is_empty())
+        .collect();
+    let skus: Vec<_> = variants
+        .iter()
+        .map(|variant| variant.sku.as_str())
+        .collect();
     let stored = catalog.image_lists(None, &skus).await?.into_iter();
     let stored: HashMap<_, _> = stored.map(|list| (list.sku, list.listed)).collect();
     let mut lists = Vec::new();
@@ -46,7 +52,11 @@ pub(super) async fn complete(
 
 /// Returns the images of a variant, each with its index in the stored list.
 fn with_places(variant: &Variant, old: &[ListedImage]) -> Vec<(Option<usize>, ImageUrl)> {
-    let sources = Vec::from_iter(variant.images.iter().map(|image| source_of(&image.url)));
+    let sources: Vec<_> = variant
+        .images
+        .iter()
+        .map(|image| source_of(&image.url))
+        .collect();
     let images = variant.images.iter().zip(&sources).map(|(image, source)| {
         let is_earlier_version = |listed: &ListedImage| {
             is_same_file(&listed.source, source) && !sources.contains(&listed.source)
@@ -54,9 +64,10 @@ fn with_places(variant: &Variant, old: &[ListedImage]) -> Vec<(Option<usize>, Im
         let place = old.iter().position(|listed| listed.source == *source);
         let place = place.or_else(|| old.iter().position(is_earlier_version));
         let url = image.url.clone();
-        let alt = match variant.image_columns.has_alt {
-            true => Some(image.alt.clone()).filter(|alt| !alt.is_empty()),
-            false => place.and_then(|place| old[place].alt.clone()),
+        let alt = if variant.image_columns.has_alt {
+            Some(image.alt.clone()).filter(|alt| !alt.is_empty())
+        } else {
+            place.and_then(|place| old[place].alt.clone())
         };
         (place, ImageUrl { url, alt })
     });

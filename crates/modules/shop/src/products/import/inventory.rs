@@ -123,9 +123,11 @@ impl<'a> InventoryImport<'a> {
         rows: Vec<Result<InventoryRow, BadLine>>,
     ) -> Result<Vec<BadLine>, ImportFailure> {
         let lines = rows.len() as u64;
-        let mut rejected =
-            Vec::from_iter(rows.iter().filter_map(|row| row.as_ref().err().cloned()));
-        let rows = Vec::from_iter(rows.into_iter().flatten());
+        let mut rejected: Vec<_> = rows
+            .iter()
+            .filter_map(|row| row.as_ref().err().cloned())
+            .collect();
+        let rows: Vec<_> = rows.into_iter().flatten().collect();
         let planned = self.plan_all(&rows, &mut rejected).await?;
         let (counts, numbers): (Vec<_>, Vec<_>) = planned.into_iter().unzip();
         let results = self.target.count(&counts).await?;
@@ -225,9 +227,10 @@ impl<'a> InventoryImport<'a> {
             let code = self.places.find(name, stock);
             *units > Some(0) && (self.set_stock || code.is_none_or(|code| !stock.was_stocked(code)))
         };
-        let had_units = match self.set_stock {
-            true => stock.at(DEFAULT_LOCATION).on_hand > 0,
-            false => stock.was_stocked(DEFAULT_LOCATION),
+        let had_units = if self.set_stock {
+            stock.at(DEFAULT_LOCATION).on_hand > 0
+        } else {
+            stock.was_stocked(DEFAULT_LOCATION)
         };
         if had_units && !self.places.knows_default && row.levels.iter().any(may_add) {
             return reject(
@@ -356,7 +359,9 @@ impl<'a> InventoryImport<'a> {
     async fn agrees(&self, listed: &[&str], stock: &StockRow) -> Result<bool, ImportFailure> {
         let stated = |code: &str| self.stated.get(&key(stock, code)).copied();
         let stocked = listed.iter().filter(|code| stock.was_stocked(code));
-        let earlier = Vec::from_iter(stocked.filter(|code| stated(code) != Some(i64::MAX)));
+        let earlier: Vec<_> = stocked
+            .filter(|code| stated(code) != Some(i64::MAX))
+            .collect();
         if earlier.is_empty() {
             return Ok(true);
         }

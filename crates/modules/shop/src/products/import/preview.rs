@@ -46,9 +46,12 @@ impl Target {
     /// Returns the changes, and looks up the names of the products of which only a quantity changes.
     async fn changes(&self) -> Result<Vec<ProductChange>, CatalogError> {
         let mut changes = self.preview.take();
-        let nameless = Vec::from_iter(changes.iter_mut().filter(|change| change.name.is_empty()));
+        let nameless: Vec<_> = changes
+            .iter_mut()
+            .filter(|change| change.name.is_empty())
+            .collect();
         if !nameless.is_empty() {
-            let skus = Vec::from_iter(nameless.iter().map(|change| change.sku.as_str()));
+            let skus: Vec<_> = nameless.iter().map(|change| change.sku.as_str()).collect();
             let catalog = self.products.catalog();
             let products = catalog.products_by_sku(&skus, usize::MAX).await?;
             for (change, product) in nameless.into_iter().zip(products) {

@@ -217,8 +217,9 @@ pub(super) fn invalid(pointer: &str, message: &str) -> CatalogError {
 }
 
 pub(super) fn all_valid(errors: Vec<FieldError>) -> Result<(), CatalogError> {
-    match errors.is_empty() {
-        true => Ok(()),
-        false => Err(CatalogError::Invalid(errors)),
+    if errors.is_empty() {
+        Ok(())
+    } else {
+        Err(CatalogError::Invalid(errors))
     }
 }

@@ -180,11 +180,10 @@ impl Group {
         };
         let texts = Texts::of(first);
         let supply = Supply::of_products(products, &variants).await?;
-        let levels = Vec::from_iter(
-            variants
-                .iter()
-                .map(|variant| supply.announced(&variant.sku, variant.track_stock)),
-        );
+        let levels: Vec<_> = variants
+            .iter()
+            .map(|variant| supply.announced(&variant.sku, variant.track_stock))
+            .collect();
         let best = levels.iter().max().copied();
         Ok(Some(Self {
             slug,

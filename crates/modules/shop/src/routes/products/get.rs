@@ -87,9 +87,10 @@ async fn load(
         Err(problem) if problem.kind() == ShopProblem::PRODUCT_UNREADABLE => {
             let read = async move { backend.products(&[id]).await.map_err(to_problem) };
             let found = cache.admitted(Class::Reads, Some(caller), read).await?;
-            match found.iter().any(|product| can_read(caller, product.status)) {
-                true => Err(problem),
-                false => Err(ProblemKind::NOT_FOUND.into()),
+            if found.iter().any(|product| can_read(caller, product.status)) {
+                Err(problem)
+            } else {
+                Err(ProblemKind::NOT_FOUND.into())
             }
         }
         found => found,

@@ -107,9 +107,10 @@ pub(crate) async fn list_products(
             })
         }
     };
-    let key = match is_editor {
-        true => ListKey::EditorProducts(query.clone()),
-        false => ListKey::Products(query.clone()),
+    let key = if is_editor {
+        ListKey::EditorProducts(query.clone())
+    } else {
+        ListKey::Products(query.clone())
     };
     cached_list(&shop, &caller, &request, &key, load).await
 }
@@ -135,9 +136,10 @@ async fn list(
         return Ok(page);
     }
     (query.sku, query.cursor, query.limit) = (None, None, Some(1));
-    match catalog.list(&query).await?.items.is_empty() {
-        true => Err(unknown_category(&wanted)),
-        false => Ok(page),
+    if catalog.list(&query).await?.items.is_empty() {
+        Err(unknown_category(&wanted))
+    } else {
+        Ok(page)
     }
 }
 

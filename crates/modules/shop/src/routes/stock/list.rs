@@ -106,7 +106,7 @@ pub(crate) async fn list_stock(
     found.truncate(limit as usize);
     let last = found.last().filter(|_| has_more);
     let next_cursor = last.map(|(position, _)| cursors.write(&order, position));
-    let skus = Vec::from_iter(found.iter().map(|(position, _)| &*position.sku));
+    let skus: Vec<_> = found.iter().map(|(position, _)| &*position.sku).collect();
     let views = StockView::read(&shop, &caller, &skus).await?;
     let items = views.into_iter().zip(found);
     let items = items.filter_map(|(view, (position, level))| {

@@ -144,7 +144,11 @@ impl StockView {
                 skus.iter().map(|sku| (*sku).to_owned()).collect(),
             )
             .await?;
-            let ids = Vec::from_iter(products.iter().flatten().map(|product| product.id));
+            let ids: Vec<_> = products
+                .iter()
+                .flatten()
+                .map(|product| product.id)
+                .collect();
             // Only a read by id has the images. It leaves out unreadable products.
             let shown = catalog
                 .products(&ids)
@@ -161,7 +165,11 @@ impl StockView {
             views.extend(products.into_iter().map(|product| product.map(&mut view)));
         }
         // A product has no row before its first receipt.
-        let new = Vec::from_iter(views.iter_mut().flatten().filter(|view| view.version == 0));
+        let new: Vec<_> = views
+            .iter_mut()
+            .flatten()
+            .filter(|view| view.version == 0)
+            .collect();
         if !new.is_empty() {
             let default = shop.sales.default_threshold().get().await?;
             for view in new {

@@ -89,9 +89,12 @@ impl Client {
         let (sku, _) = self.pick(&PARTS);
         let from = self.pick(&LOCATIONS);
         let quantity = self.pick(&[1, 2]);
-        let to = self.pick(&Vec::from_iter(
-            LOCATIONS.into_iter().filter(|location| *location != from),
-        ));
+        let to = self.pick(
+            &LOCATIONS
+                .into_iter()
+                .filter(|location| *location != from)
+                .collect::<Vec<_>>(),
+        );
         let path = format!("/v1/stock/{sku}/transfers");
         let body = json!({"from": from, "to": to, "quantity": quantity});
         if self
@@ -154,10 +157,10 @@ impl Client {
 
     /// Reserves a cart, or changes the one that it has.
     async fn fill_cart(&mut self) {
-        let skus = Vec::from_iter(PARTS.map(|(sku, _)| sku).into_iter().chain(KITS));
+        let skus: Vec<_> = PARTS.map(|(sku, _)| sku).into_iter().chain(KITS).collect();
         let line = |_| (self.pick(&skus), self.pick(&[1, 1, 2, 3]));
-        let wanted = BTreeMap::from_iter((0..self.pick(&[1, 2, 3])).map(line));
-        let wanted = Vec::from_iter(wanted);
+        let wanted: BTreeMap<_, _> = (0..self.pick(&[1, 2, 3])).map(line).collect();
+        let wanted: Vec<_> = wanted.into_iter().collect();
         let mut body = json!({"lines": components(&wanted), "ttl_seconds": 3600});
         let (method, path, locations) = match &self.cart {
             Some(cart) => (Method::PATCH, cart.path.clone(), cart.locations.clone()),
@@ -184,7 +187,10 @@ impl Client {
         };
         let lines = lines_of(&held);
         assert_eq!(
-            Vec::from_iter(lines.iter().map(|line| (&*line.sku, line.quantity))),
+            lines
+                .iter()
+                .map(|line| (&*line.sku, line.quantity))
+                .collect::<Vec<_>>(),
             wanted
         );
         let mut ledger = self.storm.ledger();
@@ -241,7 +247,7 @@ fn check_line(line: &HeldLine, locations: &[&str]) -> Vec<&'static str> {
             .components
             .iter()
             .map(|component| (&*component.sku, component.quantity / line.quantity));
-        assert!(RECIPES.contains(&&*Vec::from_iter(recipe)), "{line:?}");
+        assert!(RECIPES.contains(&&*recipe.collect::<Vec<_>>()), "{line:?}");
         events.push("bundle");
     }
     for part in line.parts() {

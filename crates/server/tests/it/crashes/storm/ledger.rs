@@ -58,9 +58,12 @@ impl Ledger {
             let ours = self.level(sku, location);
             let mut possible = BTreeSet::from([ours.units.on_hand]);
             for difference in &ours.unknown {
-                possible.extend(Vec::from_iter(
-                    possible.iter().map(|units| units + difference),
-                ));
+                possible.extend(
+                    possible
+                        .iter()
+                        .map(|units| units + difference)
+                        .collect::<Vec<_>>(),
+                );
             }
             assert!(
                 possible.contains(&found.on_hand) && found.reserved == ours.units.reserved,

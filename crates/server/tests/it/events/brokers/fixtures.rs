@@ -187,7 +187,7 @@ impl Shop {
                 return numbers;
             }
             let fence = |job: &Value| json!({"id": job["id"], "attempt": 1, "lease": job["lease"]});
-            let fences = json!({"jobs": Vec::from_iter(jobs.iter().map(fence))});
+            let fences = json!({"jobs": jobs.iter().map(fence).collect::<Vec<_>>()});
             let results = self.post("/v1/jobs/complete", fences).await;
             assert!(!results.to_string().contains("problem"), "{results}");
             numbers.extend(jobs.iter().filter_map(|job| job["args"].as_u64()));
@@ -196,15 +196,16 @@ impl Shop {
 
     /// Makes every commit of a source fail, or ends that. Other writes still succeed, so a subscription can save its cursor.
     pub(super) async fn refuse_jobs(&self, refuses: bool) {
-        let (postgres, sqlite) = match refuses {
-            true => (
+        let (postgres, sqlite) = if refuses {
+            (
                 "ALTER TABLE stanchion_jobs.uniques ADD CONSTRAINT refuse CHECK (false) NOT VALID",
                 "CREATE TRIGGER refuse BEFORE INSERT ON stanchion_jobs_uniques BEGIN SELECT RAISE(ABORT, 'refused'); END",
-            ),
-            false => (
+            )
+        } else {
+            (
                 "ALTER TABLE stanchion_jobs.uniques DROP CONSTRAINT refuse",
                 "DROP TRIGGER refuse",
-            ),
+            )
         };
         if let Some(database) = &self.database {
             database.psql(postgres).await;

@@ -169,11 +169,14 @@ impl Fleet {
                 if is_shared {
                     self.database.message().await;
                 }
-                match self.run.write_through {
-                    // The write has succeeded although Redis has not received the command.
-                    _ if is_shared && self.is_lost() => {}
-                    true => cache.store(product, version, Duration::ZERO),
-                    false => cache.remove(product),
+                // The write succeeds even if Redis does not receive the command.
+                let is_lost = is_shared && self.is_lost();
+                if !is_lost {
+                    if self.run.write_through {
+                        cache.store(product, version, Duration::ZERO);
+                    } else {
+                        cache.remove(product);
+                    }
                 }
                 if is_shared {
                     self.database.message().await;

@@ -218,7 +218,7 @@ mod tests {
         assert_eq!(line["body"]["stringValue"], "ERROR no cart");
         assert_eq!(line["severityNumber"], SEVERITY_WARN);
         assert_eq!(
-            Vec::from_iter(telemetry.gauges.into_values()),
+            telemetry.gauges.into_values().collect::<Vec<_>>(),
             [[(SECOND, 0.5)]]
         );
         Ok(())
