@@ -194,7 +194,9 @@ impl Breaker {
         (self.observe)(Event::Entered(state));
         machine.state = state;
         machine.generation += 1;
-        (machine.failed, machine.slow, machine.trials) = (0, 0, 0);
+        machine.failed = 0;
+        machine.slow = 0;
+        machine.trials = 0;
     }
 
     fn lock(&self) -> MutexGuard<'_, Machine> {

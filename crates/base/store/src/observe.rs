@@ -118,7 +118,8 @@ impl CurrentFaults {
             self.0.push((fault, 1, now));
             return true;
         };
-        (*errors, *last) = (*errors + 1, now);
+        *errors = *errors + 1;
+        *last = now;
         false
     }
 

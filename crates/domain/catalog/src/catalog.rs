@@ -198,7 +198,8 @@ impl Catalog {
         while !rest.is_empty() {
             let next = &rest[..step.min(rest.len())];
             let found = self.products_by_sku(next, MAX_BYTES).await?;
-            (rest, step) = (&rest[found.len()..], 2 * found.len());
+            rest = &rest[found.len()..];
+            step = 2 * found.len();
             let found = found.into_iter().flatten();
             picked.extend(found.filter_map(|product| Some((product.sku.clone(), pick(product)?))));
         }

@@ -108,7 +108,9 @@ impl Detector {
                             < MIN_QUEUE_SHIFT as f64 / 2.0
                 })
             };
-            let (baseline, added) = (RESOLUTIONS.into_iter().find_map(lasting))
+            let (baseline, added) = RESOLUTIONS
+                .into_iter()
+                .find_map(lasting)
                 .or_else(|| errors_or_flapping(endpoint, period, min_shift))?;
             let question = Question {
                 endpoint: Some(operation.clone()),
@@ -165,7 +167,9 @@ fn errors_or_flapping(
             sketch.share(outcome)
         })
     };
-    (Symptom::ERRORS.into_iter().find_map(errors))
+    Symptom::ERRORS
+        .into_iter()
+        .find_map(errors)
         .or_else(|| rise(&slots, MIN_FLAPPING, slow, very_slow))
 }
 

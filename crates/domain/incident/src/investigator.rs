@@ -152,7 +152,9 @@ impl Investigator {
             let service = question.endpoint.as_ref().map(|endpoint| &endpoint.service);
             let is_trusted = service.is_some_and(|service| config.trusts(window, service));
             // An incident that another sender has opened must not keep this shift from its mitigation.
-            let mut open = (self.cases.iter_mut())
+            let mut open = self
+                .cases
+                .iter_mut()
                 .filter(|case| case.is_open() && (case.is_trusted || !is_trusted));
             if open
                 .any(|case| case.absorb(config.detector, window.select(case.is_trusted), &question))

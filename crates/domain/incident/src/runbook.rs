@@ -88,7 +88,8 @@ impl Observation {
     }
 
     fn changed(mut self, surprise: f64) -> Self {
-        (self.evidence.is_change, self.surprise) = (true, surprise);
+        self.evidence.is_change = true;
+        self.surprise = surprise;
         self
     }
 
@@ -159,7 +160,9 @@ impl<'a> Context<'a> {
             |span: &Span| related.is_empty() || related.contains(&span.operation.service);
         traces.retain(|trace| trace.spans.iter().any(is_related));
         let is_own_queue = |name: &Operation| {
-            (window.endpoints.get(name))
+            window
+                .endpoints
+                .get(name)
                 .is_some_and(|endpoint| endpoint.is_queue && endpoint.publisher.is_none())
         };
         let own_queue = endpoint.filter(|name| is_own_queue(name));
@@ -288,7 +291,9 @@ fn analyze<'a>(context: &Context<'_>, budget: &'a Budget<'a>) -> Analysis<'a> {
         .iter()
         .map(|place| place.service)
         .filter(|_| is_traced);
-    let ranked = (findings.iter().map(|finding| &finding.service))
+    let ranked = findings
+        .iter()
+        .map(|finding| &finding.service)
         .chain(traced)
         .chain(suspects.iter().map(|suspect| suspect.service));
     let mut known = BTreeSet::new();
@@ -314,8 +319,10 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> (Incident, Vec<Measure>) {
     let budget = context.budget();
     let analysis = analyze(context, &budget);
     let causes: Vec<_> = analysis.findings.iter().map(Finding::cause).collect();
-    let measures =
-        (analysis.findings.first()).map_or_else(Vec::new, |finding| finding.measures.clone());
+    let measures = analysis
+        .findings
+        .first()
+        .map_or_else(Vec::new, |finding| finding.measures.clone());
     let failures = failures::groups(context, &budget);
     let exemplar = |main| failures::exemplar(window, &budget, main, failures.first());
     let incident = Incident {
@@ -352,12 +359,17 @@ fn impact(context: &Context<'_>, slo: Slo) -> Option<IncidentImpact> {
 fn limitations(context: &Context<'_>, budget: &Budget<'_>) -> Vec<String> {
     let window = context.window;
     let incident = &context.question.incident;
-    let has_metrics = (window.series.values()).any(|series| !series.within(incident).is_empty());
+    let has_metrics = window
+        .series
+        .values()
+        .any(|series| !series.within(incident).is_empty());
     let lacks = |has: bool, what| (!has).then(|| format!("There are {what}."));
     let defect =
         |share: f64, text| (share >= 0.01).then(|| format!("{} of the {text}.", percent(share)));
-    let untraced =
-        (budget.changes.iter()).filter(|change| budget.untraced_callee(&change.part).is_some());
+    let untraced = budget
+        .changes
+        .iter()
+        .filter(|change| budget.untraced_callee(&change.part).is_some());
     let untraced = ratio(untraced.map(|change| change.harm).sum(), budget.harm());
     #[rustfmt::skip]
     let limitations = [

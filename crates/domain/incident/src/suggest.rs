@@ -138,7 +138,9 @@ fn choose(
             || class.rate(context.window, service, &context.question.incident) <= 1.0
     });
     let disable = |feature: &str| {
-        (FEATURES.contains(&feature)).then(|| (SuggestionKind::Disable, feature.to_owned(), 0.0))
+        FEATURES
+            .contains(&feature)
+            .then(|| (SuggestionKind::Disable, feature.to_owned(), 0.0))
     };
     let feature = || disable(&slow_group(context, Tag::Feature)?);
     match kind {
@@ -191,7 +193,9 @@ fn shed_class(
     });
     let time = |class: &TrafficClass| class.requests(context.window, service, incident).time();
     let least = MIN_LOAD * context.window.requests(service, incident).time();
-    let class = (classes.clone().rfind(|class| time(class) >= least))
+    let class = classes
+        .clone()
+        .rfind(|class| time(class) >= least)
         .or_else(|| classes.max_by(|one, other| time(one).total_cmp(&time(other))))?;
     let rate = class.rate(context.window, service, &context.rate_baseline()) / 2.0;
     Some(shed("class", &class.name, rate))
@@ -249,7 +253,8 @@ mod tests {
             window.add((0..20 * rate).map(span).collect());
         }
         let mut key = SeriesKey::default();
-        (key.service, key.metric) = ("shop".into(), STREAMS.into());
+        key.service = "shop".into();
+        key.metric = STREAMS.into();
         let point = |(at, count): (i64, i8)| Point {
             key: key.clone(),
             at: at * SECOND,

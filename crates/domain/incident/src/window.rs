@@ -165,7 +165,10 @@ impl Window {
 
     /// Returns the trusted copy if it is wanted and exists, and otherwise this window.
     pub(crate) fn select(&self, is_trusted: bool) -> &Self {
-        (self.trusted.as_deref().filter(|_| is_trusted)).unwrap_or(self)
+        self.trusted
+            .as_deref()
+            .filter(|_| is_trusted)
+            .unwrap_or(self)
     }
 
     /// Adds telemetry. Returns the numbers of dropped items.
@@ -191,7 +194,9 @@ impl Window {
         let bytes = self.config.max_bytes + if is_own { 32 << 20 } else { 0 };
         let mut results = Vec::new();
         // A request is counted with its calls, and a message with its publisher, so these come first.
-        (batch.spans).sort_by_key(|span| (span.is_endpoint(), span.publisher.is_some()));
+        batch
+            .spans
+            .sort_by_key(|span| (span.is_endpoint(), span.publisher.is_some()));
         for mut span in batch.spans {
             let key = keys.detach(&mut span);
             results.push(self.add_span(key, span, bytes / ENDPOINT_BYTES, is_own));
@@ -258,7 +263,8 @@ impl Window {
             endpoint.is_queue = span.kind == SpanKind::JobWait;
             endpoint.is_own |= is_own;
             endpoint.is_entry = span.parent == 0 && span.publisher.is_none() && !endpoint.is_queue;
-            (endpoint.usage, endpoint.used) = (endpoint.usage + 1.0, span.end());
+            endpoint.usage = endpoint.usage + 1.0;
+            endpoint.used = span.end();
             let sketch = endpoint.slots.entry(floor(span.end(), SLOT)).or_default();
             sketch.add(duration, outcome, span.weight);
             self.senders.add(&span);
@@ -310,7 +316,9 @@ impl Window {
             !endpoint.is_own && (!has_half || operation.service == new.service)
         });
         let least_used = candidates.min_by(|(_, one), (_, other)| {
-            (one.usage.total_cmp(&other.usage)).then(one.used.cmp(&other.used))
+            one.usage
+                .total_cmp(&other.usage)
+                .then(one.used.cmp(&other.used))
         });
         let evicted = least_used.ok_or(Defect::OverLimit)?.0.clone();
         Ok(self.endpoints.remove(&evicted).is_some())

@@ -52,7 +52,8 @@ impl Claims<'_> {
                 }
                 Some(job) => {
                     take(job);
-                    (max_jobs, has_taken) = (max_jobs - 1, true);
+                    max_jobs = max_jobs - 1;
+                    has_taken = true;
                 }
                 None => break,
             }

@@ -227,7 +227,8 @@ impl Snapshot {
                     if row.currency != first.currency {
                         return None;
                     }
-                    (min, max) = (min.min(row.price), max.max(row.price));
+                    min = min.min(row.price);
+                    max = max.max(row.price);
                 }
             }
         }

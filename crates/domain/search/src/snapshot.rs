@@ -167,7 +167,8 @@ impl Snapshot {
             });
             base = end.next_multiple_of(BITS);
         }
-        (self.segments, self.searcher) = (segments.into(), Some(searcher));
+        self.segments = segments.into();
+        self.searcher = Some(searcher);
         let mut deleted = self.none();
         for Segment { base, reader, .. } in self
             .segments
@@ -202,7 +203,8 @@ impl Snapshot {
             return Ok(());
         }
         // The columns contain the ancestors of each category.
-        (self.parents, self.segments) = (Arc::new(parents), Arc::default());
+        self.parents = Arc::new(parents);
+        self.segments = Arc::default();
         self.searcher
             .take()
             .map_or(Ok(()), |searcher| self.load(searcher))

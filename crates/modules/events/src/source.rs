@@ -67,7 +67,8 @@ pub(crate) struct State {
 impl State {
     /// Records the end of a connection, and returns the number of earlier failures.
     fn disconnect(&mut self) -> u32 {
-        (self.connection, self.backlog) = (ConnectionState::Failing, None);
+        self.connection = ConnectionState::Failing;
+        self.backlog = None;
         self.failures = self.failures.saturating_add(1);
         self.failures - 1
     }

@@ -36,7 +36,8 @@ impl JobsApi {
     /// Starts the worker of a server. It maintains the queue even without `jobs.embedded_worker`, because remote workers cannot do so.
     pub fn start_embedded_worker(&self, mut work: Work) -> anyhow::Result<()> {
         if !self.settings.embedded_worker {
-            (work.handlers, work.queues) = (Handlers::new(), Vec::new());
+            work.handlers = Handlers::new();
+            work.queues = Vec::new();
         }
         self.start_in_background("serve", Duty::WorkAndMaintenance, work)
     }
@@ -72,7 +73,8 @@ impl JobsApi {
             ..self.settings.worker_config(name, work.queues)
         };
         if duty == Duty::Calls {
-            (config.grace, config.cancel_grace) = (Duration::from_secs(1), Duration::ZERO);
+            config.grace = Duration::from_secs(1);
+            config.cancel_grace = Duration::ZERO;
         }
         let job_store = self.jobs.job_store().clone();
         let host = self.host.clone();

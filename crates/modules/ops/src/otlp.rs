@@ -154,7 +154,8 @@ impl OtlpReceiver {
         request: Request,
     ) -> Result<Vec<u8>, Problem> {
         let (head, body) = request.into_parts();
-        let scopes = (self.auth)
+        let scopes = self
+            .auth
             .require(Scope::TelemetryWrite, &head.headers, peer.ip())
             .await?;
         let unsupported = |detail| Problem::new(ProblemKind::UNSUPPORTED_MEDIA_TYPE).detail(detail);

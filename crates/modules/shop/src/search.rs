@@ -260,7 +260,8 @@ impl Search {
         let wanted = query.category.clone();
         let known = wanted.as_ref().and_then(|name| index.categories.find(name));
         if let Some((category, featured)) = known {
-            (query.category, query.featured) = (Some(category.name.clone()), featured.clone());
+            query.category = Some(category.name.clone());
+            query.featured = featured.clone();
         }
         let shared = Arc::clone(index);
         let cursors = &self.0.cursors;

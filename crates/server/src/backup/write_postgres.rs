@@ -148,7 +148,8 @@ fn read_batches(
             {
                 break;
             }
-            (count, bytes) = (0, 0);
+            count = 0;
+            bytes = 0;
         }
     }
     if count > 0 {

@@ -103,7 +103,8 @@ impl Shop {
                 .filter_map(|item| item[name].as_str().map(str::to_owned))
                 .collect()
         };
-        (shop.ids, shop.skus) = (column("id"), column("sku"));
+        shop.ids = column("id");
+        shop.skus = column("sku");
         shop.skus.sort();
         anyhow::ensure!(
             shop.ids.len() == PRODUCTS,

@@ -32,8 +32,10 @@ impl FromWorld for Shop {
             ("secret", "XS", 1, "draft"),
         ] {
             let mut body = product(size, status);
-            (body["slug"], body["position"]) = (json!(slug), json!(position));
-            (body["options"], body["attributes"]["size"]) = (json!(["size", "color"]), json!(size));
+            body["slug"] = json!(slug);
+            body["position"] = json!(position);
+            body["options"] = json!(["size", "color"]);
+            body["attributes"]["size"] = json!(size);
             let create = world.post_as(&key, "/v1/products").json(&body);
             create.fetch().expect_json(StatusCode::CREATED).await;
         }

@@ -43,7 +43,8 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
     let world = World::start().await;
     let key = world.key(&Scope::ALL).await;
     let mut product = crate::world::product("A", "active");
-    (product["slug"], product["category"]) = ("slug".into(), "name".into());
+    product["slug"] = "slug".into();
+    product["category"] = "name".into();
     let product = world
         .post_as(&key, "/v1/products")
         .json(&product)

@@ -17,7 +17,8 @@ async fn private_attributes_reach_only_writers(world: World) {
         .read_json()
         .await;
     let mut lamp = product("LAMP", "active");
-    (lamp["slug"], lamp["private_attributes"]) = (json!("lamp"), json!({"supplier": "Acme"}));
+    lamp["slug"] = json!("lamp");
+    lamp["private_attributes"] = json!({"supplier": "Acme"});
     let create = |key| {
         world
             .post_as(key, "/v1/products")

@@ -53,7 +53,8 @@ impl Shop {
     /// Creates an active product in `Home/Lamps` whose slug is its SKU, with further fields. Returns its path.
     async fn create(&self, sku: &str, fields: Value) -> String {
         let mut new = product(sku, "active");
-        (new["slug"], new["category"]) = (sku.into(), "Home/Lamps".into());
+        new["slug"] = sku.into();
+        new["category"] = "Home/Lamps".into();
         new.as_object_mut()
             .unwrap()
             .extend(fields.as_object().unwrap().clone());
@@ -122,11 +123,9 @@ async fn html_is_sanitized_on_each_write_and_follows_the_text(shop: Shop) {
         .await;
     assert_eq!(texts().await, formatted);
     let mut whole = product("a", "active");
-    (
-        whole["slug"],
-        whole["description"],
-        whole["description_html"],
-    ) = ("a".into(), "".into(), hostile.into());
+    whole["slug"] = "a".into();
+    whole["description"] = "".into();
+    whole["description_html"] = hostile.into();
     for way in ["patch", "put", "group", "ndjson", "sheet", "shopify"] {
         shop.write(Method::PATCH, &path, json!({"description": "1 < 2"}))
             .await;

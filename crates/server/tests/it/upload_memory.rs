@@ -27,7 +27,9 @@ const STREAMS: usize = 16;
 /// Returns the memory limit of the container that runs `serve`.
 fn limit() -> u64 {
     let manifest = include_str!("../../../../deploy/kubernetes/stanchion.yaml");
-    let (_, server) = (manifest.split_once("STANCHION_JOBS__EMBEDDED_WORKER")).expect("the server");
+    let (_, server) = manifest
+        .split_once("STANCHION_JOBS__EMBEDDED_WORKER")
+        .expect("the server");
     let (_, limit) = server.split_once("limits: {memory: ").expect("a limit");
     let (gibibytes, _) = limit.split_once("Gi}").expect("a limit in Gi");
     gibibytes.parse::<u64>().expect("a number") << 30
@@ -216,7 +218,12 @@ async fn json_bodies_of_tiny_objects_fit() {
     let product = format!("{{\"attributes\":{{\"a\":{}}}}}", tiny_objects());
     let id = target.server.get("/v1/products").await["items"][0]["id"].take();
     let path = format!("/v1/products/{}", id.as_str().unwrap());
-    let patch = || (target.server.anonymous(Method::PATCH, &path)).header("if-match", "*");
+    let patch = || {
+        target
+            .server
+            .anonymous(Method::PATCH, &path)
+            .header("if-match", "*")
+    };
     target.send_with(1, patch, JSON, product.into()).await;
     target.assert_fits(STREAMS as u64);
 }

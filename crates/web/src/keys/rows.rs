@@ -121,6 +121,8 @@ fn record(row: &Row<'_>) -> Result<KeyRecord, StoreError> {
         created_at: row.time("created_at")?,
         expires_at: row.optional_time("expires_at")?,
         revoked_at: row.optional_time("revoked_at")?,
-        created_by: (creator_key.map(KeyCreator::Key)).or(creator_subject.map(KeyCreator::Token)),
+        created_by: creator_key
+            .map(KeyCreator::Key)
+            .or(creator_subject.map(KeyCreator::Token)),
     })
 }

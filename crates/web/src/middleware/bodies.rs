@@ -55,7 +55,9 @@ impl BodyBudget {
             let why = "the body has too many JSON values: split it into several requests";
             return Err(Problem::new(ProblemKind::PAYLOAD_TOO_LARGE).detail(why));
         }
-        let (_, key, held) = (permit.held).get_or_insert_with(|| (self.clone(), caller.key(), 0));
+        let (_, key, held) = permit
+            .held
+            .get_or_insert_with(|| (self.clone(), caller.key(), 0));
         let more = permit.needed - *held;
         let mut by_caller = self.lock();
         let own = *by_caller.get(key).unwrap_or(&0);

@@ -94,8 +94,12 @@ impl Middleware {
         {
             let body = std::mem::take(request.body_mut());
             let limits = self.shared.config.body_limits();
-            let charge =
-                |chunk: &[u8]| (self.shared.permits.bodies).charge(&mut permit, caller, chunk);
+            let charge = |chunk: &[u8]| {
+                self.shared
+                    .permits
+                    .bodies
+                    .charge(&mut permit, caller, chunk)
+            };
             *request.body_mut() = body::read_checked(request.headers(), body, limits, charge)
                 .await?
                 .into();

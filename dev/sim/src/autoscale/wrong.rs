@@ -31,7 +31,8 @@ impl Wrong {
     pub(super) fn rules(self, mut rules: Rules) -> Rules {
         match self {
             Self::NoHysteresis => {
-                (rules.smoothing, rules.scale_down_after) = (Duration::ZERO, Duration::ZERO);
+                rules.smoothing = Duration::ZERO;
+                rules.scale_down_after = Duration::ZERO;
                 rules.headroom = 0.0;
             }
             Self::NeverStops => rules.scale_down_after = Duration::MAX,

@@ -151,7 +151,7 @@ impl Pair {
         let heard_us = wall_us(&member.clock).saturating_sub(micros(silent).min(tick - 1));
         let missing_us = (heard_us / tick + 2) * tick;
         let look_us = micros(look) % tick;
-        let until_us = (missing_us.saturating_sub(look_us)).div_ceil(tick) * tick + look_us;
+        let until_us = missing_us.saturating_sub(look_us).div_ceil(tick) * tick + look_us;
         member.writes_until_us = Some(until_us);
     }
 

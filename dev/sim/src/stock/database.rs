@@ -91,7 +91,8 @@ impl Database {
         let mut seen = self.see(batch);
         seen.view.rows.retain(|row| skus.contains(&row.sku));
         seen.absent = before.absent;
-        (seen.uncounted, seen.view.uncounted) = (before.uncounted, before.view.uncounted);
+        seen.uncounted = before.uncounted;
+        seen.view.uncounted = before.view.uncounted;
         if self.is(Wrong::DecidesOnAnOldSnapshot) {
             seen.view.rows = before.view.rows;
         } else if self.is(Wrong::EndsTwice) {

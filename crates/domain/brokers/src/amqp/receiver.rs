@@ -136,7 +136,8 @@ impl Consumption {
             let options = BasicCancelOptions { nowait: true };
             let old = self.deliveries.get_ref().tag();
             channel.basic_cancel(old, options).await?;
-            (self.deliveries, self.prefetch) = (deliveries, PREFETCH);
+            self.deliveries = deliveries;
+            self.prefetch = PREFETCH;
         }
         for delivery in &batch {
             self.tags.push(delivery.delivery_tag);

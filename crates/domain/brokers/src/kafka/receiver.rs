@@ -168,7 +168,8 @@ impl KafkaReceiver {
             }
             self.check_progress().await?;
         } else {
-            (self.has_unacknowledged, self.stalled_polls) = (true, 0);
+            self.has_unacknowledged = true;
+            self.stalled_polls = 0;
         }
         Ok(records
             .into_iter()

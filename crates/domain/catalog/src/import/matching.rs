@@ -53,7 +53,9 @@ pub(super) async fn apply(
         let members: Vec<_> = products.iter().map(Stored::new).collect();
         if is_stray_parent(&rows[0], &owners, &namesakes) {
             warnings.add_line(rows[0].line, "no_variants", &rows[0].sku);
-            (rows[0].on_hand, rows[0].backorders, rows[0].images) = (None, None, Vec::new());
+            rows[0].on_hand = None;
+            rows[0].backorders = None;
+            rows[0].images = Vec::new();
             outcomes[0] = Some(Ok(Upserted::Unchanged));
             continue;
         }

@@ -59,7 +59,8 @@ impl Preview {
                 after.retain(|name, _| MAIN_FIELDS.contains(&name.as_str()));
             }
             if change.name.is_empty() {
-                (change.name, change.is_new) = (new.name.clone(), old.is_none());
+                change.name = new.name.clone();
+                change.is_new = old.is_none();
             }
             change.fields.extend(compare(before, after));
         });

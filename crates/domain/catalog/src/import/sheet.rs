@@ -174,7 +174,8 @@ async fn write_rows(
                 .filter_map(|(at, result)| Some((at, result.err()?)));
             refused.for_each(|(at, error)| edited.outcomes[at] = Some(Err(error)));
         });
-        (is_set, edited.result) = (refusals.is_ok(), refusals);
+        is_set = refusals.is_ok();
+        edited.result = refusals;
     }
     let results = edited.outcomes.into_iter().zip(edited.surprises);
     for (((line, _), stock), (outcome, found)) in rows.iter().zip(&stocks).zip(results) {

@@ -250,7 +250,8 @@ impl Variant {
             patch["private_attributes"]["cost"] = cost.clone();
         }
         cells.hidden.retain(|_, is_hidden| *is_hidden);
-        (cells.lacks_type, cells.unplaced) = (false, Vec::new());
+        cells.lacks_type = false;
+        cells.unplaced = Vec::new();
         if !is_shopify {
             cells.stock.is_tracked.take_if(|is_tracked| !*is_tracked);
         }
@@ -439,10 +440,8 @@ impl Cells {
         );
         let new = split(new, self.description.map(|has_part| has_part == Some(true)));
         for at in (0..PARTS.len()).filter(|at| self.description[*at].is_some()) {
-            (parts[at], formatted[at]) = (
-                new[at],
-                patch["description_html"][at].as_str().unwrap_or_default(),
-            );
+            parts[at] = new[at];
+            formatted[at] = patch["description_html"][at].as_str().unwrap_or_default();
         }
         let (text, has_parts) = join_description(parts);
         let html = join_html(parts, has_parts, formatted);

@@ -169,7 +169,8 @@ impl Index {
             }
             index.add(&row);
             if row.cells.len() < fewest_cells {
-                (fewest_cells, short_row) = (row.cells.len(), Some(row));
+                fewest_cells = row.cells.len();
+                short_row = Some(row);
             }
         }
         if let Some(row) = short_row {
@@ -255,7 +256,8 @@ impl Index {
                 self.place_in_shopify(row, &sku, &mut entry);
             }
         } else if row.is("variation") || (row.text("type").is_empty() && !parent.is_empty()) {
-            (entry.key, entry.is_head) = (key(parent), false);
+            entry.key = key(parent);
+            entry.is_head = false;
             entry.position = row.text("position").parse().unwrap_or(0);
             if !parent.is_empty() {
                 entry.group = self.groups.get(&entry.key).copied().unwrap_or(0);

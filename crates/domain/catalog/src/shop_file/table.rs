@@ -170,7 +170,8 @@ impl<R: Read + Seek> Table<R> {
     pub(super) fn next_row(&mut self) -> Result<Option<Row>, ShopFileError> {
         self.row += 1;
         let source = self.parser.get_mut();
-        (source.row_bytes, source.row_delimiters) = (0, 0);
+        source.row_bytes = 0;
+        source.row_delimiters = 0;
         let place = Place(self.row, self.parser.position().byte());
         let mut record = ByteRecord::with_capacity(512, self.columns.headers.len());
         let found = self.parser.read_byte_record(&mut record);

@@ -355,7 +355,8 @@ impl Mapper {
         }
         if product.count > 0 && product.count.is_multiple_of(MAX_VARIANTS) {
             product.slug = self.slug(&product.head);
-            (product.slug.plain, product.slug.second) = (None, None);
+            product.slug.plain = None;
+            product.slug.second = None;
         }
         product.count += 1;
         let slug = if row.is_shopify() {

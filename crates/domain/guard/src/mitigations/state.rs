@@ -144,7 +144,8 @@ impl State {
             ),
             Action::Start(new) => {
                 let others = || {
-                    let manual = (self.active(now_us))
+                    let manual = self
+                        .active(now_us)
                         .filter(|active| !active.1.entry.origin.is_automatic());
                     manual
                         .map(|active| active.0)

@@ -281,12 +281,15 @@ impl Recording {
         let rated: Vec<_> = onsets
             .map(|onset| (rate_onset(&self.window, &searched(onset)), onset))
             .collect();
-        let best = (rated.iter())
+        let best = rated
+            .iter()
             .max_by(|one, other| one.0.partial_cmp(&other.0).unwrap_or(Ordering::Equal));
         // The rating ignores a few healthy points after the onset, so a small step just before the fault rates about as well as the
         // fault. The clearer step is listed first.
         let clearest = best.filter(|_| !is_scan).and_then(|((_, highest), _)| {
-            (rated.iter()).find(|((_, surprise), _)| *surprise >= NEAR_TIE * highest)
+            rated
+                .iter()
+                .find(|((_, surprise), _)| *surprise >= NEAR_TIE * highest)
         });
         let question = searched(clearest.or(best).map_or(start, |(_, onset)| *onset));
         let later = clearest.and_then(|_| onset_of_cause(&self.window, &question, latest));

@@ -130,7 +130,8 @@ impl Case {
         case.note(onset, Kind::Onset, format!("{event}."));
         let cause = report::verdict(&case.incident);
         let text = format!("The shift was detected. Cause: {cause}.");
-        (case.incident).announce(IncidentEvent::new(now, Kind::Detected, text));
+        case.incident
+            .announce(IncidentEvent::new(now, Kind::Detected, text));
         Some(case)
     }
 
@@ -228,7 +229,8 @@ impl Case {
             timeline,
             ..incident
         };
-        (self.baseline, self.measures) = (baseline, measures);
+        self.baseline = baseline;
+        self.measures = measures;
         if has_changed {
             let cause = report::verdict(&self.incident);
             self.note(
@@ -262,7 +264,8 @@ impl Case {
         });
         // A mitigation can reject all requests of the endpoint, and it hides a fault that would otherwise return as a new incident.
         if !self.mitigations.is_empty() {
-            (self.unaided_since, self.last_request) = (now, now);
+            self.unaided_since = now;
+            self.last_request = now;
         } else if health.p95 > 0.0 || health.symptom.is_some() {
             self.last_request = now;
         }

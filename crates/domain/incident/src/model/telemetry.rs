@@ -70,8 +70,12 @@ impl Batch {
 
     /// Removes the telemetry of a service, and returns it.
     pub fn take_service(&mut self, service: &Name) -> Self {
-        let spans = (self.spans).extract_if(.., |span| span.operation.service == *service);
-        let points = (self.points).extract_if(.., |point| point.key.service == *service);
+        let spans = self
+            .spans
+            .extract_if(.., |span| span.operation.service == *service);
+        let points = self
+            .points
+            .extract_if(.., |point| point.key.service == *service);
         let logs = self.logs.extract_if(.., |line| line.service == *service);
         Self {
             spans: spans.collect(),

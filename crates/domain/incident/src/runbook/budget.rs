@@ -357,10 +357,10 @@ impl<'a> Budget<'a> {
                 .collect::<Vec<_>>()
         };
         let before = peers(old, &endpoints);
-        endpoints = (before
+        endpoints = before
             .iter()
-            .map(|request| &old.requests[*request].span.operation))
-        .collect();
+            .map(|request| &old.requests[*request].span.operation)
+            .collect();
         let peers = [before, peers(new, &endpoints)];
         if part.role.is_failure() {
             [self.failing(part, &peers), None]

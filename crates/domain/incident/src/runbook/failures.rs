@@ -63,7 +63,9 @@ pub(super) fn groups(context: &Context<'_>, budget: &Budget<'_>) -> Vec<FailureG
             }
         }
     }
-    let all = (budget.phases.each_ref())
+    let all = budget
+        .phases
+        .each_ref()
         .map(|phase| phase.requests.iter().map(|request| request.weight).sum());
     let group = |([before, after], origin, message): ([f64; 2], &Span, Name)| FailureGroup {
         service: origin.operation.service.to_string(),

@@ -52,7 +52,8 @@ impl Finding {
 
     /// Puts a label before the evidence so far.
     pub(super) fn label(&mut self, label: &Observation) {
-        (self.kind, self.texts) = (label.kind, self.texts.filter(|_| label.kind == self.kind));
+        self.texts = self.texts.filter(|_| label.kind == self.kind);
+        self.kind = label.kind;
         self.subject = label.subject.clone();
         self.evidence.insert(0, label.evidence.clone());
         self.measures.splice(..0, label.measure.clone());
@@ -184,7 +185,8 @@ fn explain(
     if !is_clear || budget.untraced_callee(part).is_some() {
         finding.strengths = [Strength::Unclear; 2];
     } else if is_late(context, budget, place) {
-        (finding.kind, finding.strengths[1]) = (Errors, Strength::Unclear);
+        finding.kind = Errors;
+        finding.strengths[1] = Strength::Unclear;
     } else if !is_located_only && label.is_none_or(|label| !label.is_doubtful) {
         finding.strengths[1] = Strength::Confirmed;
     } else if is_idle {

@@ -72,7 +72,10 @@ fn separate<'a>(budget: &Budget<'a>, place: &Place<'_>) -> Option<Group<'a>> {
     for index in &change.peers {
         let request = &new.requests[*index];
         let is_affected = change.affected.binary_search(index).is_ok();
-        if (request.trace.spans.iter())
+        if request
+            .trace
+            .spans
+            .iter()
             .any(|span| span.is_endpoint() && span.operation.service == *service)
         {
             all.count(is_affected, 1.0);

@@ -80,7 +80,9 @@ pub(super) fn finding(
     if !is_skipped && (context.has_requests() || (is_known && !has_symptom)) {
         return None;
     }
-    let leads = (suspects.get(1)).is_none_or(|next| first.surprise >= MIN_RISE * next.surprise);
+    let leads = suspects
+        .get(1)
+        .is_none_or(|next| first.surprise >= MIN_RISE * next.surprise);
     let service = if leads && (has_symptom || is_skipped) {
         Strength::Correlated
     } else {

@@ -100,7 +100,10 @@ impl<'a> Reach<'a> {
             _ => 1.0,
         };
         let is_aimed = *kind == SuggestionKind::Limit || target.starts_with("route:");
-        let after = (self.after.iter()).filter(|sample| !is_aimed || sample.class == SALES);
+        let after = self
+            .after
+            .iter()
+            .filter(|sample| !is_aimed || sample.class == SALES);
         let usual = largest_share(self.before.iter(), choice);
         rejected * usual.max(largest_share(after, choice))
     }

@@ -39,7 +39,9 @@ impl Quota {
         };
         let evicted = pick(&self.stale).or_else(|| pick(&self.unknown).filter(|_| is_known));
         first.metric = key.metric.clone();
-        let labels = (all.range(first..).map(|(other, _)| other))
+        let labels = all
+            .range(first..)
+            .map(|(other, _)| other)
             .take_while(|other| other.service == key.service && other.metric == key.metric)
             .filter(|other| other.instance == key.instance);
         if (is_full && evicted.is_none()) || labels.count() >= MAX_LABEL_VALUES {

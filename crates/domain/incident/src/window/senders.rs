@@ -61,7 +61,8 @@ impl Senders {
     /// Returns the watermark of the slowest process that matters. That of an idle or dead one follows the clock with its last delay.
     pub(super) fn watermark(&self, service: &Name) -> Option<Micros> {
         let now = self.now?;
-        let mut senders: Vec<_> = (self.by_name)
+        let mut senders: Vec<_> = self
+            .by_name
             .range((service.clone(), None)..)
             .take_while(|((other, _), _)| other == service)
             .map(|(_, sender)| {

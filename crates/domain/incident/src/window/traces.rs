@@ -132,7 +132,9 @@ impl Traces {
 
     pub(super) fn add_log(&mut self, line: &LogLine, template: u32) -> Result<(), Defect> {
         let earlier = self.by_id.get(&line.trace).into_iter();
-        let texts = (earlier.flat_map(|trace| &trace.logs)).filter(|line| line.text.is_some());
+        let texts = earlier
+            .flat_map(|trace| &trace.logs)
+            .filter(|line| line.text.is_some());
         let has_room = texts.count() < MAX_TEXTS << u8::from(line.is_error);
         let text = has_room.then(|| line.text.clone());
         let bytes =

@@ -23,7 +23,8 @@ fn requests_are_counted_by_outcome_and_a_queue_once_for_all_servers() {
     }
     for (instance, queue) in [("a", "mail"), ("b", "mail"), ("a", "images")] {
         let mut jobs = point("shop", "waiting_jobs", 398, 7.0);
-        (jobs.key.instance, jobs.key.labels) = (instance.into(), queue.into());
+        jobs.key.instance = instance.into();
+        jobs.key.labels = queue.into();
         batch.points.push(jobs);
     }
     let [idle, last] = activity(batch).try_into().unwrap();

@@ -60,7 +60,10 @@ impl Traffic<'_> {
 /// Adds ten reservations of one SKU, which make all sales slow.
 fn hot_sku(traffic: &mut Traffic<'_>) {
     if traffic.second >= ONSET {
-        let sales = (traffic.spans.iter_mut()).filter(|span| &*span.operation.name == SALE);
+        let sales = traffic
+            .spans
+            .iter_mut()
+            .filter(|span| &*span.operation.name == SALE);
         sales.for_each(|sale| sale.duration *= 60);
         for _ in 0..10 {
             let sale = traffic.send(SALE, 300, BACKEND);
@@ -186,7 +189,8 @@ fn an_alert_starts_no_mitigation() {
         service: None,
         start: ONSET * SECOND,
     };
-    (shop.investigator).alert(&shop.window, shop.second * SECOND, &alert);
+    shop.investigator
+        .alert(&shop.window, shop.second * SECOND, &alert);
     shop.run(ONSET + 40, hot_sku, none);
     assert_eq!(shop.started, []);
     assert_contains(&shop.report(), "needs an operator, because an alert");
@@ -217,7 +221,8 @@ fn callers_cannot_hide_in_a_trace_of_their_choice() {
             traffic.send(READ, 1, "192.0.2.99");
         }
         for span in &mut traffic.spans[usual..] {
-            (span.trace, span.parent) = (1, 1);
+            span.trace = 1;
+            span.parent = 1;
         }
     };
     assert_eq!(Shop::after(in_one_trace, none).targets(), [ATTACKERS]);
@@ -231,13 +236,16 @@ fn an_incident_of_another_service_does_not_prevent_a_mitigation() {
         for n in 0..10 {
             let trace = (traffic.second * 10 + n + 1) as u128;
             let page = traffic.send("GET /page", millis, "10.1.1.1");
-            (page.trace, page.id, page.operation.service) = (trace, 1, "web".into());
+            page.trace = trace;
+            page.id = 1;
+            page.operation.service = "web".into();
         }
     };
     let own = |traffic: &mut Traffic<'_>| {
         eight_clients(traffic);
         let read = &mut traffic.spans[100];
-        (read.trace, read.parent) = ((traffic.second * 10 + 1) as u128, 1);
+        read.trace = (traffic.second * 10 + 1) as u128;
+        read.parent = 1;
     };
     assert_eq!(Shop::after(own, join).targets(), [ATTACKERS]);
 }
@@ -252,7 +260,8 @@ fn a_route_that_the_backend_floods_is_limited_instead_of_its_key() {
         let waited = 100 + (traffic.second - ONSET).clamp(0, 1) * 5_000;
         for _ in 0..5 {
             let job = traffic.send("mail", waited, "");
-            (job.kind, job.start) = (SpanKind::JobWait, job.start - job.duration);
+            job.kind = SpanKind::JobWait;
+            job.start = job.start - job.duration;
         }
     };
     let mut shop = Shop::new(0.2, Detector::default());

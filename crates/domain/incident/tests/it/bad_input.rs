@@ -36,7 +36,10 @@ fn defects_are_reported_and_keep_the_cause() {
             Strength::Unclear,
         ),
         (
-            &|_, batch| (batch.points, batch.logs) = (Vec::new(), Vec::new()),
+            &|_, batch| {
+                batch.points = Vec::new();
+                batch.logs = Vec::new();
+            },
             Strength::Confirmed,
         ),
         (

@@ -113,7 +113,9 @@ fn memory_must_keep_growing() {
 fn the_queue_behind_a_slow_statement_is_no_sign_of_a_busy_process() {
     for (code, statement, kind) in [(1, 150, SlowStatement), (80, 150, CpuLoad), (1, 3, CpuLoad)] {
         let fault = |request: &mut Request| {
-            (request.queue, request.code, request.statement) = (900, code, statement)
+            request.queue = 900;
+            request.code = code;
+            request.statement = statement;
         };
         let cpu = levels(&[("process.cpu.utilization", 0.1, 0.95)]);
         assert_cause(&incident(fault, cpu), kind, "shop");
@@ -151,7 +153,8 @@ fn failed_calls_and_the_pauses_between_them_belong_to_the_callee() {
                     span.duration += pause;
                 } else if span.id == 2 && span.trace % 2 == 0 {
                     let mut retry = span.clone();
-                    (retry.id, retry.start) = (9, span.start + pause);
+                    retry.id = 9;
+                    retry.start = span.start + pause;
                     retry.outcome = Outcome::Success;
                     retries.push(retry);
                 }
@@ -212,7 +215,10 @@ fn a_wait_that_ends_with_another_request_is_a_pool() {
             |span| {
                 let wait = 100_000 - i64::from(is_queued) * (span.start / 25_000 % 4) * 15_000;
                 match span.id {
-                    4 => (span.start, span.duration) = (span.start + wait, 10_000),
+                    4 => {
+                        span.start = span.start + wait;
+                        span.duration = 10_000;
+                    }
                     _ => span.duration = wait + 10_000 + (3 - span.id as i64) * 1_000,
                 }
             },
@@ -242,7 +248,8 @@ fn a_surge_of_one_group_explains_a_slow_statement_and_a_deployment_does_not() {
         let fault = |request: &mut Request| {
             request.statement = 80;
             if request.number < 4 {
-                (request.weight, request.tags) = (weight, vec![(tag, "new".into())]);
+                request.weight = weight;
+                request.tags = vec![(tag, "new".into())];
             }
         };
         assert_cause(&incident(fault, |_, _| {}), kind, "shop");
@@ -296,7 +303,8 @@ fn evidence_names_the_service_and_one_of_several_instances() {
 #[test]
 fn a_database_outage_is_not_blamed_on_the_clients_whose_keys_cannot_be_checked() {
     let fault = |request: &mut Request| {
-        (request.statement, request.outcome) = (80, Outcome::Failure);
+        request.statement = 80;
+        request.outcome = Outcome::Failure;
         request.tags = vec![(Tag::Client, "127.0.0.1".into())];
     };
     let unreachable = metric("shop", "database_unreachable", |at| f64::from(at >= ONSET));
@@ -328,7 +336,10 @@ fn ids_in_span_names_do_not_multiply_the_parts() {
         (SpanKind::Statement, "Cause: none found"),
     ] {
         let name = |span: &Span| format!("render {}?token=a", span.start).into();
-        let rename = |span: &mut Span| (span.kind, span.operation.name) = (kind, name(span));
+        let rename = |span: &mut Span| {
+            span.kind = kind;
+            span.operation.name = name(span);
+        };
         let incident = incident(slow, spans(|span| span.id == 4, rename));
         assert_contains(&report::plain(&incident), text);
     }
@@ -411,8 +422,9 @@ fn a_call_to_another_service_is_no_retry() {
                 span.duration += pause;
             } else if span.id == 2 {
                 let mut other = span.clone();
-                (other.id, other.start, other.operation.name) =
-                    (9, span.start + pause, "bank".into());
+                other.id = 9;
+                other.start = span.start + pause;
+                other.operation.name = "bank".into();
                 others.push(other);
                 span.outcome = Outcome::Failure;
             }
@@ -426,8 +438,9 @@ fn a_call_to_another_service_is_no_retry() {
 fn a_new_process_during_a_surge_is_no_greedy_client() {
     for (tag, kind) in [(Tag::Other, GreedyClient), (Tag::Resource, TrafficSurge)] {
         let surge = |request: &mut Request| {
-            (request.statement, request.weight, request.tags) =
-                (80, 5.0, vec![(tag, "name=new".into())]);
+            request.statement = 80;
+            request.weight = 5.0;
+            request.tags = vec![(tag, "name=new".into())];
         };
         assert_cause(&incident(surge, |_, _| {}), kind, "shop");
     }

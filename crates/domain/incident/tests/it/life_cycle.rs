@@ -271,7 +271,9 @@ fn an_endpoint_that_the_same_cause_reaches_later_joins_the_incident() {
 fn the_detector_continues_the_incident_of_an_alert_and_mitigates_it() {
     let mut server = Server::new(&[SuggestionKind::Disable], 0.2, "search");
     assert_eq!(server.run(22, overload), None);
-    let (_, id) = (server.investigator).alert(&server.window, 62 * SECOND, &alert("shop", 40));
+    let (_, id) = server
+        .investigator
+        .alert(&server.window, 62 * SECOND, &alert("shop", 40));
     server.run(10, overload);
     assert_eq!(server.mitigations[0].incident, id);
     assert_eq!(
@@ -430,13 +432,18 @@ fn a_late_alert_finds_the_onset_of_each_kind_of_error() {
 #[test]
 fn a_small_fault_from_an_alert_must_end_before_the_recovery() {
     const OUTCOMES: [Outcome; 2] = [Outcome::Success, Outcome::Failure];
-    let slower: fn(&mut Request) = |request| (request.code, request.statement) = (2, 6);
+    let slower: fn(&mut Request) = |request| {
+        request.code = 2;
+        request.statement = 6;
+    };
     let failing =
         |request: &mut Request| request.outcome = OUTCOMES[usize::from(request.number == 9)];
     for fault in [slower, failing] {
         let mut server = Server::new(&[], 0.2, "search");
         assert_eq!(server.run(30, fault), None);
-        (server.investigator).alert(&server.window, 70 * SECOND, &alert("shop", 40));
+        server
+            .investigator
+            .alert(&server.window, 70 * SECOND, &alert("shop", 40));
         assert_eq!(server.run(40, fault), Some(Open));
         assert_eq!(server.run(40, healthy), Some(Recovered));
     }
@@ -489,7 +496,9 @@ fn other_services_cannot_use_all_open_incidents() {
             let at = n / 16 * SECOND / 4;
             let name = Operation::new(&format!("s{}", n % services), &"/a".repeat(route as usize));
             let took = 900 + 90_000 * i64::from(at >= (40 + route * 44) * SECOND);
-            (batch.spans).push(Span::request(n as u128 + 9_000, name, at, took));
+            batch
+                .spans
+                .push(Span::request(n as u128 + 9_000, name, at, took));
         }
         server.window.add(batch);
         for second in [40, 210] {

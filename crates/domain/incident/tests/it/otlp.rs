@@ -12,7 +12,8 @@ fn decode(json: &[u8]) -> Batch {
 #[test]
 fn forwarded_telemetry_arrives_unchanged() {
     let mut batch = second(5, |request| {
-        (request.weight, request.tags) = (2.5, vec![(Tag::Sku, "A".into())]);
+        request.weight = 2.5;
+        request.tags = vec![(Tag::Sku, "A".into())];
         request.outcome =
             [Outcome::Success, Outcome::Failure, Outcome::Rejection][request.number as usize % 3];
     });

@@ -104,11 +104,9 @@ impl Trace {
         );
         consumer["attributes"] = queue;
         if has_link {
-            (
-                consumer["traceId"],
-                consumer["parentSpanId"],
-                consumer["links"],
-            ) = (other.into(), "".into(), link);
+            consumer["traceId"] = other.into();
+            consumer["parentSpanId"] = "".into();
+            consumer["links"] = link;
         }
     }
 }
@@ -127,7 +125,7 @@ fn telemetry(build: impl Fn(&mut Trace)) -> Batch {
         };
         build(&mut trace);
         let resource = |service| json!({"attributes": [attribute("service.name", service)]});
-        let spans = (trace.spans.iter()).map(|(service, span)| json!({"resource": resource(service), "scopeSpans": [{"spans": [span]}]}));
+        let spans = trace.spans.iter().map(|(service, span)| json!({"resource": resource(service), "scopeSpans": [{"spans": [span]}]}));
         let logs = trace.logs.iter().map(|(service, text)| {
             let line = json!({"timeUnixNano": trace.nanos(1.0), "severityNumber": 17, "traceId": format!("{:032x}", trace.id), "body": {"stringValue": text}});
             json!({"resource": resource(service), "scopeLogs": [{"logRecords": [line]}]})
@@ -444,9 +442,10 @@ fn the_link_of_a_message_can_be_on_the_span_of_its_receipt() {
         trace.message(Some(if trace.is_faulty() { 9_000.0 } else { 10.0 }), true);
         if let Some((_, process)) = trace.spans.get_mut(5) {
             let mut receive = process.clone();
-            (receive["name"], receive["spanId"]) =
-                ("orders receive".into(), "00000000000000ff".into());
-            (process["parentSpanId"], process["links"]) = (receive["spanId"].clone(), json!([]));
+            receive["name"] = "orders receive".into();
+            receive["spanId"] = "00000000000000ff".into();
+            process["parentSpanId"] = receive["spanId"].clone();
+            process["links"] = json!([]);
             trace.spans.push(("worker", receive));
         }
     };

@@ -123,12 +123,14 @@ impl QueueShares {
 
     pub(super) fn has_jobs(&mut self, priority: Priority, wait: Duration, now: Duration) {
         let state = &mut self.priorities[place(priority)];
-        (state.waiting, state.last) = (true, Some((wait, now)));
+        state.waiting = true;
+        state.last = Some((wait, now));
     }
 
     pub(super) fn is_empty(&mut self, priority: Priority) {
         let state = &mut self.priorities[place(priority)];
-        (state.waiting, state.last) = (false, None);
+        state.waiting = false;
+        state.last = None;
     }
 
     /// Counts the passes of the priorities from the lowest one again.

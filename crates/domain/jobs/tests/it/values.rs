@@ -96,8 +96,14 @@ fn policies_and_start_times_are_bounded() {
         |policy| policy.max_lost_leases = 0,
         |policy| policy.timeout = Duration::ZERO,
         |policy| policy.timeout = 25 * HOUR,
-        |policy| (policy.backoff.base, policy.backoff.cap) = (2 * HOUR, HOUR),
-        |policy| (policy.backoff.base, policy.backoff.cap) = (HOUR, Duration::MAX),
+        |policy| {
+            policy.backoff.base = 2 * HOUR;
+            policy.backoff.cap = HOUR;
+        },
+        |policy| {
+            policy.backoff.base = HOUR;
+            policy.backoff.cap = Duration::MAX;
+        },
     ];
     for change in changes {
         let mut policy = valid();

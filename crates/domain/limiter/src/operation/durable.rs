@@ -153,7 +153,11 @@ impl DurableBuckets {
         let Some(key) = &bucket.receipt else {
             return cost;
         };
-        if (self.loaded.get_mut(key)).is_some_and(|receipt| !receipt.is_full(now_us)) {
+        if self
+            .loaded
+            .get_mut(key)
+            .is_some_and(|receipt| !receipt.is_full(now_us))
+        {
             return 0;
         }
         let receipt = LendingBucket::new(Bucket::empty(now_us), Shape::RECEIPT);

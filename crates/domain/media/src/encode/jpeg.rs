@@ -75,7 +75,8 @@ fn chroma(upper: &[[u8; 3]], lower: &[[u8; 3]], blue: &mut [u8], red: &mut [u8])
     let (red, red_edge) = red.as_chunks_mut();
     for (((&[a, b], &[c, d]), blue), red) in upper.iter().zip(lower).zip(blue).zip(red) {
         let (_, cb, cr) = mean([a, b, c, d]);
-        (*blue, *red) = ([cb; 2], [cr; 2]);
+        *blue = [cb; 2];
+        *red = [cr; 2];
     }
     let edge = upper_edge.iter().zip(lower_edge);
     for (((&a, &b), blue), red) in edge.zip(blue_edge).zip(red_edge) {

@@ -51,7 +51,8 @@ impl Analyzer {
         numbers::join_dimensions(&mut all);
         for word in &mut all {
             if let Some(correction) = corrected.get(&word.text) {
-                (word.text, word.written) = (correction.clone(), None);
+                word.text = correction.clone();
+                word.written = None;
             }
         }
         let mut places: Vec<usize> = (0..all.len()).filter(|at| !is_clitic(&all, *at)).collect();

@@ -191,7 +191,8 @@ fn split_folded(text: &str) -> Vec<Word> {
                     written: None,
                     may_be_two: false,
                 });
-                (gap, length) = (Gap::None, if has_point { 3 } else { 1 });
+                gap = Gap::None;
+                length = if has_point { 3 } else { 1 };
             }
         }
     }

@@ -100,7 +100,8 @@ impl Decider {
         }
         let reason = format!("low-stock threshold {low_stock}, backorder limit {limit}");
         let row = self.change(&configure.sku, Entry::setting(&reason));
-        (row.low_stock, row.has_own_low_stock) = (low_stock, own.is_some());
+        row.low_stock = low_stock;
+        row.has_own_low_stock = own.is_some();
         set_backorder_limit(row, limit);
         Ok(Outcome::Changed(row.clone()))
     }

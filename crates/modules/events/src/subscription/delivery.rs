@@ -172,7 +172,8 @@ impl<'a> Delivery<'a> {
             page.items.retain(|item| !self.ahead.contains(&item.seq));
             let has_room = self.window.len() < MAX_SCOUTED[0];
             page.items = scout.pick(page.items, &self.window, has_room);
-            (scout.unread, scout.lead) = (page.next, scout.lead + page.changes);
+            scout.unread = page.next;
+            scout.lead = scout.lead + page.changes;
             let kept = page.items.iter().filter(|item| !item.is_probe);
             self.ahead.extend(kept.map(|item| item.seq));
         } else {

@@ -151,7 +151,9 @@ impl<C> Window<C> {
 
     /// Whether the last attempt with the type of an event has passed, or there was none.
     pub(super) fn is_promising(&self, event: &Event) -> bool {
-        (self.lanes.get(&event.r#type)).is_none_or(|lane| lane.failures == 0)
+        self.lanes
+            .get(&event.r#type)
+            .is_none_or(|lane| lane.failures == 0)
     }
 
     /// Whether an event would wait for its subject, or behind others of its type for the end of an outage.
@@ -263,7 +265,9 @@ impl<C> Window<C> {
     ) -> Option<()> {
         self.has_just_passed = outcome == Outcome::Passed;
         if self.has_just_passed {
-            (self.pauses, self.retry_at, self.last_unavailable) = (0, Duration::ZERO, None);
+            self.pauses = 0;
+            self.retry_at = Duration::ZERO;
+            self.last_unavailable = None;
         } else if now >= self.retry_at && !(outcome == Outcome::Rejected && is_overtaken) {
             // Concurrent requests fail together, and count once.
             self.retry_at = now + BACKOFF.pause(self.pauses, 0);

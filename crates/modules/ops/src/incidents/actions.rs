@@ -57,7 +57,9 @@ impl Actions {
             let seconds = now.since(active.entry.at).as_secs_f64().min(60.0);
             ActiveMitigation {
                 name: active.mitigation.name.to_string(),
-                since: (own.as_ref()).map_or(active.entry.at.as_micros(), |started| started.since),
+                since: own
+                    .as_ref()
+                    .map_or(active.entry.at.as_micros(), |started| started.since),
                 until: now.saturating_add(active.remaining).as_micros(),
                 is_idle: matches!(active.mitigation.effect, Effect::Limit(_, rate)
                     if active.changed_requests as f64 <= IDLE_SHARE * f64::from(rate) * seconds),

@@ -38,8 +38,11 @@ impl Images {
                 .iter()
                 .any(|rendition| rendition.url.ends_with(&suffix))
         };
-        let has_all_formats =
-            (self.settings.encodings.iter()).all(|encoding| has_format(encoding.extension()));
+        let has_all_formats = self
+            .settings
+            .encodings
+            .iter()
+            .all(|encoding| has_format(encoding.extension()));
         let alt = image.alt;
         let position = None;
         Ok(Some(ImageCopy {

@@ -141,7 +141,9 @@ impl Images {
             origin.files.remove(key);
             origin.displaced.remove(key);
         }
-        (origin.files).insert(file.key.to_owned(), self.jobs.next_id().0);
+        origin
+            .files
+            .insert(file.key.to_owned(), self.jobs.next_id().0);
         if edit.has_position() {
             origin.sorted_position = None;
         }

@@ -104,7 +104,8 @@ impl Products {
             }
         }
         let new = self.assign_jobs(&mut changed, &urls_of_changed)?;
-        (stated.enqueued, stated.images) = (new.len() as u64, tally.counts());
+        stated.enqueued = new.len() as u64;
+        stated.images = tally.counts();
         if dry_run {
             return Ok(stated);
         }
@@ -270,8 +271,9 @@ impl Images {
         list: &mut ImageList,
         added: Option<&str>,
     ) -> Result<Vec<Uuid>, ShopError> {
-        let (mut removed, mut kept): (Vec<_>, Vec<_>) =
-            (outdated(list).into_iter()).partition(|outdated| outdated.fate == Disposition::Remove);
+        let (mut removed, mut kept): (Vec<_>, Vec<_>) = outdated(list)
+            .into_iter()
+            .partition(|outdated| outdated.fate == Disposition::Remove);
         let max = self.settings.max_per_product;
         if let Some(source) = added.filter(|_| removed.is_empty() && list.images.len() > max) {
             // A full gallery exchanges one image for another, or it could never be replaced.

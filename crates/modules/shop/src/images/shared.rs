@@ -53,12 +53,17 @@ impl Images {
         let catalog = &self.catalog;
         let id = self.jobs.next_id().0;
         let mut new = shared.image.clone();
-        (new.id, new.product_id, new.is_listed) = (id, product_id, is_listed);
+        new.id = id;
+        new.product_id = product_id;
+        new.is_listed = is_listed;
         let original = Key::Original(ContentHash(new.content_hash)).to_string();
         let added = catalog.add_image(Some(tx), new).await?;
         let images = added.product.images;
         let max = self.settings.max_per_product;
-        if (images.iter()).any(|image| image.id == added.id && image.state == Ready) {
+        if images
+            .iter()
+            .any(|image| image.id == added.id && image.state == Ready)
+        {
             return Ok(added.id);
         } else if added.id == id && !is_listed && images.len() > max {
             return Err(ShopError::TooManyImages { max });

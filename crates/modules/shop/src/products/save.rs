@@ -51,7 +51,9 @@ impl Step<'_> {
         let was_bundle = self
             .before
             .is_some_and(|product| !product.components.is_empty());
-        let sets_components = (self.listed).is_some_and(|(_, variant)| variant.sets("components"));
+        let sets_components = self
+            .listed
+            .is_some_and(|(_, variant)| variant.sets("components"));
         (was_bundle || sets_components, self.before.is_none())
     }
 }

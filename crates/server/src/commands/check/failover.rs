@@ -118,7 +118,8 @@ mod tests {
         assert!(fenced[3].starts_with(lost), "{}", fenced[3]);
         assert!(fenced[4].contains("`leases` costs 5.2 s, `reply_ms` 0.6 s"));
         assert!(fenced[5].contains("`anonymous` admits a share"));
-        (section.quarantine_ms, section.acknowledged_by) = (Some(0), 1);
+        section.quarantine_ms = Some(0);
+        section.acknowledged_by = 1;
         assert_eq!(
             costs(&section, None)[1..4],
             [

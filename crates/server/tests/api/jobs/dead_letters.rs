@@ -130,7 +130,8 @@ async fn jobs_are_discarded_and_cancelled_in_steps(client: Client) {
     let mut request = json!({"filter": {"kind": "greet"}, "dry_run": true});
     let discard = |body: Value| client.post_as_admin("/v1/jobs/discard", body).ok();
     assert_eq!(ids(&discard(request.clone()).await["jobs"]), letters);
-    (request["dry_run"], request["limit"]) = (json!(false), json!(2));
+    request["dry_run"] = json!(false);
+    request["limit"] = json!(2);
     let first = discard(request.clone()).await;
     assert_eq!(ids(&first["jobs"]).len(), 2);
     request["cursor"] = first["next_cursor"].clone();

@@ -37,7 +37,8 @@ async fn a_file_in_the_inbox_waits_for_its_product_and_becomes_an_image() {
     let product = format!("/v1/products/{}", shop.product("A-1").await);
     shop.job_in_state(&early, "completed").await;
     let mut again = import("A-1", key);
-    (again["args"]["alt"], again["args"]["position"]) = (json!("Green lamp"), json!(3));
+    again["args"]["alt"] = json!("Green lamp");
+    again["args"]["position"] = json!(3);
     let again = shop.post("/v1/jobs", again).await;
     shop.job_in_state(id_of(&again), "completed").await;
     let is_ready = |product: &Value| product["images"][0]["state"] == "ready";

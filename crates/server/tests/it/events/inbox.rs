@@ -49,7 +49,8 @@ impl<'a> Folder<'a> {
 
     /// Enqueues the import of a file, and returns the id of the job.
     async fn enqueue(&self, name: &str, mut args: Value) -> String {
-        (args["sku"], args["key"]) = (json!(self.sku), json!(format!("{}/{name}", self.sku)));
+        args["sku"] = json!(self.sku);
+        args["key"] = json!(format!("{}/{name}", self.sku));
         let job = json!({"kind": "image.import", "queue": "images", "args": args});
         id_of(&self.shop.post("/v1/jobs", job).await).to_owned()
     }

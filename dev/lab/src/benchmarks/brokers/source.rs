@@ -131,7 +131,8 @@ impl Source<'_> {
             }
             Crash::Server => {
                 self.shop.crash().await?;
-                (enqueued, known) = (0.0, 0.0);
+                enqueued = 0.0;
+                known = 0.0;
             }
         }
         self.shop.reach(ENQUEUED, total.min(enqueued + 1.0)).await?;

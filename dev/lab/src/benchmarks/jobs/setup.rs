@@ -117,7 +117,8 @@ impl Settings {
     pub(super) fn config(self, name: &str) -> anyhow::Result<WorkerConfig> {
         let mut config = WorkerConfig::new(Name::new(name)?, vec![QueueName::new("default")?]);
         if self == Self::Batches {
-            (config.concurrency, config.settle_batch) = (BATCH, BATCH);
+            config.concurrency = BATCH;
+            config.settle_batch = BATCH;
             config.capacity = Weight {
                 cpu_millis: 20_000,
                 memory_bytes: 16 << 30,

@@ -65,7 +65,11 @@ pub(super) async fn measure(shop: &Shop<'_>, report: &mut Report) -> anyhow::Res
     let mut best = (0, String::new());
     while failures < 2 {
         match day.run(rate).await {
-            Ok((true, p99)) => (best, rate, failures) = ((rate, p99), rate + rate / 4, 0),
+            Ok((true, p99)) => {
+                best = (rate, p99);
+                rate = rate + rate / 4;
+                failures = 0;
+            }
             failed => {
                 eprintln!("{rate}/s: {failed:?}");
                 failures += 1;

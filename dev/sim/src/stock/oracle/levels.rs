@@ -92,7 +92,8 @@ impl Model {
             &format!("low-stock threshold {low_stock}, backorder limit {limit}"),
         );
         let shortfall = -row.at(DEFAULT_LOCATION).available();
-        (row.low_stock, row.backorder_limit) = (low_stock, limit);
+        row.low_stock = low_stock;
+        row.backorder_limit = limit;
         row.has_own_low_stock = is_own;
         row.accepted_shortfall = if shortfall > limit { shortfall } else { 0 };
         Ok(Outcome::Changed(row.clone()))

@@ -55,7 +55,9 @@ impl Model {
     ) -> Outcome {
         let at = decision.at;
         self.uncounted.clone_from(&decision.uncounted);
-        (self.now, self.read, self.told) = (at, decision.read.clone(), Some(told.clone()));
+        self.now = at;
+        self.read = decision.read.clone();
+        self.told = Some(told.clone());
         // A command that names a bundle may be put off without an effect, until it has asked for all components.
         if let Outcome::Unexpanded(bundles) = told
             && bundles

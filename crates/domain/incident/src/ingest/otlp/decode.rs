@@ -262,7 +262,9 @@ fn is_blocking_read(span: &messages::Span) -> bool {
     let is_read = |word: &str| match span.kind {
         KIND_SERVER => false,
         KIND_CONSUMER if word == "receive" => true,
-        _ => (BLOCKING_READS.iter()).any(|command| command.eq_ignore_ascii_case(word)),
+        _ => BLOCKING_READS
+            .iter()
+            .any(|command| command.eq_ignore_ascii_case(word)),
     };
     span.name.split([' ', '.', '-']).chain(verb).any(is_read)
 }
@@ -293,8 +295,14 @@ fn error_status(attributes: &[KeyValue]) -> Option<String> {
 }
 
 fn outcome(span: &messages::Span, kind: SpanKind, status: Option<&str>) -> Outcome {
-    let is_error = (span.status.as_ref()).is_some_and(|status| status.code == STATUS_ERROR);
-    let has_exception = (span.events.iter()).any(|event| exception(&event.attributes).is_some());
+    let is_error = span
+        .status
+        .as_ref()
+        .is_some_and(|status| status.code == STATUS_ERROR);
+    let has_exception = span
+        .events
+        .iter()
+        .any(|event| exception(&event.attributes).is_some());
     let grpc_status = value(&span.attributes, "rpc.grpc.status_code").and_then(scalar);
     match status {
         _ if text(&span.attributes, REJECTED).is_some() => Outcome::Rejection,

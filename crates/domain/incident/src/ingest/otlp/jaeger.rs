@@ -110,7 +110,10 @@ impl Span {
             .iter()
             .filter(|reference| reference.trace == self.trace);
         let parent = references.min_by_key(|reference| reference.kind != "CHILD_OF");
-        let links = (self.references.iter()).filter(|reference| reference.kind != "CHILD_OF");
+        let links = self
+            .references
+            .iter()
+            .filter(|reference| reference.kind != "CHILD_OF");
         let links = links.map(|reference| Link {
             trace_id: id(&reference.trace, 16),
             span_id: id(&reference.span, 8),

@@ -104,15 +104,19 @@ impl Case {
         if let Some(since) = self.recovered.take() {
             let event = Symptom::of(window.select(new.is_trusted), &new.question).event();
             let text = format!("{event} again, with the same cause.");
-            (self.incident).announce(IncidentEvent::new(now, Kind::Relapse, text));
+            self.incident
+                .announce(IncidentEvent::new(now, Kind::Relapse, text));
             self.incident.status = IncidentStatus::Open;
             self.incident
                 .suggestion
                 .clone_from(&new.incident.suggestion);
             // The next pause of the same length must not count as a recovery.
             self.hold = self.hold.max(2 * (onset - since)).min(MAX_PAUSE);
-            (self.unaided_since, self.last_request, self.last_failure) = (now, now, now);
-            (self.reviews_left, self.attempts) = (0, 0);
+            self.unaided_since = now;
+            self.last_request = now;
+            self.last_failure = now;
+            self.reviews_left = 0;
+            self.attempts = 0;
         } else if !self.covers(&new.endpoint) {
             self.note(onset, Kind::Spread, format!("{}.", new.incident.title));
         }
@@ -122,7 +126,8 @@ impl Case {
             self.incident.id = new.incident.id;
             self.incident.timeline = std::mem::take(&mut new.incident.timeline);
             self.mitigations = std::mem::take(&mut new.mitigations);
-            (self.changed, self.hold) = (new.changed, self.hold.max(new.hold));
+            self.changed = new.changed;
+            self.hold = self.hold.max(new.hold);
             let cause = report::verdict(&self.incident);
             let text =
                 format!("The server's own measurements confirm the incident. Cause: {cause}.");

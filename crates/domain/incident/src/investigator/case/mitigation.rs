@@ -65,7 +65,10 @@ impl Case {
             mitigation.incident == id || mitigation.since >= self.question.incident.start
         });
         let known = std::mem::replace(&mut self.mitigations, active.clone());
-        let has_failed = (self.trial.as_ref()).is_some_and(|trial| trial.has_passed == Some(false));
+        let has_failed = self
+            .trial
+            .as_ref()
+            .is_some_and(|trial| trial.has_passed == Some(false));
         for ended in known
             .iter()
             .filter(|old| !active.iter().any(|mitigation| mitigation.is(old)))
@@ -85,7 +88,8 @@ impl Case {
                 Some(_) => self.incident.announce(event),
                 None => self.incident.record(event),
             }
-            (self.changed, self.trial) = (Some(now), None);
+            self.changed = Some(now);
+            self.trial = None;
         }
         for started in active
             .iter()
@@ -103,7 +107,8 @@ impl Case {
             } else {
                 self.incident.record(event);
             }
-            (self.changed, self.trial) = (Some(now), Some(Trial::default()));
+            self.changed = Some(now);
+            self.trial = Some(Trial::default());
         }
     }
 
@@ -115,8 +120,8 @@ impl Case {
             .as_mut()
             .filter(|trial| trial.has_passed.is_none())?;
         if !is_over {
-            (trial.p95, trial.backlog) =
-                (trial.p95.max(health.p95), trial.backlog.max(health.backlog));
+            trial.p95 = trial.p95.max(health.p95);
+            trial.backlog = trial.backlog.max(health.backlog);
             return None;
         }
         trial.has_passed = Some(trial.shows_effect(health));

@@ -482,7 +482,8 @@ mod tests {
             (range.from, ends)
         };
         assert_eq!(ends(&cursors), (at(0), vec![position(50), position(200)]));
-        (cursors.search.end, cursors.search.length) = (Some(at(150)), 60 * SECOND);
+        cursors.search.end = Some(at(150));
+        cursors.search.length = 60 * SECOND;
         assert_eq!(ends(&cursors), (at(90), vec![Position::at(at(150))]));
     }
 

@@ -38,7 +38,8 @@ pub(super) async fn a_job_of_an_unknown_kind_waits_for_a_worker_that_knows_it(su
 pub(super) async fn a_parked_job_waits_for_a_worker_of_its_queue(subject: Subject) {
     let rare = |name| {
         enqueue_with(&subject, "rare", move |job| {
-            (job.kind, job.queue) = (Rare::KIND.parse().unwrap(), queue(name));
+            job.kind = Rare::KIND.parse().unwrap();
+            job.queue = queue(name);
         })
     };
     let id = rare("main").await;

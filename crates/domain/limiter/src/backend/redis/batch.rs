@@ -239,7 +239,8 @@ pub(super) fn sum(mut responses: Vec<Response>, cost: u64) -> Option<Response> {
     level.tokens -= repaid;
     level.owed -= repaid;
     if sum.granted {
-        (level.until_held, sum.is_quarantined) = (Duration::ZERO, false);
+        level.until_held = Duration::ZERO;
+        sum.is_quarantined = false;
     }
     Some(sum)
 }

@@ -77,7 +77,8 @@ fn check_one(script: &mut TimedScript<'_>, steps: &[Step]) -> Result<(), TestCas
             Step::Back(us) => now_us = now_us.saturating_sub(*us).max(START_US),
             Step::Change(to, burst) => {
                 if let Ok(to_shape) = Shape::new(*to, *burst) {
-                    (shape, rate) = (to_shape, *to);
+                    shape = to_shape;
+                    rate = *to;
                 }
             }
             Step::Refund(cost) if *cost <= shape.burst() => {

@@ -108,10 +108,12 @@ impl From<Entry> for GuardChange {
         };
         match effect {
             Some(Effect::Switch(switch, value)) => {
-                (change.switch, change.enabled) = (Some(switch.into()), Some(value));
+                change.switch = Some(switch.into());
+                change.enabled = Some(value);
             }
             Some(Effect::Limit(scope, rate)) => {
-                (change.scope, change.requests_per_second) = (Some(scope.into()), Some(rate));
+                change.scope = Some(scope.into());
+                change.requests_per_second = Some(rate);
             }
             None => {}
         }

@@ -37,7 +37,10 @@ impl Folder {
     /// Stops sorting the present images if a client has moved any of them. Later files are sorted among themselves.
     pub(super) fn keep_chosen_order(&mut self) {
         let was_moved = |image: &InboxImage| {
-            (image.origin.sorted_position).is_some_and(|at| at != image.position)
+            image
+                .origin
+                .sorted_position
+                .is_some_and(|at| at != image.position)
         };
         if self.0.iter().any(was_moved) {
             for image in &mut self.0 {
@@ -122,8 +125,9 @@ impl Folder {
             image.position = current.map_or(image.position, |other| other.position);
         }
         let images = self.0.iter_mut();
-        let mut sorted: Vec<_> =
-            (images.filter(|image| image.origin.sorted_position.is_some())).collect();
+        let mut sorted: Vec<_> = images
+            .filter(|image| image.origin.sorted_position.is_some())
+            .collect();
         let mut positions: Vec<_> = sorted.iter().map(|image| image.position).collect();
         positions.sort_unstable();
         sorted.sort_by_cached_key(|image| {
@@ -135,7 +139,8 @@ impl Folder {
                 .min()
         });
         for (image, position) in sorted.into_iter().zip(positions) {
-            (image.position, image.origin.sorted_position) = (position, Some(position));
+            image.position = position;
+            image.origin.sorted_position = Some(position);
         }
     }
 }

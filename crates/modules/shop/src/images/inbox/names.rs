@@ -31,7 +31,9 @@ pub fn is_ignored(key: &str) -> bool {
     let (directories, name) = key.rsplit_once('/').unwrap_or(("", &key));
     // A SKU such as `.22-LR` is not a hidden directory.
     let is_hidden = |directory: &str| {
-        (directory.strip_prefix('.')).is_some_and(|rest| rest.starts_with(char::is_alphabetic))
+        directory
+            .strip_prefix('.')
+            .is_some_and(|rest| rest.starts_with(char::is_alphabetic))
     };
     name.starts_with('.')
         || name.starts_with("~$")

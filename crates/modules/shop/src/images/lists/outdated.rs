@@ -48,8 +48,9 @@ pub(super) fn outdated(list: &ImageList) -> Vec<Outdated> {
             .keys()
             .any(|downloaded| is_same_file(downloaded, source))
     };
-    let lacks_new_file =
-        (lacking.iter()).any(|listed| !listed.is_initial && !is_version(&listed.source));
+    let lacks_new_file = lacking
+        .iter()
+        .any(|listed| !listed.is_initial && !is_version(&listed.source));
     let judge = |image: Uuid| {
         let sources = list
             .downloaded

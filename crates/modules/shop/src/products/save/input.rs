@@ -121,7 +121,11 @@ impl GroupInput {
                 );
             }
         }
-        if (self.shared.get("slug")).is_some_and(|slug| !slug.as_str().is_some_and(is_slug)) {
+        if self
+            .shared
+            .get("slug")
+            .is_some_and(|slug| !slug.as_str().is_some_and(is_slug))
+        {
             let why = "must have 1 to 200 letters and digits, optionally separated by `-`, `_`, `.` or `~`";
             reject("/shared/slug".to_owned(), why);
         }

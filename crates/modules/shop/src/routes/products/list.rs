@@ -135,7 +135,9 @@ async fn list(
     if !page.items.is_empty() || (is_editor && known.is_some()) {
         return Ok(page);
     }
-    (query.sku, query.cursor, query.limit) = (None, None, Some(1));
+    query.sku = None;
+    query.cursor = None;
+    query.limit = Some(1);
     if catalog.list(&query).await?.items.is_empty() {
         Err(unknown_category(&wanted))
     } else {

@@ -38,7 +38,8 @@ fn dead() -> History {
     plan(&mut history, Plan::Panics);
     history.effects.clear();
     let job = &mut history.jobs[0];
-    (job.state, job.reason) = (State::Dead, Some(Reason::Panic));
+    job.state = State::Dead;
+    job.reason = Some(Reason::Panic);
     job.failures = 2;
     job.ended = vec![(1, Reason::Panic), (2, Reason::Panic)];
     history

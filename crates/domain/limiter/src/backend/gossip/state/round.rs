@@ -44,7 +44,8 @@ impl State {
         for (id, entry) in &mut self.entries {
             entry.publish(id, &mut round, now_us);
         }
-        (self.before_us, self.round_us) = (self.round_us, now_us);
+        self.before_us = self.round_us;
+        self.round_us = now_us;
         let received = self.views.iter().map(|(name, view)| {
             let member = (name.clone(), view.generation);
             (member, view.clock_us)

@@ -104,7 +104,8 @@ fn limited(
             // The parser reads all available chunks before it searches them. The yield limits this to two chunks.
             tokio::task::yield_now().await;
             if has_progress.swap(false, Ordering::AcqRel) {
-                (searched, recent) = (0, [0; 2]);
+                searched = 0;
+                recent = [0; 2];
             }
             if searched > FORM_BYTES {
                 return Some((Err(BodyError(too_much_text())), (chunks, searched, recent)));
