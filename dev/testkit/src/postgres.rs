@@ -61,6 +61,11 @@ impl PostgresOptions {
     }
 }
 
+/// Directory of the server that `cargo xtask test` has started for all tests.
+fn shared_directory() -> Option<PathBuf> {
+    std::env::var_os("STANCHION_TEST_POSTGRES").map(PathBuf::from)
+}
+
 /// A private PostgreSQL server on a free loopback port, with its own directory.
 ///
 /// It ends when this value is dropped. If the test process is killed, a supervisor stops this server and deletes its directory.
@@ -79,16 +84,16 @@ impl Postgres {
     /// Like [`Postgres::start`].
     pub async fn shared() -> &'static Self {
         static SHARED: OnceCell<Postgres> = OnceCell::const_new();
-        let open = async || match std::env::var_os("STANCHION_TEST_POSTGRES") {
+        let open = async || match shared_directory() {
             Some(directory) => Self {
-                server: Arc::new(Server::attach(directory.into())),
+                server: Arc::new(Server::attach(directory)),
             },
             None => Self::start(PostgresOptions::default()).await,
         };
         SHARED.get_or_init(open).await
     }
 
-    /// Starts a new server in about 2 s.
+    /// Starts a new server.
     ///
     /// # Panics
     /// If PostgreSQL is not installed (the message contains the install command) or does not start (the message contains its

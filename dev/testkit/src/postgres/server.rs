@@ -4,10 +4,11 @@ use std::fs;
 use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU32, Ordering};
 
-use super::PostgresOptions;
 use super::installation::Installation;
 use super::supervisor::Supervisor;
+use super::{PostgresOptions, shared_directory};
 use crate::{Certificate, free_port};
 
 #[derive(Debug)]
@@ -33,13 +34,38 @@ impl Server {
             port: free_port(),
             tls: options.tls,
         };
-        server.must(&format!("initialize {}", options.wal_segment_mb));
+        server.create_cluster(options.wal_segment_mb);
         server.configure(&options.lines());
         if options.tls {
             server.install_certificate(&Certificate::for_loopback());
         }
         server.start_on_a_free_port();
         server
+    }
+
+    /// Creates the data directory. Under `cargo xtask test`, it is a copy of a cluster that an earlier test has initialized, because
+    /// `initdb` takes much longer.
+    ///
+    /// Copies have the same system identifier, so the store would take one for a standby of the other. The first server of each test
+    /// therefore copies one cluster, its second server another one, and so on.
+    fn create_cluster(&self, wal_segment_mb: u32) {
+        static STARTED: AtomicU32 = AtomicU32::new(0);
+        let initialize = format!("initialize {wal_segment_mb}");
+        let Some(shared) = shared_directory() else {
+            return self.must(&initialize);
+        };
+        let number = STARTED.fetch_add(1, Ordering::Relaxed);
+        let original = shared.join(format!("cluster-{number}-{wal_segment_mb}"));
+        let lock = fs::File::create(original.with_extension("lock"));
+        let lock = lock.expect("the shared server's directory is writable");
+        lock.lock().expect("the file can be locked");
+        if original.exists() {
+            drop(lock);
+            self.must(&format!("restore {}", original.display()));
+        } else {
+            self.must(&initialize);
+            self.must(&format!("save {}", original.display()));
+        }
     }
 
     /// Uses the server that another process runs in `directory`.

@@ -38,6 +38,14 @@ initialize() {
     as_owner "$bin/initdb" -D "$data" --wal-segsize="$1" -A trust -U postgres --no-locale -E UTF8 --no-sync
 }
 
+save() {
+    as_owner cp -Rp "$data" "$1.partial" && mv "$1.partial" "$1"
+}
+
+restore() {
+    as_owner cp -Rp "$1" "$data"
+}
+
 start() {
     as_owner "$bin/pg_ctl" -D "$data" -l "$directory/server.log" -w -t 60 start
 }
@@ -100,6 +108,8 @@ respond() {
 while read -r command argument; do
     case $command in
         initialize) respond initialize "$argument" ;;
+        save) respond save "$argument" ;;
+        restore) respond restore "$argument" ;;
         start) respond start ;;
         stop) respond stop fast ;;
         crash) respond crash ;;

@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -25,6 +26,19 @@ async fn expect_gone(pid: u32, directory: &Path) {
         || async { !is_alive(pid) && !directory.exists() },
     )
     .await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_servers_of_a_test_have_different_system_identifiers() {
+    let first = Postgres::start(PostgresOptions::default()).await;
+    let second = Postgres::start(PostgresOptions::default()).await;
+    let sql = "SELECT system_identifier FROM pg_control_system()";
+    let mut identifiers = BTreeSet::new();
+    for server in [&first, &second, Postgres::shared().await] {
+        identifiers.insert(server.psql(sql).await);
+    }
+    assert_eq!(identifiers.len(), 3);
 }
 
 #[tokio::test]
