@@ -209,6 +209,10 @@ impl Setup {
                 return held;
             }
             self.workers.process(worker).resume();
+            // On a busy machine, an immediate second pause would stop the worker before it has run, in the same transaction.
+            let has_continued =
+                || async { self.observer.last_completion().await.expect("a database") > now };
+            eventually("jobs are completed again", LONG, has_continued).await;
         }
         panic!("no other worker completes jobs while worker {worker} is paused");
     }
