@@ -238,6 +238,8 @@ async fn a_failed_deletion_does_not_delay_others(store: Store, _guard: Guard) {
 async fn referenced_objects_are_never_collected(store: Store, _guard: Guard) {
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);
+    // Between the first reference and its object, an unclaimed store looks like the wrong one.
+    objects.claim().await.unwrap();
     let done = Arc::new(AtomicBool::new(false));
     let collector = tokio::spawn({
         let objects = objects.clone();
