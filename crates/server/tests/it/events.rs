@@ -1,6 +1,6 @@
 //! Sources, subscriptions and `image.import` in a running server.
 
-#[cfg(all(feature = "amqp", feature = "kafka", feature = "sqs"))]
+#[cfg(feature = "amqp")]
 mod brokers;
 mod downloads;
 mod imports;

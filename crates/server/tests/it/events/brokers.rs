@@ -32,6 +32,13 @@ async fn rabbitmq_loses_nothing() {
 }
 
 #[tokio::test]
+#[ignore = "needs RabbitMQ"]
+async fn rabbitmq_loses_nothing_on_sqlite() {
+    let broker = &start(BrokerKind::RabbitMq).await;
+    faults::run(broker, Shop::on_sqlite, 3, async {}).await;
+}
+
+#[tokio::test]
 #[ignore = "needs ElasticMQ"]
 async fn sqs_loses_nothing() {
     let broker = &start(BrokerKind::ElasticMq).await;
