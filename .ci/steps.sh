@@ -11,7 +11,7 @@ choose_build_directory() {
     local directory="${CARGO_TARGET_DIR:-${cache:-$PWD/target}/stanchion/target}"
     if ! mkdir -p "$directory" 2>/dev/null || [ ! -w "$directory" ]; then
         echo "build directory: target, since $directory cannot be written"
-        unset CARGO_TARGET_DIR
+        export CARGO_TARGET_DIR=$PWD/target
         return
     fi
     local size_mb
@@ -20,13 +20,14 @@ choose_build_directory() {
         echo "build directory: $directory has grown to ${size_mb} MB and starts afresh"
         find "$directory" -mindepth 1 -delete
     fi
-    export CARGO_TARGET_DIR="$directory"
+    CARGO_TARGET_DIR=$(cd "$directory" && pwd)
+    export CARGO_TARGET_DIR
     echo "build directory: $directory, ${size_mb:-0} MB"
 }
 
 choose_data() {
-    if [ -z "${STANCHION_DATA:-}" ] && [ -d ../shared/data ]; then
-        STANCHION_DATA=$(cd ../shared/data && pwd)
+    if [ -n "${STANCHION_DATA:-}" ] || [ -d ../shared/data ]; then
+        STANCHION_DATA=$(cd "${STANCHION_DATA:-../shared/data}" && pwd)
         export STANCHION_DATA
     fi
     echo "data: ${STANCHION_DATA:-generated}"
