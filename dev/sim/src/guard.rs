@@ -149,9 +149,9 @@ pub fn run(case: Case, seed: u64, wrong: Option<Wrong>) -> Result<Figures, Breac
         }
         while backend.running.len() < limit.limit().min(clients as usize) {
             if case == Case::ConstantTimeout && (DISTURBED..ADAPTING).contains(&done) {
-                backend.running.push(Reverse((now_us + TIMEOUT_US, None)))
+                backend.running.push(Reverse((now_us + TIMEOUT_US, None)));
             } else {
-                backend.start(now_us)
+                backend.start(now_us);
             }
         }
         let running = backend.running.len();
@@ -166,9 +166,9 @@ pub fn run(case: Case, seed: u64, wrong: Option<Wrong>) -> Result<Figures, Breac
         });
         limits.push(limit.limit() as u64);
         if done < JUDGED {
-            judged_from_us = now_us
+            judged_from_us = now_us;
         } else {
-            latencies.push(latency_us.unwrap_or(TIMEOUT_US))
+            latencies.push(latency_us.unwrap_or(TIMEOUT_US));
         }
     }
     let capacity =

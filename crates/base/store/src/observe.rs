@@ -118,7 +118,7 @@ impl CurrentFaults {
             self.0.push((fault, 1, now));
             return true;
         };
-        *errors = *errors + 1;
+        *errors += 1;
         *last = now;
         false
     }

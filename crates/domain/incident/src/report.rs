@@ -126,9 +126,9 @@ fn analysis(incident: &Incident) -> Vec<Block<'_>> {
         ];
         // The scope always describes the affected requests.
         if result.step == RunbookStep::Scope || has_changed {
-            blocks.extend(step)
+            blocks.extend(step);
         } else {
-            blocks.push(Block::Quiet(step))
+            blocks.push(Block::Quiet(step));
         }
     }
     blocks.extend(section("Limitations", incident.limitations.clone()));

@@ -252,9 +252,11 @@ mod tests {
             let span = |n| Span::request(trace(n), route.clone(), n * SECOND / rate, 900);
             window.add((0..20 * rate).map(span).collect());
         }
-        let mut key = SeriesKey::default();
-        key.service = "shop".into();
-        key.metric = STREAMS.into();
+        let key = SeriesKey {
+            service: "shop".into(),
+            metric: STREAMS.into(),
+            ..SeriesKey::default()
+        };
         let point = |(at, count): (i64, i8)| Point {
             key: key.clone(),
             at: at * SECOND,

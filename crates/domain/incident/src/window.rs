@@ -263,7 +263,7 @@ impl Window {
             endpoint.is_queue = span.kind == SpanKind::JobWait;
             endpoint.is_own |= is_own;
             endpoint.is_entry = span.parent == 0 && span.publisher.is_none() && !endpoint.is_queue;
-            endpoint.usage = endpoint.usage + 1.0;
+            endpoint.usage += 1.0;
             endpoint.used = span.end();
             let sketch = endpoint.slots.entry(floor(span.end(), SLOT)).or_default();
             sketch.add(duration, outcome, span.weight);

@@ -52,7 +52,7 @@ impl Claims<'_> {
                 }
                 Some(job) => {
                     take(job);
-                    max_jobs = max_jobs - 1;
+                    max_jobs -= 1;
                     has_taken = true;
                 }
                 None => break,

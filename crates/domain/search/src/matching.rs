@@ -211,9 +211,9 @@ impl Matches {
             let mut dropped = 0;
             for (at, word) in self.words.iter().enumerate() {
                 if word.docs().contains(doc) {
-                    same.intersect_with(word.docs())
+                    same.intersect_with(word.docs());
                 } else {
-                    dropped |= 1 << at
+                    dropped |= 1 << at;
                 }
             }
             rest.difference_with(&same);

@@ -21,6 +21,7 @@ fn item(argument: &Arg) -> String {
     let mut words: Vec<_> = argument
         .get_long()
         .map(|name| format!("--{name}"))
+        .into_iter()
         .collect();
     let mut help = argument.get_help().expect("a description").to_string();
     if argument.get_action().takes_values() {

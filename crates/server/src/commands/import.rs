@@ -105,9 +105,9 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let report = result?;
     shown?;
     if arguments.json {
-        print_json(&report)?
+        print_json(&report)?;
     } else {
-        print_report(&report, arguments.dry_run)?
+        print_report(&report, arguments.dry_run)?;
     }
     Ok(if report.summary.failed == 0 {
         ExitCode::SUCCESS

@@ -80,7 +80,7 @@ impl Output {
                 .with_context(|| format!("cannot write {}", path.display()))?;
         }
         if self.json {
-            print_json(incident)?
+            print_json(incident)?;
         } else {
             print(
                 report::plain(incident)
@@ -88,7 +88,7 @@ impl Output {
                     .map(printable)
                     .collect::<Vec<_>>()
                     .join("\n"),
-            )?
+            )?;
         }
         Ok(ExitCode::SUCCESS)
     }

@@ -204,7 +204,7 @@ async fn stale_results_replace_neither_a_changed_product_nor_the_list_of_a_write
 #[tokio::test]
 async fn the_policy_through_loads_every_product_of_an_import() {
     let world = World::with(options(|options| {
-        options.cache.policy = CachePolicy::Through
+        options.cache.policy = CachePolicy::Through;
     }))
     .await;
     let writer = world.key(&[Scope::CatalogWrite]).await;

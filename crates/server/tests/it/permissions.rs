@@ -60,9 +60,9 @@ fn shared_paths(directory: &Path) -> (Vec<String>, usize) {
                 shared.push(entry.path().display().to_string());
             }
             if found.is_dir() {
-                directories.push(entry.path())
+                directories.push(entry.path());
             } else {
-                files += 1
+                files += 1;
             }
         }
     }

@@ -89,9 +89,9 @@ impl<'a> RequestScope<'a> {
             self.shared.metrics.refused.increment(1);
         }
         if is_rejection(problem.as_ref()) {
-            self.route.metrics.count(response.status())
+            self.route.metrics.count(response.status());
         } else {
-            self.route.metrics.record(response.status(), took)
+            self.route.metrics.record(response.status(), took);
         }
         match response.status() {
             // No mitigation reaches these requests. As a surge, they would get the route limited for its real callers.

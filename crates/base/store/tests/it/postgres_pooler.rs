@@ -58,9 +58,9 @@ async fn statements_stay_prepared_only_if_the_pooler_tracks_them() {
         calls = calls.max(count.fetch_one(backend(&store).pool()).await.unwrap());
     }
     if PgBouncer::tracks_statements().await {
-        assert!(calls >= 10, "one prepared statement served {calls} calls")
+        assert!(calls >= 10, "one prepared statement served {calls} calls");
     } else {
-        assert_eq!(calls, 0)
+        assert_eq!(calls, 0);
     }
 }
 

@@ -41,9 +41,9 @@ impl Batch {
         self.bytes += line.text.len();
         self.skus.insert(line.sku.clone());
         if is_repeated {
-            self.repeated.push(line)
+            self.repeated.push(line);
         } else {
-            self.lines.push(line)
+            self.lines.push(line);
         }
     }
 

@@ -84,7 +84,7 @@ impl Preview {
         let old = old.into();
         let new = new.into();
         self.change(sku, |change| {
-            change.fields.push(FieldChange { field, old, new })
+            change.fields.push(FieldChange { field, old, new });
         });
     }
 

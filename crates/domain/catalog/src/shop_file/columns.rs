@@ -40,7 +40,7 @@ pub(super) fn meaning(section: &'static str, text: &str) -> Option<&'static str>
 }
 
 fn number(header: &str) -> Option<u32> {
-    let digits: String = header.matches(char::is_numeric).into_iter().collect();
+    let digits: String = header.matches(char::is_numeric).collect();
     digits.parse().ok()
 }
 

@@ -186,7 +186,7 @@ impl Variant {
             .all(|variant| variant.status != Status::Active)
         {
             let private = json!(other.private_attributes.reveal());
-            let causes: Vec<_> = strings(&private[HIDDEN_BY]).into_iter().collect();
+            let causes: Vec<_> = strings(&private[HIDDEN_BY]).collect();
             let main = self.main_status_column();
             let hides =
                 |column: &&str| causes.contains(column) || (causes.is_empty() && *column == main);
@@ -424,7 +424,7 @@ impl Cells {
             return;
         };
         let old = current.map_or("", |product| &product.description);
-        let names: Vec<_> = strings(&private[DESCRIPTION_PARTS]).into_iter().collect();
+        let names: Vec<_> = strings(&private[DESCRIPTION_PARTS]).collect();
         let stored_parts = |whole| {
             if names.len() == str::split(whole, "\n\n").count() {
                 split(whole, PARTS.map(|name| names.contains(&name)))

@@ -139,7 +139,7 @@ impl SheetColumns {
 
     /// Keeps the columns of the 500 most common attributes, and returns the line with the headers.
     pub fn finish(&mut self) -> Vec<u8> {
-        let mut all: Vec<_> = std::mem::take(&mut self.attributes).collect();
+        let mut all: Vec<_> = std::mem::take(&mut self.attributes).into_iter().collect();
         all.sort_by_key(|(_, products)| std::cmp::Reverse(*products));
         self.attributes = all.into_iter().take(MAX_ATTRIBUTE_COLUMNS).collect();
         line(self.names())

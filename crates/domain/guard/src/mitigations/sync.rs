@@ -88,9 +88,9 @@ impl Mitigations {
             .filter(|(server, _)| server != self.server())
         {
             if applied.get(&subject) >= Some(&entry.id) {
-                confirmation.confirmed.push(server)
+                confirmation.confirmed.push(server);
             } else {
-                confirmation.unconfirmed.push(server)
+                confirmation.unconfirmed.push(server);
             }
         }
         confirmation.unconfirmed.is_empty()

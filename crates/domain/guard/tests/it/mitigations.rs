@@ -205,7 +205,7 @@ async fn servers_agree(url: &str) {
     start(&b, "older", Effect::Switch(Switch::Search, true)).unwrap();
     let entry = start(&a, "newer", NO_SEARCH).unwrap();
     assert!(!a.confirm(&entry, Duration::ZERO).await.is_stored);
-    let _ = follow(&a);
+    follow(&a);
     let following = follow(&b);
     let is_confirmed = || async { a.confirm(&entry, SOON).await.confirmed == ["a", "b"] };
     eventually("both servers confirm", SOON, is_confirmed).await;

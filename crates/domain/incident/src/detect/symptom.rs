@@ -150,7 +150,7 @@ pub(crate) fn spike(
     period: &Period,
 ) -> Option<(Micros, String)> {
     let spikes = window.endpoints.iter().filter_map(|(operation, endpoint)| {
-        let slots: Vec<_> = within(&endpoint.slots, period).into_iter().collect();
+        let slots: Vec<_> = within(&endpoint.slots, period).collect();
         let usual = |level: fn(&Sketch) -> f64| {
             median(&slots.iter().map(|slot| level(slot.1)).collect::<Vec<_>>())
         };

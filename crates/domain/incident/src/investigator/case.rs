@@ -300,9 +300,9 @@ impl Case {
         self.incident.status = status;
         let event = IncidentEvent::new(now, kind, text);
         if status.is_final() {
-            self.incident.announce(event)
+            self.incident.announce(event);
         } else {
-            self.incident.record(event)
+            self.incident.record(event);
         }
     }
 }

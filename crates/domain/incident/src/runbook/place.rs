@@ -116,7 +116,7 @@ impl Place<'_> {
 
 /// Lists a service and all services that it calls, also indirectly.
 fn reachable<'a>(budget: &Budget<'a>, service: &'a Name) -> BTreeSet<&'a Name> {
-    let calls: BTreeSet<_> = budget.calls().into_iter().collect();
+    let calls: BTreeSet<_> = budget.calls().collect();
     let mut reached = BTreeSet::new();
     let mut open = vec![service];
     while let Some(next) = open.pop() {

@@ -261,7 +261,7 @@ fn a_route_that_the_backend_floods_is_limited_instead_of_its_key() {
         for _ in 0..5 {
             let job = traffic.send("mail", waited, "");
             job.kind = SpanKind::JobWait;
-            job.start = job.start - job.duration;
+            job.start -= job.duration;
         }
     };
     let mut shop = Shop::new(0.2, Detector::default());

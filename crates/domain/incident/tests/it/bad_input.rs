@@ -31,7 +31,7 @@ fn defects_are_reported_and_keep_the_cause() {
             &|_, batch| {
                 batch
                     .spans
-                    .retain(|span| span.id != 3 || span.trace % 5 != 0)
+                    .retain(|span| span.id != 3 || span.trace % 5 != 0);
             },
             Strength::Unclear,
         ),
@@ -162,7 +162,7 @@ fn reports_escape_the_strings_of_telemetry() {
 fn the_html_report_has_units_a_legend_real_log_lines_and_collapsed_steps() {
     let line = |line: &mut LogLine| line.text = "order 4711 took 12 ms".into();
     let html = report::html(&incident(slow, |_, batch| {
-        batch.logs.iter_mut().for_each(line)
+        batch.logs.iter_mut().for_each(line);
     }));
     for part in [
         " ms</text>",

@@ -216,7 +216,7 @@ fn a_wait_that_ends_with_another_request_is_a_pool() {
                 let wait = 100_000 - i64::from(is_queued) * (span.start / 25_000 % 4) * 15_000;
                 match span.id {
                     4 => {
-                        span.start = span.start + wait;
+                        span.start += wait;
                         span.duration = 10_000;
                     }
                     _ => span.duration = wait + 10_000 + (3 - span.id as i64) * 1_000,

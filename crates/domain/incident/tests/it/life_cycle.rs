@@ -251,7 +251,7 @@ fn an_endpoint_that_the_same_cause_reaches_later_joins_the_incident() {
     for at in 0..130 {
         let onset = |request: &Request| if request.number < 20 { 40 } else { 100 };
         let mut batch = second(at, |request| {
-            request.statement += 80 * i64::from(at >= onset(request))
+            request.statement += 80 * i64::from(at >= onset(request));
         });
         batch.spans.retain(|span| span.id >= 3);
         let late = batch.spans.iter_mut().filter(|span| span.id == 3).skip(20);

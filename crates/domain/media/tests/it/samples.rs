@@ -42,7 +42,7 @@ pub(crate) fn jpeg(width: u32, height: u32) -> Vec<u8> {
 pub(crate) fn progressive_jpeg(width: u32, height: u32) -> Vec<u8> {
     let pixels = scene(width, height);
     jpeg_with(&pixels, width, height, |encoder| {
-        encoder.set_progressive(true)
+        encoder.set_progressive(true);
     })
 }
 

@@ -89,7 +89,7 @@ impl Word {
         if !self.text.bytes().any(|byte| byte.is_ascii_digit()) {
             return Vec::new();
         }
-        let mut parts: Vec<_> = self.runs().into_iter().collect();
+        let mut parts: Vec<_> = self.runs().collect();
         let is_code =
             parts.len() > MAX_PARTS && numbers::dimensions(std::slice::from_ref(self)).is_empty();
         if parts.len() < 2 || is_code {

@@ -148,8 +148,7 @@ impl Decider {
             lines.push(line);
         }
         let parts = || lines.iter().flat_map(HeldLine::parts).map(|part| &part.sku);
-        if parts().count() > MAX_CART_SKUS
-            && parts().into_iter().collect::<BTreeSet<_>>().len() > MAX_CART_SKUS
+        if parts().count() > MAX_CART_SKUS && parts().collect::<BTreeSet<_>>().len() > MAX_CART_SKUS
         {
             return Err(Refusal::TooManySkus);
         }

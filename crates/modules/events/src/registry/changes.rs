@@ -104,9 +104,9 @@ impl Registry {
             sealed: secrets.seal(&host.store, &id),
         };
         if is_new {
-            Record::insert(&mut tx, &name, &id, &definition, start).await?
+            Record::insert(&mut tx, &name, &id, &definition, start).await?;
         } else {
-            Record::update(&mut tx, host, &name, &definition, has_new_url).await?
+            Record::update(&mut tx, host, &name, &definition, has_new_url).await?;
         }
         tx.commit().await?;
         Ok((is_new, has_new_secret.then_some(secrets.current)))

@@ -173,7 +173,7 @@ impl<'a> Delivery<'a> {
             let has_room = self.window.len() < MAX_SCOUTED[0];
             page.items = scout.pick(page.items, &self.window, has_room);
             scout.unread = page.next;
-            scout.lead = scout.lead + page.changes;
+            scout.lead += page.changes;
             let kept = page.items.iter().filter(|item| !item.is_probe);
             self.ahead.extend(kept.map(|item| item.seq));
         } else {
@@ -321,7 +321,7 @@ async fn read_page(
     let gap = from
         .gap
         .map(|at| item(spec.encoder.gap(incarnation, at), 0, at));
-    let mut items: Vec<_> = gap.collect();
+    let mut items: Vec<_> = gap.into_iter().collect();
     for entry in &page.entries {
         if let Some(r#type) = spec.types.of(&entry.change)
             && !is_false_shortage(host, r#type, &entry.change.key).await?

@@ -161,9 +161,9 @@ async fn renamed(inbox: &Inbox, former_names: Vec<String>) -> Result<Vec<String>
     let mut copies = 0;
     for key in former_names {
         if inbox.contains(&key).await? {
-            copies += 1
+            copies += 1;
         } else {
-            renamed.push(key)
+            renamed.push(key);
         }
     }
     if copies >= MAX_COPIES {

@@ -153,7 +153,7 @@ impl Products {
     ) -> Result<Vec<Product>, ShopError> {
         let changed = || StoreError::Conflict("variants were added or removed".into());
         lock_bundles(tx).await?;
-        let mut by_sku: Vec<_> = (&mut variants).into_iter().collect();
+        let mut by_sku: Vec<_> = variants.iter_mut().collect();
         by_sku.sort_unstable_by(|a, b| a.sku.cmp(&b.sku));
         for variant in by_sku {
             *variant = match self.catalog().lock_product(tx, variant.id).await {

@@ -105,9 +105,11 @@ async fn schedules_of_the_configuration_are_checked_and_cannot_be_replaced() {
     };
     let client = Client::from_world(World::with(options).await).await;
     let list = client.get("/v1/schedules").await;
-    let mut row = ScheduleRow::default();
-    row.name = "yearly".into();
-    row.definition = list["items"][0]["definition"].to_string();
+    let row = ScheduleRow {
+        name: "yearly".into(),
+        definition: list["items"][0]["definition"].to_string(),
+        ..ScheduleRow::default()
+    };
     assert_eq!(missed(&client, row).await["args"], json!([1]));
     put(&client, &client.worker, json!({}))
         .refused(409, "schedule-conflict")

@@ -59,7 +59,8 @@ async fn kill(pid: u32) {
 #[tokio::test]
 async fn a_render_process_has_resource_limits_and_ends_with_its_worker() {
     let bytes = large(1);
-    let mut client = ImagesClient::with_setting("STANCHION_MEDIA__RENDER_TIMEOUT_MS", "30000").await;
+    let mut client =
+        ImagesClient::with_setting("STANCHION_MEDIA__RENDER_TIMEOUT_MS", "30000").await;
     let product = client.product("A-1").await;
     let taken = client.upload(&product, bytes).await;
     let image = image_id(&taken);

@@ -64,7 +64,7 @@ impl Run {
             let started = self.start();
             self.in_flight.extend(started);
             let Some(number) = self.in_flight.pop_front() else {
-                self.now = self.now + step;
+                self.now += step;
                 step = (step * 5 / 4).min(STEP * 100);
                 continue;
             };
