@@ -6790,7 +6790,10 @@ export interface operations {
             query: {
                 /** @description `next_cursor` of the previous response, or `now` for a cursor at the newest change */
                 after: string;
-                /** @description One or more topics; by default, all that the caller may read. `stock` also requires the scope `stock:read`, `category` requires `catalog:write`, and `job` requires credentials for all queues. */
+                /**
+                 * @description One or more topics; by default, all that the caller may read. `stock` also requires the scope `stock:read`, `category` requires
+                 *     `catalog:write`, and `job` requires credentials for all queues.
+                 */
                 topic?: components["schemas"]["Topic"][];
                 /** @description Maximum time to wait for a change; default 20. The response can be empty even before this time is over. */
                 wait_seconds?: number;
