@@ -138,8 +138,9 @@ pub(super) fn of(packages: &[&str], with_slow_tests: bool) -> BTreeSet<Need> {
     for package in packages {
         let (always, only_slow): (&[&[Need]], &[&[Need]]) = match *package {
             "stanchion" => (
-                &[REDIS, &[PGBOUNCER, RabbitMq], GENERATORS, TOOLS],
-                &[SLOW_SERVERS, SLOW_BROKERS, ASSEMBLER, SLOW_TOOLS],
+                // Clippy checks all features after these tests, and needs the assembler for that.
+                &[REDIS, &[PGBOUNCER, RabbitMq], ASSEMBLER, GENERATORS, TOOLS],
+                &[SLOW_SERVERS, SLOW_BROKERS, SLOW_TOOLS],
             ),
             "stanchion-store" | "stanchion-testkit" => (&[REDIS, &[PGBOUNCER]], &[SLOW_SERVERS]),
             "stanchion-brokers" => (&[&[RabbitMq]], &[SLOW_BROKERS, &[MOTO]]),
