@@ -1,5 +1,6 @@
 //! Jobs on PostgreSQL while an old snapshot is open, which keeps the index entries of completed jobs.
 
+use std::cell::Cell;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -111,15 +112,15 @@ fn is_timeout<T>(result: &Result<T, StoreError>) -> bool {
 
 /// Repeats a call until it returns something.
 async fn eventually<T>(call: impl AsyncFn() -> Option<T>) -> T {
-    let repeat = async {
-        loop {
-            if let Some(result) = call().await {
-                return result;
-            }
-            tokio::task::yield_now().await;
-        }
+    let result = Cell::new(None);
+    let has_returned = || async {
+        let returned = call().await;
+        let is_some = returned.is_some();
+        result.set(returned);
+        is_some
     };
-    tokio::time::timeout(TEST_TIMEOUT, repeat).await.unwrap()
+    stanchion_testkit::eventually("the call returns something", TEST_TIMEOUT, has_returned).await;
+    result.into_inner().unwrap()
 }
 
 async fn claim_one(server: &dyn JobStore) -> Claimed {
