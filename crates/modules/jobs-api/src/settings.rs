@@ -47,7 +47,7 @@ stanchion_kernel::section! {
         schedules: Vec<ScheduleEntry> = Vec::new(), Tables("`name`, `cron` and `job`");
         /// Autoscaler: number of concurrent jobs of a worker process.
         slots: u32 = Rules::default().slots, Integer(1..=10_000);
-        /// Autoscaler: target time for working off a backlog.
+        /// Autoscaler: target time for working off a backlog. Below a minute, the autoscaler also reacts sooner to a change of the load.
         drain_seconds: u64 = Rules::default().drain.as_secs(), Integer(1..=86_400);
         /// Autoscaler: time of lower load after which workers are stopped.
         scale_down_delay_seconds: u64 = Rules::default().scale_down_after.as_secs(), Integer(0..=86_400);
