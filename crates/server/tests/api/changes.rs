@@ -157,7 +157,7 @@ async fn a_cursor_that_is_too_old_gets_the_steps_to_continue() {
     let cursor = feed.now().await;
     feed.world.product(&feed.writer, "NEW", "active").await;
     let forget: fn(&mut StoreConfig) = |config| config.feed_retention = Duration::ZERO;
-    let store = open_with(&file.url(), Some(forget)).await;
+    let store = open_with(StoreConfig::new(file.url()), Some(forget)).await;
     assert!(store.prune_feed().await.unwrap() > 0);
     let response = feed.request(&format!("after={cursor}")).fetch();
     let expired = response.refused(410, "cursor-expired").await;

@@ -50,6 +50,7 @@ pub(crate) struct Options {
     pub(crate) cache: CacheSection,
     /// Settings of the other sections, as TOML.
     pub(crate) settings: &'static str,
+    pub(crate) timeouts: Timeouts,
     pub(crate) on_postgres: bool,
     /// Follows the change feed for API keys, as a real server does. Otherwise each request reads its key.
     pub(crate) caches_keys: bool,
@@ -62,17 +63,59 @@ pub(crate) struct Options {
 
 impl Default for Options {
     fn default() -> Self {
-        let config = with_generous_timeouts("");
+        Self::with_timeouts(Timeouts::Generous)
+    }
+}
+
+impl Options {
+    pub(crate) fn with_timeouts(timeouts: Timeouts) -> Self {
+        let config = timeouts.parse_config("");
         Self {
             http: config.server,
             auth: config.auth,
             cache: config.cache,
             settings: "",
+            timeouts,
             on_postgres: false,
             caches_keys: false,
             database: None,
             route_limits: None,
             rendition_bytes: None,
+        }
+    }
+}
+
+/// Timeouts of a test server.
+#[derive(Clone, Copy)]
+pub(crate) enum Timeouts {
+    /// Long enough for a busy machine. They override those in [`Options::settings`].
+    Generous,
+    /// Those of a new installation, for a test that waits for them.
+    Default,
+}
+
+impl Timeouts {
+    fn parse_config(self, settings: &str) -> Config {
+        let variables = match self {
+            Self::Generous => GENEROUS_TIMEOUTS.as_slice(),
+            Self::Default => &[],
+        };
+        let variables = variables
+            .iter()
+            .map(|&(name, value)| (name.to_owned(), value.to_owned()));
+        stanchion::config::parse(settings, variables).unwrap()
+    }
+
+    fn store_config(self, url: &str) -> StoreConfig {
+        match self {
+            Self::Generous => StoreConfig {
+                acquire_timeout: STORE_TIMEOUT,
+                lock_timeout: STORE_TIMEOUT,
+                statement_timeout: STORE_TIMEOUT,
+                idle_transaction_timeout: STORE_TIMEOUT,
+                ..StoreConfig::new(url)
+            },
+            Self::Default => StoreConfig::new(url),
         }
     }
 }
@@ -133,7 +176,7 @@ impl World {
     async fn at(url: &str, home: Home, options: Options) -> Self {
         let metrics = recorder();
         let media = media(options.rendition_bytes);
-        let store = open_with(url, options.database).await;
+        let store = open_with(options.timeouts.store_config(url), options.database).await;
         let config = config(&options, &media);
         let startup = Startup::new(&config, store.clock(), metrics).unwrap();
         let draining = startup.draining.clone();
@@ -419,18 +462,12 @@ async fn listen(http: &HttpConfig, draining: &Draining) -> (Listener, SocketAddr
     (listener.announce(draining.clone()), address)
 }
 
-/// Parses a configuration file, and overrides its timeouts.
-fn with_generous_timeouts(settings: &str) -> Config {
-    let variables = GENEROUS_TIMEOUTS.map(|(name, value)| (name.to_owned(), value.to_owned()));
-    stanchion::config::parse(settings, variables).unwrap()
-}
-
 fn config(options: &Options, media: &TempDir) -> Config {
     let mut config = Config {
         server: options.http.clone(),
         auth: options.auth.clone(),
         cache: options.cache.clone(),
-        ..with_generous_timeouts(options.settings)
+        ..options.timeouts.parse_config(options.settings)
     };
     config.cache.warm_products = 0;
     config.jobs.max_waiting = 2;
@@ -477,17 +514,13 @@ async fn database(on_postgres: bool) -> (String, Home) {
 }
 
 pub(crate) async fn open(url: &str) -> Store {
-    open_with(url, None).await
+    open_with(Timeouts::Generous.store_config(url), None).await
 }
 
-pub(crate) async fn open_with(url: &str, change: Option<fn(&mut StoreConfig)>) -> Store {
-    let mut config = StoreConfig {
-        acquire_timeout: STORE_TIMEOUT,
-        lock_timeout: STORE_TIMEOUT,
-        statement_timeout: STORE_TIMEOUT,
-        idle_transaction_timeout: STORE_TIMEOUT,
-        ..StoreConfig::new(url)
-    };
+pub(crate) async fn open_with(
+    mut config: StoreConfig,
+    change: Option<fn(&mut StoreConfig)>,
+) -> Store {
     if let Some(change) = change {
         change(&mut config);
     }

@@ -172,7 +172,11 @@ async fn each_limit_uses_its_fallback_while_redis_is_unreachable() {
 async fn a_check_reports_the_effect_of_a_redis_failover() {
     let site = Site::new();
     let redis = Redis::start(RedisOptions::default()).await;
-    let check = || on_redis(stanchion(site.path()), &redis).args(["serve", "--check"]);
+    let check = || {
+        on_redis(stanchion(site.path()), &redis)
+            .with_default_timeouts()
+            .args(["serve", "--check"])
+    };
     let printed = succeed(check().env("STANCHION_LIMITER__LEASES", "false")).await;
     assert_contains(&printed, "# a Redis failover admits nothing beyond");
     let _replica = Redis::start(RedisOptions {

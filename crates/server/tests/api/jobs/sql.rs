@@ -9,7 +9,7 @@ use stanchion_kernel::Uuid;
 use stanchion_testkit::{Database, Postgres, assert_contains, hold, within};
 
 use super::client::Client;
-use crate::world::{FromWorld as _, Options, Pending as _, SOON, World, id_of, merged};
+use crate::world::{FromWorld as _, Options, Pending as _, SOON, Timeouts, World, id_of, merged};
 
 const HANDBOOK: &str = include_str!("../../../../../docs/jobs.md");
 const GREET: &str = "kind => 'greet', queue => 'mail'";
@@ -25,8 +25,12 @@ struct Application {
 
 impl Application {
     async fn start() -> Self {
+        Self::with(Options::default()).await
+    }
+
+    async fn with(options: Options) -> Self {
         let database = Postgres::shared().await.empty_database().await;
-        let world = World::over(database.url(), Options::default()).await;
+        let world = World::over(database.url(), options).await;
         let role = database.name().to_owned();
         let grants = HANDBOOK.lines().filter(|line| line.starts_with("GRANT "));
         let grants = grants.collect::<String>().replace("checkout", &role);
@@ -261,7 +265,7 @@ async fn a_role_can_only_enqueue_and_is_recorded_as_the_producer() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn an_open_transaction_stalls_nothing_and_its_job_is_next_after_the_commit() {
-    let application = Application::start().await;
+    let application = Application::with(Options::with_timeouts(Timeouts::Default)).await;
     let client = &application.client;
     let mut slow = application.connect().await;
     let mut other = application.connect().await;

@@ -7,7 +7,9 @@ use stanchion_stock::Adjust;
 use stanchion_testkit::{Postgres, eventually};
 
 use super::shop::{Shop, one_line};
-use crate::world::{Fetch as _, FromWorld as _, Options, Pending as _, SOON, World, id_of, open};
+use crate::world::{
+    Fetch as _, FromWorld as _, Options, Pending as _, SOON, Timeouts, World, id_of, open,
+};
 
 on_both_databases! {
     units_are_received_reserved_sold_and_released
@@ -106,7 +108,8 @@ async fn a_cart_changes_by_the_difference_or_not_at_all(shop: Shop) {
 #[ignore = "needs PostgreSQL"]
 async fn buyers_see_no_error_while_a_row_of_another_product_is_locked_on_postgres() {
     let database = Postgres::shared().await.empty_database().await;
-    let shop = Shop::from_world(World::over(database.url(), Options::default()).await).await;
+    let options = Options::with_timeouts(Timeouts::Default);
+    let shop = Shop::from_world(World::over(database.url(), options).await).await;
     shop.receive("LAMP", 10).await;
     shop.receive("VASE", 100).await;
     // Another client changes the stock of the lamp and does not commit.
