@@ -3,6 +3,7 @@
 mod commands;
 mod features;
 mod layers;
+mod modules;
 mod rust;
 mod sources;
 
@@ -36,6 +37,7 @@ pub(crate) fn run() -> anyhow::Result<()> {
         ("layers", layers::check(metadata.members())),
         ("features", features::check(&metadata)?),
         ("sources", sources::check(&files)),
+        ("modules", modules::check(&files)),
         ("commands", commands::check(&files, &crate::tasks())),
     ];
     let mut output = std::io::stdout().lock();

@@ -32,6 +32,7 @@ mod redaction;
 mod restarts;
 mod revocation;
 mod runbook;
+mod search;
 mod secret;
 mod server;
 mod shared_limits;
