@@ -11,7 +11,7 @@ use stanchion_testkit::{Process, Running, TempDir, free_port, in_repository};
 
 use super::run;
 use crate::events::shop::{SECRET, Webhook};
-use crate::process::stanchion;
+use crate::process::{Arguments as _, stanchion};
 use crate::server::{Server, serve};
 
 /// Timeout for a whole journey. Each of its steps has a shorter one, whose error names the step.
@@ -81,6 +81,8 @@ async fn on_demo(journey: &str) {
     let directory = TempDir::new().expect("a directory");
     let process = serve(directory.path())
         .arg("--demo")
+        // The journeys run drills, in which the timeouts bound the queues and thus the time until the latency has recovered.
+        .with_default_timeouts()
         // The server rejects the demo images, because their rendering would disturb the baseline.
         .env("STANCHION_MEDIA__MAX_PIXELS", "1")
         // The binary is not optimized, and shares the machine.
