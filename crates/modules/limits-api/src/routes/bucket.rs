@@ -24,6 +24,9 @@ use super::representation::RateView;
 use crate::LimitsApi;
 use crate::problems::{KeyProblems, RefundProblems};
 
+// utoipa accepts only a literal as `max_length`, here and in the body of a check.
+const _: () = assert!(MAX_KEY == 256, "update `max_length` of the bucket keys");
+
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 struct KeyQuery {
