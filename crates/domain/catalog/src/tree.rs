@@ -258,7 +258,8 @@ pub(crate) fn slugify(text: &str) -> String {
 /// Lists the categories and collections of products, each once.
 pub(crate) fn names(products: &[Prepared]) -> Vec<&str> {
     let names = products.iter().flat_map(|new| new.product.categories());
-    names.collect::<BTreeSet<_>>().into_iter().collect()
+    let unique_names: BTreeSet<_> = names.collect();
+    unique_names.into_iter().collect()
 }
 
 impl Catalog {

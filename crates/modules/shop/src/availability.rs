@@ -58,7 +58,8 @@ impl Supply {
             .iter()
             .flat_map(|row| &row.components)
             .map(|component| component.sku.clone());
-        let skus: Vec<_> = skus.collect::<BTreeSet<_>>().into_iter().collect();
+        let unique_skus: BTreeSet<_> = skus.collect();
+        let skus: Vec<_> = unique_skus.into_iter().collect();
         let mut components = HashMap::new();
         // A page of bundles can have thousands of components, and a product can be large.
         for skus in skus.chunks(200) {

@@ -56,11 +56,8 @@ pub(super) async fn owners(catalog: &Catalog, rows: &[Variant]) -> Result<Owners
     let skus = rows
         .iter()
         .flat_map(|row| row.identity.derived.iter().chain([&row.sku]));
-    let skus: Vec<_> = skus
-        .map(String::as_str)
-        .collect::<BTreeSet<_>>()
-        .into_iter()
-        .collect();
+    let unique_skus: BTreeSet<_> = skus.map(String::as_str).collect();
+    let skus: Vec<_> = unique_skus.into_iter().collect();
     catalog
         .pick_by_sku(&skus, |product| Some(Stored::new(&product)))
         .await
@@ -70,11 +67,8 @@ pub(super) async fn owners(catalog: &Catalog, rows: &[Variant]) -> Result<Owners
 pub(super) async fn groups(catalog: &Catalog, rows: &[Variant]) -> Result<Groups, CatalogError> {
     let slugs = rows.iter().map(|row| &row.identity.slug);
     let slugs = slugs.flat_map(|slug| slug.plain.iter().chain(&slug.second).chain([&slug.text]));
-    let slugs: Vec<_> = slugs
-        .map(String::as_str)
-        .collect::<BTreeSet<_>>()
-        .into_iter()
-        .collect();
+    let unique_slugs: BTreeSet<_> = slugs.map(String::as_str).collect();
+    let slugs: Vec<_> = unique_slugs.into_iter().collect();
     let mut groups = Groups::new();
     // The backend includes unreadable variants, which would otherwise be created a second time.
     for product in catalog.backend().variants(&slugs).await? {

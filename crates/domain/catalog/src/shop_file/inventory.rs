@@ -323,11 +323,8 @@ impl Catalog {
             slugs.iter().find_map(|slug| groups.get(slug))
         };
         let strays = rows.iter().filter(|row| group_of(row).is_none());
-        let skus: Vec<_> = strays
-            .map(|row| row.sku.as_str())
-            .collect::<BTreeSet<_>>()
-            .into_iter()
-            .collect();
+        let unique_skus: BTreeSet<_> = strays.map(|row| row.sku.as_str()).collect();
+        let skus: Vec<_> = unique_skus.into_iter().collect();
         let names = self
             .pick_by_sku(&skus, |product| Some(product.name))
             .await?;

@@ -19,7 +19,8 @@ fn hosts(proxy: &Webhook) -> Vec<String> {
     let requests = proxy.requests().into_iter();
     let hosts =
         requests.map(|request| request.headers["host"].to_str().expect("a name").to_owned());
-    hosts.collect::<BTreeSet<_>>().into_iter().collect()
+    let unique_hosts: BTreeSet<_> = hosts.collect();
+    unique_hosts.into_iter().collect()
 }
 
 #[tokio::test]

@@ -83,8 +83,8 @@ fn ends(reservation: &Reservation, movements: &[Movement]) -> Result<(), String>
             .iter()
             .map(|allocation| (&part.sku, &allocation.location))
     });
-    let expected = places
-        .collect::<BTreeSet<_>>()
+    let unique_places: BTreeSet<_> = places.collect();
+    let expected = unique_places
         .into_iter()
         .map(|(sku, location)| (kind, sku, location))
         .collect();
