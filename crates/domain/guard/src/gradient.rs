@@ -125,7 +125,7 @@ impl Gradient {
         let age = sample.at.saturating_sub(window.began);
         let is_complete = WINDOWS
             .iter()
-            .any(|least| window.samples >= least.0 && age >= least.1);
+            .any(|&(min_samples, min_age)| window.samples >= min_samples && age >= min_age);
         if is_complete {
             let window = std::mem::take(window);
             self.window.began = sample.at;

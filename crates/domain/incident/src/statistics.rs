@@ -79,7 +79,7 @@ pub(crate) fn weighted_quantile(mut values: Vec<(f64, f64)>, quantile: f64) -> f
     values
         .iter()
         .find(reaches_rank)
-        .map_or(0.0, |entry| entry.0)
+        .map_or(0.0, |(value, _)| *value)
 }
 
 /// Returns the index at which the mean of a series rises most significantly by least squares, and the size of that step.

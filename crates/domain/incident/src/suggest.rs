@@ -129,7 +129,7 @@ fn choose(
         let (route, _) = context
             .window
             .routes(service)
-            .find(|route| route.0 == endpoint)?;
+            .find(|(route, _)| *route == endpoint)?;
         Some(shed("route", &route.name, rates(context, route)[0] / 2.0))
     };
     let no_sale = |(_, target, _): &Choice| !is_sale(target.trim_start_matches("route:"));

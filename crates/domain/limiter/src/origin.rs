@@ -157,7 +157,7 @@ impl Origin {
 
     /// Start of the latest version, since 1970; 0 without a history.
     pub(crate) fn since_us(&self) -> u64 {
-        self.versions().last().map_or(0, |version| version.0)
+        self.versions().last().map_or(0, |(since_us, _)| *since_us)
     }
 
     /// Returns the moments and shapes of the versions that a bucket has missed since its last use at `at_us`.
@@ -172,10 +172,10 @@ impl Origin {
         now_us: u64,
     ) -> impl Iterator<Item = (u64, Shape)> {
         let versions = self.versions();
-        let begun = versions.partition_point(|version| start.own(version.0) <= at_us);
+        let begun = versions.partition_point(|&(since_us, _)| start.own(since_us) <= at_us);
         let missed = versions[begun.saturating_sub(is_outdated.into())..].iter();
         let missed = missed.map(move |&(since_us, shape)| (start.own(since_us).max(at_us), shape));
-        missed.take_while(move |version| version.0 <= now_us)
+        missed.take_while(move |&(since_us, _)| since_us <= now_us)
     }
 
     /// Returns an unknown bucket of a backend that can lose its buckets.

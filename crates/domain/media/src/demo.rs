@@ -49,7 +49,7 @@ pub fn illustration(name: &str, color: [u8; 3]) -> Result<Vec<u8>, MediaError> {
     };
     DRAWINGS
         .iter()
-        .find(|drawing| drawing.0 == name)
+        .find(|(other, _)| *other == name)
         .and_then(|(_, svg)| {
             [BACKGROUND, svg]
                 .iter()

@@ -219,8 +219,8 @@ impl Matches {
             rest.difference_with(&same);
             choices.push((self.coverage(doc, &rarities), dropped, same));
             // Only ties are kept, so that there are few sets.
-            let best = choices.iter().map(|choice| choice.0).max();
-            choices.retain(|choice| Some(choice.0) == best);
+            let best = choices.iter().map(|(coverage, ..)| *coverage).max();
+            choices.retain(|(coverage, ..)| Some(*coverage) == best);
         }
         let best_quality = |docs: &Docs| index.docs(docs).map(|doc| self.quality(doc)).max();
         let best = match &choices[..] {

@@ -24,7 +24,9 @@ async fn fill(catalog: &Catalog, images: &Images) -> anyhow::Result<usize> {
         .collect();
     let mut added = 0;
     while let Some(&(look, _)) = waiting.last() {
-        let alike: Vec<_> = waiting.extract_if(.., |entry| entry.0 == look).collect();
+        let alike: Vec<_> = waiting
+            .extract_if(.., |(other, _)| *other == look)
+            .collect();
         let skus: Vec<_> = alike.iter().map(|(_, sku)| sku.as_str()).collect();
         let products = catalog.products_by_sku(&skus, usize::MAX).await;
         let products = products

@@ -154,8 +154,8 @@ fn region<'a>(queue: &'a Url, variables: &'a [(String, String)]) -> Option<&'a s
     let variable = |name| {
         variables
             .iter()
-            .find(|variable| variable.0 == name)
-            .map(|variable| &*variable.1)
+            .find(|(other, _)| *other == name)
+            .map(|(_, value)| value.as_str())
     };
     rest.nth(1)
         .or(variable("AWS_REGION"))
@@ -170,7 +170,7 @@ fn credentials(
     let mut builder = AmazonS3Builder::new();
     for (name, value) in variables
         .iter()
-        .filter(|variable| variable.0.starts_with("AWS_"))
+        .filter(|(name, _)| name.starts_with("AWS_"))
     {
         if let Ok(key) = name.to_ascii_lowercase().parse() {
             builder = builder.with_config(key, value);

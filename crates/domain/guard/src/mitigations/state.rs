@@ -146,9 +146,9 @@ impl State {
                 let others = || {
                     let manual = self
                         .active(now_us)
-                        .filter(|active| !active.1.entry.origin.is_automatic());
+                        .filter(|(_, held)| !held.entry.origin.is_automatic());
                     manual
-                        .map(|active| active.0)
+                        .map(|(mitigation, _)| mitigation)
                         .filter(|other| other.name != new.name)
                 };
                 match others().find(|other| other.effect.contradicts(&new.effect)) {

@@ -71,7 +71,7 @@ fn drop(window: &Window, route: &Operation, period: &Period) -> Option<Micros> {
     let routes = window.routes(&route.service);
     let first = *routes
         .filter_map(|(_, endpoint)| within(&endpoint.slots, period).next())
-        .min_by_key(|slot| slot.0)?
+        .min_by_key(|&(start, _)| start)?
         .0;
     let mut earlier = (first + STEP..onset - 2 * STEP).step_by(STEP as usize);
     let is_steady =

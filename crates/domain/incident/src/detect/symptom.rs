@@ -152,7 +152,7 @@ pub(crate) fn spike(
     let spikes = window.endpoints.iter().filter_map(|(operation, endpoint)| {
         let slots: Vec<_> = within(&endpoint.slots, period).collect();
         let usual = |level: fn(&Sketch) -> f64| {
-            median(&slots.iter().map(|slot| level(slot.1)).collect::<Vec<_>>())
+            median(&slots.iter().map(|&(_, sketch)| level(sketch)).collect::<Vec<_>>())
         };
         let p95 = usual(Sketch::p95);
         let errors = usual(|sketch| sketch.errors().value());

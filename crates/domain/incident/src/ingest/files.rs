@@ -213,8 +213,7 @@ impl Recording {
         incident.title = if let Some((start, title)) = spike(&self.window, detector, &self.period) {
             incident.onset = Timestamp::from_micros(start);
             title
-        } else if let Some((share, service)) = failing.filter(|candidate| candidate.0 >= MIN_ERRORS)
-        {
+        } else if let Some((share, service)) = failing.filter(|(share, _)| *share >= MIN_ERRORS) {
             let share = percent(share);
             format!(
                 "{share} of the requests to {service} fail throughout. Choose a period that begins before the fault"

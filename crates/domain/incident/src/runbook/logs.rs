@@ -125,10 +125,10 @@ fn count_successions<'a>(context: &Context<'a>) -> HashMap<Succession<'a>, [f64;
             logs.dedup();
             let mut seen = HashSet::default();
             for span in &trace.spans {
-                let lines = logs[logs.partition_point(|line| line.0 < span.id)..].iter();
+                let lines = logs[logs.partition_point(|(span_id, ..)| *span_id < span.id)..].iter();
                 let mut previous = None;
                 seen.insert((&span.operation, None, None));
-                for (.., template) in lines.take_while(|line| line.0 == span.id) {
+                for (.., template) in lines.take_while(|(span_id, ..)| *span_id == span.id) {
                     seen.insert((&span.operation, previous, Some(*template)));
                     previous = Some(*template);
                     seen.insert((&span.operation, previous, None));

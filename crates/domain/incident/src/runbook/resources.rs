@@ -62,7 +62,7 @@ pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observa
     let name = |(mut seen, metric): (Observation, &Name)| {
         if labels
             .iter()
-            .filter(|label| label.0 == seen.service && label.1 == metric)
+            .filter(|(service, other_metric)| *service == seen.service && *other_metric == metric)
             .count()
             > 1
         {

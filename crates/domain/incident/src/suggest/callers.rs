@@ -55,11 +55,12 @@ pub(super) fn limit_callers(reach: &Reach<'_>, broad: &Choice) -> Option<Choice>
             && load.rate >= MIN_RATE.max(MIN_GROWTH * usual(caller))
     });
     heavy.sort_by(|one, other| other.1.time.total_cmp(&one.1.time));
-    let (mut addresses, mut keys): (Vec<_>, Vec<_>) =
-        heavy.into_iter().partition(|entry| is_address(entry.0));
+    let (mut addresses, mut keys): (Vec<_>, Vec<_>) = heavy
+        .into_iter()
+        .partition(|&(caller, _)| is_address(caller));
     addresses.truncate(MAX_ADDRESSES);
     keys.truncate(1);
-    let time = |group: &[(&str, Load)]| group.iter().map(|entry| entry.1.time).sum::<f64>();
+    let time = |group: &[(&str, Load)]| group.iter().map(|(_, load)| load.time).sum::<f64>();
     let group = std::cmp::max_by(addresses, keys, |a, b| time(a).total_cmp(&time(b)));
     let added: f64 = group
         .iter()
@@ -73,7 +74,7 @@ pub(super) fn limit_callers(reach: &Reach<'_>, broad: &Choice) -> Option<Choice>
     is_cause.then(|| {
         limit(
             reach,
-            &group.iter().map(|entry| entry.0).collect::<Vec<_>>(),
+            &group.iter().map(|(caller, _)| *caller).collect::<Vec<_>>(),
         )
     })
 }

@@ -38,7 +38,9 @@ impl Sample<'_> {
         let mut tags = self.span.tags.iter();
         match kind {
             SuggestionKind::Limit => name.split(',').any(|caller| Some(caller) == self.caller()),
-            SuggestionKind::Disable => tags.any(|tag| tag.0 == Tag::Feature && *tag.1 == *name),
+            SuggestionKind::Disable => {
+                tags.any(|(tag, value)| *tag == Tag::Feature && **value == *name)
+            }
             SuggestionKind::Shed if scope == "class" => self.class == name,
             SuggestionKind::Shed => route == name,
             SuggestionKind::Degrade => CACHED_LISTS.contains(&route),

@@ -73,7 +73,7 @@ impl Senders {
             })
             .collect();
         senders.sort_by_key(|(watermark, _)| *watermark);
-        let mut spare = MAX_MISSING * senders.iter().map(|sender| sender.1).sum::<f64>();
+        let mut spare = MAX_MISSING * senders.iter().map(|(_, requests)| requests).sum::<f64>();
         senders.into_iter().find_map(|(watermark, requests)| {
             spare -= requests;
             (spare < 0.0).then_some(watermark)

@@ -145,7 +145,7 @@ fn add_petshop_test(report: &mut Report, results: &[Ranked]) {
         ("both metrics", &SETS[6..]),
     ] {
         let results = results.iter().filter(|result| {
-            result.onset == ONSETS[0] && sets.iter().any(|set| set.0 == result.set)
+            result.onset == ONSETS[0] && sets.iter().any(|(set, ..)| *set == result.set)
         });
         let first = results
             .clone()
@@ -330,8 +330,8 @@ fn rank_by_baro<'a>(baseline: &Telemetry, case: &'a Telemetry, onset: Micros) ->
             .chain(earlier);
         let after = points.iter().filter(|(at, _)| *at >= onset);
         let score = baro(
-            before.map(|point| point.1).collect(),
-            &after.map(|point| point.1).collect::<Vec<_>>(),
+            before.map(|(_, value)| *value).collect(),
+            &after.map(|(_, value)| *value).collect::<Vec<_>>(),
         );
         scores.extend(score.map(|score| (score, series.service.as_str())));
     }

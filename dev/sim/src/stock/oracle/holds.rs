@@ -169,7 +169,8 @@ impl Cart<'_> {
         for line in self.wanted.iter() {
             let offer = reduced.iter().find(|offer| offer.sku == line.sku);
             let quantity = offer.map_or(line.quantity, |offer| offer.available);
-            for (sku, each, _) in self.recipe(&line.sku).into_iter().filter(|part| part.2) {
+            let parts = self.recipe(&line.sku).into_iter();
+            for (sku, each, _) in parts.filter(|(.., is_counted)| *is_counted) {
                 *growth.entry(sku).or_default() += each * quantity;
             }
         }
