@@ -67,7 +67,7 @@ pub(super) async fn measure(shop: &Shop<'_>, report: &mut Report) -> anyhow::Res
         match day.run(rate).await {
             Ok((true, p99)) => {
                 best = (rate, p99);
-                rate = rate + rate / 4;
+                rate += rate / 4;
                 failures = 0;
             }
             failed => {
