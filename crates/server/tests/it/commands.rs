@@ -32,6 +32,13 @@ async fn the_version_shows_the_commit_and_each_feature_of_a_full_build() {
     assert_contains(&version, "\ncommit: ");
 }
 
+#[cfg(feature = "amqp")]
+#[tokio::test]
+async fn the_version_marks_a_feature_of_the_build_with_a_plus() {
+    let version = Site::new().succeed(&["--version"]).await;
+    assert_contains(&version, "+amqp");
+}
+
 #[tokio::test]
 async fn completions_need_no_configuration() {
     let site = Site::new();

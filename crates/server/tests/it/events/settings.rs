@@ -44,13 +44,18 @@ async fn a_wrong_setting_is_reported_with_its_section_and_without_secrets() {
             "[sources.a]\nurl = 'amqp://u:secret-path@host?queue=q'",
             "`sources.a.url`: this build lacks the feature `amqp`",
         ),
-        #[cfg(feature = "kafka")]
-        (
-            "[sources.a]\nurl = 'kafka://host:1/topic'",
-            "`sources.a.url`: invalid Kafka URL: add `start=earliest`",
-        ),
     ];
     assert_refused(&cases).await;
+}
+
+#[cfg(feature = "kafka")]
+#[tokio::test]
+async fn a_kafka_source_must_say_where_it_starts() {
+    assert_refused(&[(
+        "[sources.a]\nurl = 'kafka://host:1/topic'",
+        "`sources.a.url`: invalid Kafka URL: add `start=earliest`",
+    )])
+    .await;
 }
 
 #[tokio::test]
