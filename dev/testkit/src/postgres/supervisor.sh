@@ -39,6 +39,8 @@ initialize() {
 }
 
 save() {
+    # An interrupted copy would become the parent of the new one.
+    rm -rf "$1.partial"
     as_owner cp -Rp "$data" "$1.partial" && mv "$1.partial" "$1"
 }
 
