@@ -15,7 +15,9 @@ until [ -s "$work/proxy.txt" ]; do
     sleep 0.1
 done
 PROXY=$(cat "$work/proxy.txt")
-export PROXY PYTHONDONTWRITEBYTECODE=1 PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 RUFF_NO_CACHE=true
+# The scenarios start many Python processes. They share their bytecode here, which keeps it out of the repository.
+export PYTHONPYCACHEPREFIX=$work/bytecode
+export PROXY PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 RUFF_NO_CACHE=true
 pytest=(python -m pytest --quiet --tb=short -p no:cacheprovider)
 cd "$work"
 
