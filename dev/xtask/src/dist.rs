@@ -60,6 +60,12 @@ fn git(arguments: &str) -> anyhow::Result<String> {
     shell::output(git.args(arguments.split(' ')).current_dir(shell::root()))
 }
 
+/// Installs what a build with all features needs beside Rust and a C compiler.
+pub(crate) fn install_build_tools() -> anyhow::Result<()> {
+    let tools = Metadata::load()?.target_directory.join("tools");
+    ASSEMBLER.iter().try_for_each(|need| need.provide(&tools))
+}
+
 pub(crate) fn run() -> anyhow::Result<()> {
     let metadata = Metadata::load()?;
     let release = Release::of(&metadata)?;
@@ -68,11 +74,31 @@ pub(crate) fn run() -> anyhow::Result<()> {
     if release.directory.exists() {
         fs::remove_dir_all(&release.directory)?;
     }
-    for need in ASSEMBLER {
-        need.provide(&target.join("tools"))?;
-    }
+    install_build_tools()?;
     shell::run(&mut cargo("build")?)?;
-    pack(&metadata, &release, &target.join(PROFILE).join(PACKAGE))
+    let built = target.join(PROFILE).join(PACKAGE);
+    let stripped = built.with_extension("stripped");
+    strip(&built, &stripped)?;
+    pack(&metadata, &release, &stripped)
+}
+
+/// Copies a binary without the labels that the compiler gave to exception tables and constants, which are 8 % of its size on Linux.
+///
+/// The names of functions stay, because profiles and backtraces need them. Cargo has already removed the debug information.
+fn strip(binary: &Path, copy: &Path) -> anyhow::Result<()> {
+    fs::copy(binary, copy)?;
+    // Only the `strip` of GNU selects symbols by a pattern.
+    if !cfg!(target_os = "linux") {
+        return Ok(());
+    }
+    let mut strip = Command::new("strip");
+    strip.args([
+        "--strip-debug",
+        "--wildcard",
+        "--strip-symbol=GCC_except_table*",
+        "--strip-symbol=anon.*",
+    ]);
+    shell::run(strip.arg(copy))
 }
 
 fn pack(metadata: &Metadata, release: &Release, binary: &Path) -> anyhow::Result<()> {
@@ -124,6 +150,23 @@ fn host() -> anyhow::Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    #[ignore = "needs binutils"]
+    fn a_stripped_binary_runs_and_keeps_the_names_of_its_functions() {
+        let symbols = |binary: &Path| shell::output(Command::new("nm").arg(binary)).unwrap();
+        let binary = std::env::current_exe().unwrap();
+        assert!(symbols(&binary).contains("GCC_except_table"));
+
+        let directory = tempfile::tempdir().unwrap();
+        let stripped = directory.path().join("stripped");
+        strip(&binary, &stripped).unwrap();
+
+        assert!(!symbols(&stripped).contains("GCC_except_table"));
+        assert!(symbols(&stripped).contains("keeps_the_names_of_its_functions"));
+        assert!(shell::succeeds(Command::new(&stripped).arg("--list")));
+    }
 
     #[test]
     #[ignore = "needs git"]

@@ -34,6 +34,8 @@ struct Arguments {
 enum Task {
     /// Run the tests that need servers or optional features, and install what they need
     Test(test::Options),
+    /// Install the tools that a build with all features needs
+    BuildTools,
     /// Check the project rules that no lint can check
     Tidy,
     /// Build the handbook into target/book, and check its links
@@ -65,6 +67,7 @@ enum Task {
 fn main() -> ExitCode {
     let outcome = match Arguments::parse().task {
         Task::Test(options) => test::run(&options),
+        Task::BuildTools => dist::install_build_tools(),
         Task::Tidy => tidy::run(),
         Task::Book => book::run(),
         Task::Workflows => workflows::run(),
