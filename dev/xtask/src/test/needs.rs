@@ -138,9 +138,8 @@ pub(super) fn of(packages: &[&str], with_slow_tests: bool) -> BTreeSet<Need> {
     for package in packages {
         let (always, only_slow): (&[&[Need]], &[&[Need]]) = match *package {
             "stanchion" => (
-                // Clippy checks all features after these tests, and needs the assembler for that.
-                &[REDIS, &[PGBOUNCER, RabbitMq], ASSEMBLER, GENERATORS, TOOLS],
-                &[SLOW_SERVERS, SLOW_BROKERS, SLOW_TOOLS],
+                &[REDIS, &[PGBOUNCER, RabbitMq], GENERATORS, TOOLS],
+                &[ASSEMBLER, SLOW_SERVERS, SLOW_BROKERS, SLOW_TOOLS],
             ),
             "stanchion-store" | "stanchion-testkit" => (&[REDIS, &[PGBOUNCER]], &[SLOW_SERVERS]),
             "stanchion-brokers" => (&[&[RabbitMq]], &[SLOW_BROKERS, &[MOTO]]),
