@@ -35,8 +35,9 @@ async fn acknowledged_reservations_survive_kills_and_lost_connections_on_postgre
     let process = || stanchion(site.path()).on_database(postgres.url());
     succeed(process().arg("migrate")).await;
     let serve = |server: usize| {
-        let [from, to] = [postgres.port(), proxies[server].addr().port()];
-        let through = postgres.url().replace(&from.to_string(), &to.to_string());
+        let postgres_port = postgres.port().to_string();
+        let proxy_port = proxies[server].addr().port().to_string();
+        let through = postgres.url().replace(&postgres_port, &proxy_port);
         stanchion(site.path())
             .on_database(through)
             .env("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", ACQUIRE_TIMEOUT_MS)
