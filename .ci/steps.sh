@@ -4,6 +4,8 @@ exec </dev/null
 
 export CARGO_INCREMENTAL=0
 export CARGO_TERM_PROGRESS_WHEN=never
+# The compiler allocates with jemalloc, and needs a few percent less CPU time with huge pages.
+[ "$(uname)" != Linux ] || export MALLOC_CONF=thp:always,metadata_thp:always
 
 # The build directory outlives the checkout where the environment allows it.
 choose_build_directory() {
