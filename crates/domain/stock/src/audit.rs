@@ -23,24 +23,26 @@ pub enum Breach {
     OnHand,
     /// The same holds for `reserved`.
     Reserved,
+    /// The same holds for `confirmed`.
+    Confirmed,
     /// The versions of a SKU's movements run from its opening balance to the version of its row, without a gap.
     Versions,
-    /// `0 <= reserved <= on_hand` at each location, except for the backorders that the limit has allowed.
+    /// No quantity is negative, and a SKU is short only if a reported fact has declared it.
     Bounds,
-    /// `reserved` is the sum of the lines of held reservations.
+    /// Each promise and each confirmation in the ledger was covered at its time, by units on hand or by the backorder limit.
+    Oversold,
+    /// `reserved` and `confirmed` are the sums of the unshipped units of held and confirmed reservations.
     Held,
-    /// Units are at a location that exists.
+    /// Units are at a location that exists, and count as sellable only if it is.
     Location,
     /// Each component counts the bundles that contain it. The owner of the catalog also compares the components with those of the product.
     Bundle,
     /// A reservation has exactly the movements that belong to its state and lines.
     Reservation,
-    /// The units of a held reservation are counted as reserved. Otherwise it cannot be ended.
+    /// The units of a held or confirmed reservation are counted as reserved. Otherwise it cannot be ended.
     BlockedReservation,
     /// No reservation is still held ten minutes after its expiry.
     OverdueReservation,
-    /// A reservation is committed before its expiry.
-    LateCommit,
     /// Units on hand belong to a product. The owner of the catalog checks this with [`Stock::rows_after`](crate::Stock::rows_after).
     MissingProduct,
     /// Every product can be read. The owner of the catalog checks this too.
@@ -54,6 +56,8 @@ impl Breach {
         match self {
             Self::OnHand => "on_hand",
             Self::Reserved => "reserved",
+            Self::Confirmed => "confirmed",
+            Self::Oversold => "oversold",
             Self::Versions => "versions",
             Self::Bounds => "bounds",
             Self::Held => "held",
@@ -62,7 +66,6 @@ impl Breach {
             Self::Reservation => "reservation",
             Self::BlockedReservation => "blocked_reservation",
             Self::OverdueReservation => "overdue_reservation",
-            Self::LateCommit => "late_commit",
             Self::MissingProduct => "missing_product",
             Self::UnreadableProduct => "unreadable_product",
         }
@@ -72,6 +75,8 @@ impl Breach {
         let all = [
             Self::OnHand,
             Self::Reserved,
+            Self::Confirmed,
+            Self::Oversold,
             Self::Versions,
             Self::Bounds,
             Self::Held,
@@ -80,7 +85,6 @@ impl Breach {
             Self::Reservation,
             Self::BlockedReservation,
             Self::OverdueReservation,
-            Self::LateCommit,
         ];
         all.into_iter().find(|breach| breach.as_str() == text)
     }

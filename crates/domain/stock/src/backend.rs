@@ -13,11 +13,10 @@ use async_trait::async_trait;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::{StoreError, Transaction};
 
-use crate::ReservationCursor;
 use crate::audit::{Breach, Finding};
 use crate::command::Batch;
 use crate::decide::{Plan, View};
-use crate::model::{LedgerEntry, MovementKind, Outcome, Reservation, StockRow};
+use crate::model::{FormerSku, LedgerEntry, MovementKind, Outcome, Reservation, StockRow};
 
 pub use crate::decide::Known;
 pub use sticky_connection::StickyConnection;
@@ -25,7 +24,7 @@ pub use sticky_connection::StickyConnection;
 /// A database for the ledger.
 ///
 /// A [`Plan`] is written in one transaction, and the call returns after the commit. Rows are locked in the order of their
-/// SKUs, and after them reservations in the order of their ids.
+/// SKUs, and after them reservations in the order of their ids. Every reservation is returned after [`Reservation::follow_renames`].
 ///
 /// After [`StoreError::CommitUnknown`] the effect may exist and has to be looked up. After every other error nothing was
 /// stored: [`StoreError::Conflict`] and [`StoreError::Unavailable`] allow a retry, and [`StoreError::Duplicate`] means that
@@ -41,7 +40,7 @@ pub trait StockStore: Send + Sync + fmt::Debug {
     }
 
     /// Writes a plan. Fails with [`StoreError::Conflict`] if a row or a reservation does not have the expected version, or if
-    /// a [restocked](Plan::restocked) location does not exist.
+    /// a [restocked](Plan::restocked) location is gone or has changed.
     async fn apply(&self, plan: Plan) -> Result<(), StoreError>;
 
     /// Locks the rows and reservations of a batch, decides it with [`crate::decide::decide`] and writes the plan: in the caller's
@@ -121,14 +120,9 @@ pub trait StockStore: Send + Sync + fmt::Debug {
     /// that another server is ending. A reservation whose stored lines cannot be read has no lines.
     async fn due(&self, search: DueSearch) -> Result<Vec<Reservation>, StoreError>;
 
-    /// Prevents other clients from adding the missing row of a SKU until the caller's transaction ends. Returns `false` if the row
-    /// exists. The default is for databases with one writer.
-    async fn lock_missing(
-        &self,
-        _tx: &mut dyn Transaction,
-        _sku: &str,
-    ) -> Result<bool, StoreError> {
-        Ok(true)
+    /// Lists up to 100 former SKUs of the product that has a SKU now, the latest first. The default is for databases without renames.
+    async fn former_skus(&self, _sku: &str) -> Result<Vec<FormerSku>, StoreError> {
+        Ok(Vec::new())
     }
 
     /// Finds the time at which the last held reservation with units of this SKU expires, in the caller's transaction. If there are more than
@@ -182,8 +176,22 @@ pub enum ReservationScan {
         /// Largest number of reservations.
         limit: u32,
     },
-    /// Up to this number of held reservations after the cursor, by descending expiry and id.
-    Held(ReservationCursor, u32),
+    /// A range of held reservations, by descending expiry and id.
+    Held {
+        /// Expiry and id of the last reservation before the range.
+        after: (Timestamp, Uuid),
+        /// Largest number of reservations.
+        limit: u32,
+    },
+    /// A range of confirmed reservations, by the time of their confirmation and their id.
+    Confirmed {
+        /// Time and id of the last reservation before the range.
+        after: (Timestamp, Uuid),
+        /// Whether the order is descending.
+        is_newest_first: bool,
+        /// Largest number of reservations.
+        limit: u32,
+    },
 }
 
 /// A row lock of another transaction.

@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::sync::{PoisonError, RwLock};
 
-use crate::command::Action;
+use crate::command::{Action, Step};
 use crate::model::{HeldLine, MAX_CART_SKUS, StockRow};
 
 /// Largest number of remembered bundles. All are forgotten when it is reached.
@@ -20,8 +20,11 @@ impl BundleHints {
     /// Returns the probable components of the bundles in a cart; none if they exceed what a cart may lock.
     pub(crate) fn components(&self, action: &Action) -> Vec<String> {
         let (Action::Reserve { lines, .. }
-        | Action::Amend {
-            lines: Some(lines), ..
+        | Action::Update {
+            step: Step::Amend {
+                lines: Some(lines), ..
+            },
+            ..
         }) = action
         else {
             return Vec::new();

@@ -4,11 +4,11 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
 
-use crate::model::{DEFAULT_LOCATION, Line, Lines, Reservation, State, StockRow};
-use crate::request::{Adjust, Configure, Count, Transfer};
+use crate::model::{DEFAULT_LOCATION, Line, Lines, Reservation, StockRow};
+use crate::request::{Adjust, Configure, Count, MAX_COUNT_AGE, Transfer};
 
 /// Route of the keys that [`Stock::implicit_key`](crate::Stock::implicit_key) creates.
 pub(crate) const IMPLICIT_ROUTE: &str = "implicit";
@@ -41,26 +41,13 @@ pub enum Action {
         /// The caller's name for the reservation.
         reference: Option<String>,
     },
-    /// Changes a held reservation.
-    Amend {
-        /// The reservation as the caller has read it, as for [`Action::Settle`].
-        seen: Reservation,
-        /// The lines that replace all present ones.
-        lines: Option<Lines>,
-        /// The lifetime from now on.
-        ttl: Option<Duration>,
-        /// Longest lifetime since the creation.
-        longest: Duration,
-        /// The required version of the reservation.
-        if_version: Option<i64>,
-    },
-    /// Ends a reservation.
-    Settle {
+    /// Takes a reservation one step further.
+    Update {
         /// The reservation as the caller has read it. Its lines name the rows to lock. If it holds units of other SKUs by now, the
         /// outcome is [`Outcome::Stale`](crate::Outcome::Stale).
         seen: Reservation,
-        /// The way it ends.
-        end: End,
+        /// The step.
+        step: Step,
         /// The required version of the reservation.
         if_version: Option<i64>,
     },
@@ -74,6 +61,8 @@ pub enum Action {
         count: Count,
         /// The reason for people.
         reason: Option<String>,
+        /// The id of a new reservation for [`Count::unshipped`].
+        id: Uuid,
     },
     /// Changes the settings of a SKU.
     Configure(Configure),
@@ -95,27 +84,78 @@ pub enum Action {
     },
 }
 
-/// The ways in which a reservation ends.
+/// The steps in the life of a reservation.
+///
+/// ```text
+/// held ──confirm──► confirmed ──fulfill──► fulfilled ──► returns
+///  ├─► expired ──confirm──┘ └─► released (a canceled order)
+///  └─► released ◄─┘
+/// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum End {
-    /// Sells all units or the given lines, and releases the rest.
-    Commit(Option<Lines>),
-    /// Releases the units.
+pub enum Step {
+    /// See [`Amend`](crate::Amend).
+    Amend {
+        /// The lines that replace all present ones.
+        lines: Option<Lines>,
+        /// The locations that replace the present list.
+        locations: Option<Vec<String>>,
+        /// The lifetime from now on.
+        ttl: Option<Duration>,
+        /// Longest lifetime since the creation.
+        longest: Duration,
+    },
+    /// See [`Confirm`](crate::Confirm).
+    Confirm {
+        /// The paid lines; `None` for all.
+        lines: Option<Lines>,
+        /// Whether to refuse an expired reservation.
+        only_held: bool,
+    },
+    /// See [`Fulfill`](crate::Fulfill).
+    Fulfill {
+        /// The shipped units; `None` for all that are on the shelf.
+        lines: Option<Lines>,
+        /// The location that ships them.
+        location: Option<String>,
+        /// Whether to refuse an expired reservation.
+        only_held: bool,
+    },
+    /// See [`Return`](crate::Return).
+    Return {
+        /// The returned units.
+        lines: Lines,
+        /// The location that gets them; `None` if they are not restocked.
+        location: Option<String>,
+    },
+    /// Releases the unshipped units.
     Release,
-    /// Releases the units if the reservation has expired.
+    /// Releases the units of a cart if it has expired.
     Expire,
 }
 
-impl End {
-    /// The state after this end.
-    #[must_use]
-    pub fn state(&self) -> State {
+impl Step {
+    /// Whether the step confirms a cart, which is reserved again first if it has expired.
+    pub(crate) fn confirms(&self) -> bool {
+        matches!(self, Self::Confirm { .. } | Self::Fulfill { .. })
+    }
+
+    /// Whether taking the step a second time changes nothing.
+    pub(crate) fn is_repeatable(&self) -> bool {
+        matches!(self, Self::Confirm { .. } | Self::Release | Self::Expire)
+    }
+
+    /// Whether the step names a location other than the default one.
+    fn names_location(&self) -> bool {
         match self {
-            Self::Commit(_) => State::Committed,
-            Self::Release => State::Released,
-            Self::Expire => State::Expired,
+            Self::Amend { locations, .. } => locations.is_some(),
+            Self::Fulfill { location, .. } | Self::Return { location, .. } => is_other(location),
+            Self::Confirm { .. } | Self::Release | Self::Expire => false,
         }
     }
+}
+
+fn is_other(code: &Option<String>) -> bool {
+    code.as_ref().is_some_and(|code| code != DEFAULT_LOCATION)
 }
 
 impl Action {
@@ -123,10 +163,18 @@ impl Action {
     pub(crate) fn skus(&self) -> Vec<&str> {
         match self {
             Self::Reserve { lines, .. } => lines.skus().collect(),
-            Self::Settle { seen, .. } => seen.parts().map(|part| &*part.sku).collect(),
-            Self::Amend { seen, lines, .. } => {
-                let old = seen.parts().map(|part| &*part.sku);
-                old.chain(lines.iter().flat_map(Lines::skus)).collect()
+            Self::Update { seen, step, .. } => {
+                let mut skus: Vec<_> = seen.parts().map(|part| &*part.sku).collect();
+                if let Step::Amend {
+                    lines: Some(lines), ..
+                } = step
+                {
+                    skus.extend(lines.skus());
+                } else if step.confirms() && seen.confirmed_at.is_none() {
+                    let bundles = seen.lines.iter().filter(|line| !line.components.is_empty());
+                    skus.extend(bundles.map(|line| &*line.sku));
+                }
+                skus
             }
             Self::Count {
                 count: Count { sku, .. },
@@ -203,24 +251,33 @@ impl Batch {
     #[must_use]
     pub fn reserves(&self) -> bool {
         let mut actions = self.commands.iter().map(|command| &command.action);
-        actions.any(|action| matches!(action, Action::Reserve { .. } | Action::Amend { .. }))
+        actions.any(|action| match action {
+            Action::Reserve { .. } => true,
+            Action::Update { seen, step, .. } => {
+                seen.confirmed_at.is_none()
+                    && (step.confirms() || matches!(step, Step::Amend { .. }))
+            }
+            _ => false,
+        })
     }
 
     /// Whether the locations have to be read, given the rows of the batch. They do not in a shop with one warehouse.
     #[must_use]
     pub fn needs_locations(&self, rows: &[StockRow]) -> bool {
-        let is_other =
-            |code: &Option<String>| code.as_ref().is_some_and(|code| code != DEFAULT_LOCATION);
         let is_located = rows.iter().any(|row| !row.elsewhere.is_empty());
         self.commands.iter().any(|command| match &command.action {
             Action::Reserve { locations, .. } => is_located || !locations.is_empty(),
-            Action::Amend { .. } => is_located,
+            Action::Update {
+                step: Step::Release | Step::Expire,
+                ..
+            } => false,
+            Action::Update { step, .. } => is_located || step.names_location(),
             Action::Adjust(Adjust { location, .. })
             | Action::Count {
                 count: Count { location, .. },
                 ..
             } => is_located || is_other(location),
-            Action::Transfer(_) => true,
+            Action::Transfer(_) | Action::Rename { .. } => true,
             _ => false,
         })
     }
@@ -230,21 +287,25 @@ impl Batch {
     pub fn needs_default_low_stock(&self, rows: &[StockRow]) -> bool {
         let lacks_row = LazyCell::new(|| rows.len() < self.skus().len());
         self.commands.iter().any(|command| match &command.action {
-            Action::Reserve { .. } | Action::Amend { .. } | Action::Settle { .. } => false,
+            Action::Reserve { .. } | Action::Update { .. } => false,
             Action::Adjust(_) | Action::Count { .. } | Action::Transfer(_) => *lacks_row,
             Action::Configure(_) | Action::SetComponents { .. } | Action::Rename { .. } => true,
         })
     }
 
-    /// The ids of the reservations to read, in the order in which they are locked: those to change and, on a retry, those that an
-    /// earlier attempt may have made.
+    /// The ids of the reservations to read, in the order in which they are locked: those to change, the imported ones of
+    /// these `rows` that a count replaces and, on a retry, those that an earlier attempt may have made.
     #[must_use]
-    pub fn reservations(&self) -> Vec<Uuid> {
+    pub fn reservations(&self, rows: &[StockRow]) -> Vec<Uuid> {
         let ids = self
             .commands
             .iter()
             .filter_map(|command| match &command.action {
-                Action::Settle { seen, .. } | Action::Amend { seen, .. } => Some(seen.id),
+                Action::Update { seen, .. } => Some(seen.id),
+                Action::Count { count, .. } if count.unshipped.is_some() => {
+                    let row = rows.iter().find(|row| row.sku == count.sku);
+                    row?.imported_reservation
+                }
                 Action::Reserve { id, .. } => self.is_retry.then_some(*id),
                 _ => None,
             });
@@ -252,6 +313,22 @@ impl Batch {
         ids.sort_unstable();
         ids.dedup();
         ids
+    }
+
+    /// The counts whose [history](crate::decide::CountHistory) has to be read. One that is too old is refused without it, because a wrong
+    /// year would otherwise read the SKU's whole ledger while its row is locked.
+    pub fn counts_with_history(&self, now: Timestamp) -> impl Iterator<Item = &Count> {
+        let counts = self
+            .commands
+            .iter()
+            .filter_map(|command| match &command.action {
+                Action::Count { count, .. } => Some(count),
+                _ => None,
+            });
+        counts.filter(move |count| {
+            let is_recent = |at| now.since(at) <= MAX_COUNT_AGE;
+            count.counted_at.map_or(count.only_first, is_recent)
+        })
     }
 
     /// The keys whose first outcome has to be read. A first attempt skips those that it stores in any case, because the unique index

@@ -3,15 +3,22 @@
 mod backorders;
 mod bundles;
 mod carts;
+mod counts;
 mod faulty;
 mod feed;
+mod imports;
 mod keys;
 mod ledger;
 mod locations;
+mod orders;
 mod reservations;
+mod returns;
 mod settlements;
+mod shipments;
+mod shortages;
 mod transactions;
 mod unknown;
+mod unsellable;
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -24,8 +31,9 @@ use stanchion_store::idempotency::IdempotencyKey;
 use crate::backend::StockStore;
 use crate::model::{Line, Lines, Refusal, Reservation, StockRow};
 use crate::{
-    Adjust, Amend, Configure, Count, Counted, Location, Locations, Reserve, Stock, StockConfig,
-    StockError, Strategy, Transfer, UncountedSkus,
+    Adjust, Amend, Configure, Confirm, Count, Counted, Fulfill, Location, Locations, Release,
+    ReservationFilter, Reserve, Return, Stock, StockConfig, StockError, Strategy, Transfer,
+    UncountedSkus,
 };
 
 pub use faulty::{Fault, Faulty, Gate};
@@ -68,30 +76,66 @@ macro_rules! conformance_cases {
             reservations::opposite_line_orders_on_two_servers_never_fail,
             reservations::a_lifetime_out_of_bounds_is_invalid,
             reservations::exhausted_attempts_return_the_current_row,
-            settlements::a_commit_sells_and_a_release_returns_units,
-            settlements::a_partial_commit_releases_the_rest,
-            settlements::a_commit_cannot_exceed_the_reservation,
-            settlements::a_repeated_commit_or_release_gets_the_same_result,
-            settlements::an_expired_reservation_cannot_be_committed,
-            settlements::exactly_one_of_commit_release_and_expiry_wins,
+            settlements::a_confirmation_keeps_units_on_hand_and_a_release_frees_them,
+            settlements::a_partial_confirmation_releases_the_rest,
+            settlements::a_confirmation_cannot_exceed_the_reservation,
+            settlements::a_repeated_confirmation_or_release_gets_the_same_result,
+            settlements::a_late_or_repeated_payment_names_the_version_of_its_cart,
+            settlements::an_expired_cart_is_confirmed_completely_or_not_at_all,
+            settlements::an_expired_cart_does_not_get_another_product_with_its_sku,
+            settlements::exactly_one_of_a_payment_and_the_release_of_its_cart_wins,
             settlements::an_expired_reservation_is_ended_once,
             carts::a_line_follows_its_record_when_the_switch_changes,
             carts::an_amendment_moves_only_the_difference_or_nothing,
             carts::only_one_of_the_changes_that_require_a_version_succeeds,
             carts::concurrent_amendments_and_ends_keep_the_ledger_exact,
+            orders::an_order_can_lose_only_unshipped_units,
+            orders::a_cancellation_frees_only_unshipped_units,
+            orders::an_order_moves_only_to_units_that_no_one_else_has,
+            orders::an_order_follows_its_product_to_a_new_sku,
+            orders::unshipped_orders_are_listed_oldest_first,
+            shipments::an_order_ships_in_parts,
+            shipments::only_whole_bundles_on_the_shelf_ship_without_named_lines,
+            shipments::a_cart_is_confirmed_and_shipped_together_or_not_at_all,
+            shipments::another_location_ships_only_its_unallocated_units,
+            shipments::concurrent_shipments_and_returns_stay_within_their_order,
+            returns::a_return_cannot_exceed_the_shipped_units,
+            returns::a_bundle_comes_back_with_the_components_that_it_was_sold_with,
+            returns::a_return_reaches_a_renamed_product_but_not_its_successor,
+            counts::a_count_includes_the_units_of_unshipped_orders,
+            counts::a_late_count_gets_the_movements_since_then_at_its_location,
+            counts::a_count_that_is_not_newer_than_the_last_one_is_superseded,
+            counts::a_count_from_the_future_or_the_distant_past_is_refused,
+            counts::a_late_count_follows_its_product_through_renames,
+            counts::losing_or_shipping_more_than_there_is_ranks_as_a_count_of_zero,
+            shortages::a_count_below_the_promises_stops_sales_and_confirmations,
+            shortages::the_first_customers_to_pay_get_the_remaining_units,
+            shortages::a_short_cart_is_allocated_again_within_its_locations,
+            shortages::a_short_cart_can_be_confirmed_with_the_units_that_its_refusal_offers,
+            shortages::a_shortage_is_announced_when_it_begins_or_grows,
+            shortages::short_orders_are_listed_newest_first_and_before_carts,
+            imports::an_imported_order_is_listed_once_after_a_rename,
+            imports::a_later_import_replaces_the_unshipped_orders_of_another_shop,
+            imports::two_files_with_the_same_orders_do_not_double_them,
+            imports::an_available_quantity_gets_the_confirmed_units_but_not_the_held_ones,
             locations::a_cart_prefers_one_location_and_is_split_otherwise,
             locations::a_reservation_ends_at_its_recorded_locations,
             locations::a_changed_cart_keeps_its_allocations_and_its_list,
-            locations::a_transfer_moves_only_available_units,
+            locations::a_transfer_moves_only_units_on_the_shelf,
             locations::a_count_needs_its_location_once_there_are_several,
             locations::locations_are_bounded_and_deleted_only_without_units,
             locations::only_one_of_a_delivery_and_the_deletion_of_its_location_succeeds,
+            unsellable::units_at_an_unsellable_location_back_no_promise,
+            unsellable::only_an_empty_location_changes_whether_it_is_sellable,
+            unsellable::a_delivery_during_a_switch_follows_the_flag_that_stays,
             backorders::backorders_are_counted_up_to_their_limit,
             backorders::concurrent_backorders_on_two_servers_stay_within_the_limit,
             backorders::units_that_are_owed_are_not_sold_again_elsewhere,
             backorders::backordered_units_are_given_up_first,
-            backorders::a_lower_limit_stops_only_new_backorders,
-            backorders::owed_units_survive_counts_and_a_new_sku,
+            backorders::a_lower_limit_keeps_orders_and_stops_carts,
+            backorders::nightly_counts_of_zero_do_not_renew_the_backorder_limit,
+            backorders::backorders_get_their_location_when_they_ship,
+            backorders::backorders_follow_a_new_sku,
             bundles::lines_that_share_a_component_are_checked_together,
             bundles::the_last_units_are_sold_once_alone_or_in_bundles,
             bundles::a_reservation_keeps_the_components_that_it_was_made_with,
@@ -191,12 +235,23 @@ impl Subject {
                 code,
                 name,
                 priority,
+                sellable: true,
             };
             Locations::new(&self.store)
                 .put(&location)
                 .await
                 .expect("stored");
         }
+    }
+
+    async fn set_sellable(&self, code: &str, sellable: bool) -> Result<bool, StockError> {
+        let location = Location {
+            code: code.to_owned(),
+            name: code.to_uppercase(),
+            priority: -1,
+            sellable,
+        };
+        Locations::new(&self.store).put(&location).await
     }
 
     async fn allow_backorders(&self, sku: &str, limit: i64) {
@@ -226,7 +281,7 @@ impl Subject {
         let mut tx = self.store.begin().await?;
         let renamed = self.stock.rename(from, to, &mut tx).await;
         tx.commit().await?;
-        renamed
+        renamed.map(drop)
     }
 
     /// The units on hand and the reserved units by location, as in `default 3/1, berlin 2/0`.
@@ -253,13 +308,100 @@ impl Subject {
             .expect("amended")
     }
 
-    async fn commit(&self, id: Uuid) -> Reservation {
-        let committed = self.stock.commit(id, None, None, None).await;
-        committed.expect("committed")
+    async fn pay(&self, id: Uuid) -> Reservation {
+        self.confirm(id, Confirm::default())
+            .await
+            .expect("confirmed")
     }
 
     async fn release(&self, id: Uuid) -> Reservation {
-        self.stock.release(id, None, None).await.expect("released")
+        self.stock
+            .release(id, Release::default(), None)
+            .await
+            .expect("released")
+    }
+
+    /// Confirms a cart if necessary, and ships all that is on the shelf.
+    async fn ship(&self, id: Uuid) -> Reservation {
+        self.fulfill(id, Fulfill::default()).await.expect("shipped")
+    }
+
+    /// Reserves and confirms lines.
+    async fn order(&self, lines: &[(&str, i64)]) -> Uuid {
+        self.pay(self.hold(lines).await.id).await.id
+    }
+
+    /// Reserves and ships lines.
+    async fn sell(&self, lines: &[(&str, i64)]) -> Uuid {
+        self.ship(self.hold(lines).await.id).await.id
+    }
+
+    /// Makes a reservation, and waits until its time is over. It is still held then.
+    async fn abandon(&self, lines: &[(&str, i64)]) -> Uuid {
+        let cart = self
+            .reserve(reserve_for(lines, Duration::from_micros(1)))
+            .await;
+        self.passes(cart.expires_at).await;
+        cart.id
+    }
+
+    /// Counts a location, or the SKU without one, and expects that to change the row.
+    async fn find(&self, sku: &str, location: Option<&str>, on_hand: i64) {
+        let counted = self.count(count(sku, location, on_hand)).await;
+        assert!(matches!(counted, Counted::Changed(_)), "{counted:?}");
+    }
+
+    async fn confirm(&self, id: Uuid, confirm: Confirm) -> Result<Reservation, StockError> {
+        self.stock.confirm(id, confirm, None).await
+    }
+
+    async fn fulfill(&self, id: Uuid, fulfill: Fulfill) -> Result<Reservation, StockError> {
+        self.stock.fulfill(id, fulfill, None).await
+    }
+
+    async fn take_back(
+        &self,
+        id: Uuid,
+        returned: &[(&str, i64)],
+        location: Option<&str>,
+    ) -> Result<Reservation, StockError> {
+        let request = Return {
+            lines: lines(returned),
+            location: location.map(str::to_owned),
+            if_version: None,
+            key: None,
+        };
+        self.stock.take_return(id, request, None).await
+    }
+
+    async fn is_sold_out(&self, sku: &str) -> bool {
+        is_short(&self.stock.reserve(reserve(&[(sku, 1)]), None).await)
+    }
+
+    /// The ids of a whole list, read in pages of one.
+    async fn list(&self, filter: ReservationFilter) -> Vec<Uuid> {
+        let mut ids = Vec::new();
+        let mut cursor = None;
+        loop {
+            let page = self
+                .stock
+                .reservations(&filter, cursor, 1)
+                .await
+                .expect("a page");
+            ids.extend(page.items.iter().map(|found| found.id));
+            cursor = page.next;
+            if cursor.is_none() {
+                return ids;
+            }
+        }
+    }
+
+    /// Returns a time after all earlier changes and before all later ones.
+    async fn moment(&self) -> Timestamp {
+        let now = self.stock.now().await.expect("a clock");
+        let moment = now.saturating_add(Duration::from_micros(1));
+        self.passes(moment).await;
+        moment
     }
 
     async fn row(&self, sku: &str) -> StockRow {
@@ -284,15 +426,8 @@ impl Subject {
 
     /// Waits until the database's clock has passed a time.
     async fn passes(&self, at: Timestamp) {
-        let nothing = crate::command::Batch {
-            commands: Arc::new([]),
-            is_retry: false,
-            keep: Duration::ZERO,
-            lock_wait: None,
-        };
         for _ in 0..1_000_000 {
-            let view = self.stock.backend().view(&nothing).await.expect("a clock");
-            if view.now > at {
+            if self.stock.now().await.expect("a clock") > at {
                 return;
             }
         }
@@ -309,11 +444,7 @@ pub fn over(backend: Arc<dyn StockStore>, config: StockConfig) -> Stock {
 }
 
 fn adjust(sku: &str, delta: i64) -> Adjust {
-    Adjust {
-        sku: sku.to_owned(),
-        delta,
-        ..Adjust::default()
-    }
+    Adjust::new(sku, delta)
 }
 
 fn reserve(lines: &[(&str, i64)]) -> Reserve {
@@ -349,6 +480,43 @@ fn reserve_with(key: Option<IdempotencyKey>, lines: &[(&str, i64)]) -> Reserve {
     Reserve {
         key,
         ..reserve(lines)
+    }
+}
+
+fn count(sku: &str, location: Option<&str>, on_hand: i64) -> Count {
+    Count {
+        sku: sku.to_owned(),
+        location: location.map(str::to_owned),
+        on_hand,
+        ..Count::default()
+    }
+}
+
+fn paid(paid: &[(&str, i64)]) -> Confirm {
+    Confirm {
+        lines: Some(lines(paid)),
+        ..Confirm::default()
+    }
+}
+
+fn parcel(shipped: &[(&str, i64)]) -> Fulfill {
+    Fulfill {
+        lines: Some(lines(shipped)),
+        ..Fulfill::default()
+    }
+}
+
+fn from(location: &str) -> Fulfill {
+    Fulfill {
+        location: Some(location.to_owned()),
+        ..Fulfill::default()
+    }
+}
+
+fn move_to(locations: &[&str]) -> Amend {
+    Amend {
+        locations: Some(locations.iter().map(|code| (*code).to_owned()).collect()),
+        ..Amend::default()
     }
 }
 

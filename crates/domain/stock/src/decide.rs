@@ -4,11 +4,15 @@
 //! units is refused, and a smaller one after it may still succeed.
 
 mod allocate;
+mod amend;
+mod confirm;
+mod count;
+mod fulfill;
 mod hold;
 mod identity;
 mod levels;
 mod lot;
-mod settle;
+mod update;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
@@ -19,14 +23,18 @@ use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::command::{Action, Batch, Command};
 use crate::model::{
-    DEFAULT_LOCATION, Level, Movement, MovementKind, Outcome, Refusal, Reservation, StockRow,
+    BACKORDER, DEFAULT_LOCATION, FormerSku, Level, Location, Movement, MovementKind, Outcome,
+    Refusal, Reservation, State, StockRow, Units,
 };
+use crate::request::Count;
 use hold::Cart;
 
 /// The topic of stock changes on the change feed: adjustments, and changes of the [`Level`].
 pub const TOPIC: &str = "stock";
 /// The topic of reservations on the change feed. Only expired ones are announced, because clients end the others.
 pub const RESERVATION_TOPIC: &str = "reservation";
+/// The topic on the change feed for a SKU that has become [short](StockRow::shortages), or shorter than it was.
+pub const SHORTAGE_TOPIC: &str = "shortage";
 
 /// The stored values that a batch needs.
 #[derive(Clone, Debug, Default)]
@@ -38,14 +46,45 @@ pub struct View {
     /// The SKUs that are sold without counting, if [`Batch::reserves`]. They are read without a lock, because a concurrent change
     /// of the switch can be ordered after the batch.
     pub uncounted: BTreeSet<String>,
-    /// The codes of all locations by priority, if [`Batch::needs_locations`]. An empty list stands for the default location alone.
-    pub locations: Vec<String>,
+    /// The stored locations, if [`Batch::needs_locations`]. The default one need not be among them.
+    pub locations: Vec<Location>,
     /// The threshold of SKUs without their own, if [`Batch::needs_default_low_stock`].
     pub default_low_stock: i64,
-    /// The reservations of [`Batch::reservations`].
+    /// The reservations of [`Batch::reservations`], after [`Reservation::follow_renames`].
     pub reservations: Vec<Reservation>,
+    /// The history of each of [`Batch::counts_with_history`].
+    pub histories: Vec<CountHistory>,
     /// The stored outcomes of [`Batch::keys`].
     pub known: Vec<Known>,
+}
+
+/// The events at a location that decide on a count. They include those under the product's [former SKUs](FormerSku).
+#[derive(Clone, Debug, Default)]
+pub struct CountHistory {
+    /// The SKU of the count.
+    pub sku: String,
+    /// The code of its location.
+    pub location: String,
+    /// Its time, if it has one.
+    pub counted_at: Option<Timestamp>,
+    /// The time of the latest earlier count.
+    pub last_count: Option<Timestamp>,
+    /// The sum of the [physical](MovementKind::is_physical) movements after `counted_at`.
+    pub moved: i64,
+}
+
+impl CountHistory {
+    /// Creates the history of a count.
+    #[must_use]
+    pub fn new(count: &Count, last_count: Option<Timestamp>, moved: i64) -> Self {
+        Self {
+            sku: count.sku.clone(),
+            location: count.location().to_owned(),
+            counted_at: count.counted_at,
+            last_count,
+            moved,
+        }
+    }
 }
 
 /// The stored outcome of an idempotency key.
@@ -66,14 +105,18 @@ pub struct Plan {
     pub rows: Vec<(i64, StockRow)>,
     /// Whether the plan involves more than the totals at the default location. A backend can leave out the other columns if not.
     pub is_detailed: bool,
-    /// The locations, other than the default one, that receive units. The write must keep them from being deleted until its commit, and
-    /// fail with a conflict if one is gone.
-    pub restocked: BTreeSet<String>,
+    /// The locations, other than the default one, at which a SKU gets units after it had none, and whether each is sellable. The write must
+    /// keep them like that until its commit, and fail with a conflict if one is gone or has changed.
+    pub restocked: BTreeMap<String, bool>,
+    /// The times of counts by SKU, epoch and location. A later time that is stored already stays.
+    pub counted: BTreeMap<(String, i64, String), Timestamp>,
+    /// Renames, in their order. The earlier SKUs of the same product get its new one too.
+    pub renamed: Vec<FormerSku>,
     /// New movements.
     pub movements: Vec<Movement>,
     /// New reservations.
     pub made: Vec<Reservation>,
-    /// Amended and settled reservations, each with the expected stored version.
+    /// Changed reservations, each with the expected stored version.
     pub updated: Vec<(i64, Reservation)>,
     /// Outcomes to store. Their keys must be unused or expired.
     pub outcomes: Vec<Known>,
@@ -91,6 +134,7 @@ impl Plan {
             && self.made.is_empty()
             && self.updated.is_empty()
             && self.outcomes.is_empty()
+            && self.counted.is_empty()
     }
 }
 
@@ -107,7 +151,7 @@ pub fn decide(view: View, batch: &Batch) -> (Vec<Outcome>, Plan) {
 }
 
 /// A stored row and its present state.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Slot {
     before: Option<StockRow>,
     now: Option<StockRow>,
@@ -119,44 +163,41 @@ struct Slot {
 #[derive(Clone, Copy)]
 struct Entry<'a> {
     kind: MovementKind,
-    location: &'a str,
-    /// The changes of `on_hand` and `reserved`.
-    deltas: (i64, i64),
+    /// The code of a location, or [`BACKORDER`].
+    place: &'a str,
+    delta: Units,
+    limit_delta: i64,
     reservation: Option<Uuid>,
     reason: Option<&'a str>,
 }
 
 impl<'a> Entry<'a> {
-    fn of_reservation(id: Uuid, kind: MovementKind, location: &'a str, deltas: (i64, i64)) -> Self {
+    fn of_reservation(id: Uuid, kind: MovementKind, place: &'a str, delta: Units) -> Self {
         Self {
-            kind,
-            location,
-            deltas,
+            delta,
             reservation: Some(id),
-            reason: None,
+            ..Self::on_shelf(kind, place, 0, None)
         }
     }
 
-    fn adjustment(location: &'a str, delta: i64, reason: Option<&'a str>) -> Self {
-        let kind = if delta > 0 {
-            MovementKind::Received
-        } else {
-            MovementKind::Adjusted
-        };
+    fn on_shelf(kind: MovementKind, place: &'a str, delta: i64, reason: Option<&'a str>) -> Self {
         Self {
             kind,
-            location,
-            deltas: (delta, 0),
+            place,
+            delta: Units::on_shelf(delta),
+            limit_delta: 0,
             reservation: None,
             reason,
         }
     }
 
     fn setting(reason: &'a str) -> Self {
-        Self {
-            kind: MovementKind::Configured,
-            ..Self::adjustment(DEFAULT_LOCATION, 0, Some(reason))
-        }
+        Self::on_shelf(MovementKind::Configured, DEFAULT_LOCATION, 0, Some(reason))
+    }
+
+    /// Whether it reports something that has happened, and is not a promise of ours. Only such a fact may cause a shortage.
+    fn is_fact(&self) -> bool {
+        self.reservation.is_none() || self.kind == MovementKind::Imported
     }
 }
 
@@ -165,11 +206,16 @@ struct Decider {
     /// A slot for each SKU of the batch, whether it has a row or not.
     rows: BTreeMap<String, Slot>,
     uncounted: BTreeSet<String>,
+    /// The codes of the sellable locations, by priority.
     locations: Vec<String>,
+    unsellable: Vec<String>,
     default_low_stock: i64,
     reservations: HashMap<Uuid, Reservation>,
+    histories: Vec<CountHistory>,
     known: HashMap<(String, String, String), ([u8; 32], Outcome)>,
     plan: Plan,
+    /// The slots before the present step of a reservation changed them, while that step can still fail.
+    undo: Option<BTreeMap<String, Slot>>,
 }
 
 impl Decider {
@@ -178,14 +224,20 @@ impl Decider {
             now,
             rows,
             uncounted,
-            mut locations,
+            locations,
             default_low_stock,
             reservations,
+            histories,
             known,
         } = view;
-        if locations.is_empty() {
-            locations.push(DEFAULT_LOCATION.to_owned());
-        }
+        let all = Location::complete(locations).into_iter();
+        let (sellable, unsellable): (Vec<_>, Vec<_>) = all.partition(|location| location.sellable);
+        let codes = |locations: Vec<Location>| {
+            locations
+                .into_iter()
+                .map(|location| location.code)
+                .collect()
+        };
         let entry = |row: StockRow| Slot {
             before: Some(row.clone()),
             now: Some(row),
@@ -208,11 +260,14 @@ impl Decider {
             now,
             rows,
             uncounted,
-            locations,
+            locations: codes(sellable),
+            unsellable: codes(unsellable),
             default_low_stock,
+            histories,
             reservations: reservations.into_iter().map(|r| (r.id, r)).collect(),
             known: known.collect(),
             plan: Plan::default(),
+            undo: None,
         }
     }
 
@@ -228,8 +283,12 @@ impl Decider {
             None => {
                 let outcome = self.decide(&command.action);
                 let is_refused = matches!(outcome, Outcome::Refused(_));
-                if matches!(outcome, Outcome::Stale | Outcome::Unexpanded(_))
-                    || (is_refused && !command.stores_refusal())
+                if matches!(
+                    outcome,
+                    Outcome::Stale
+                        | Outcome::Unexpanded(_)
+                        | Outcome::Refused(Refusal::Expired { .. })
+                ) || (is_refused && !command.stores_refusal())
                 {
                     return outcome;
                 }
@@ -263,22 +322,12 @@ impl Decider {
                     *ttl,
                 )
             }
-            Action::Amend { seen, .. } | Action::Settle { seen, .. } if self.is_stale(seen) => {
-                Ok(Outcome::Stale)
-            }
-            Action::Amend {
+            Action::Update {
                 seen,
-                lines,
-                ttl,
-                longest,
+                step,
                 if_version,
-            } => self.amend(seen, lines.as_ref(), *ttl, *longest, *if_version),
-            Action::Settle {
-                seen,
-                end,
-                if_version,
-            } => self.settle(seen.id, end, *if_version).map(Outcome::Settled),
-            Action::Count { count, reason } => self.count(count, reason.as_deref()),
+            } => self.update(seen, step, *if_version),
+            Action::Count { count, reason, id } => self.count(count, reason.as_deref(), *id),
             Action::Adjust(adjust) => self.adjust(adjust),
             Action::Transfer(transfer) => self.transfer(transfer),
             Action::Configure(configure) => self.configure(configure),
@@ -297,54 +346,79 @@ impl Decider {
         is_incomplete.then(|| Outcome::Unexpanded(bundles.into_iter().cloned().collect()))
     }
 
-    fn check_locations<'a>(&self, codes: impl IntoIterator<Item = &'a str>) -> Result<(), Refusal> {
-        let is_unknown = |code: &&str| !self.locations.iter().any(|known| known == code);
-        let codes: Vec<_> = codes
-            .into_iter()
-            .filter(is_unknown)
-            .map(str::to_owned)
-            .collect();
-        if codes.is_empty() {
-            Ok(())
-        } else {
-            Err(Refusal::UnknownLocations { codes })
+    fn is_location(&self, code: &str) -> bool {
+        self.locations
+            .iter()
+            .chain(&self.unsellable)
+            .any(|known| known == code)
+    }
+
+    fn is_unsellable(&self, code: &str) -> bool {
+        self.unsellable.iter().any(|known| known == code)
+    }
+
+    fn check_locations(&self, codes: &[impl AsRef<str>]) -> Result<(), Refusal> {
+        match matching(codes, |code| !self.is_location(code)) {
+            Some(codes) => Err(Refusal::UnknownLocations { codes }),
+            None => Ok(()),
+        }
+    }
+
+    fn check_sellable(&self, codes: &[impl AsRef<str>]) -> Result<(), Refusal> {
+        self.check_locations(codes)?;
+        match matching(codes, |code| self.is_unsellable(code)) {
+            Some(codes) => Err(Refusal::UnsellableLocations { codes }),
+            None => Ok(()),
         }
     }
 
     /// Adds a movement and changes the row. The caller has checked the bounds.
     fn change(&mut self, sku: &str, entry: Entry<'_>) -> &mut StockRow {
-        let location = entry.location;
-        let (on_hand_delta, reserved_delta) = entry.deltas;
+        let Entry { place, delta, .. } = entry;
+        let is_sellable = !self.is_unsellable(place);
         let slot = self.rows.entry(sku.to_owned()).or_default();
+        if let Some(undo) = &mut self.undo {
+            undo.entry(sku.to_owned()).or_insert_with(|| slot.clone());
+        }
         let row = slot
             .now
             .get_or_insert_with(|| new_row(sku, self.now, self.default_low_stock));
-        row.on_hand += on_hand_delta;
-        row.reserved += reserved_delta;
         row.version += 1;
         row.updated_at = self.now;
-        if location == DEFAULT_LOCATION {
-            row.default_stocked |= on_hand_delta != 0 && entry.reservation.is_none();
-        } else {
-            let units = row.elsewhere.entry(location.to_owned()).or_default();
-            units.on_hand += on_hand_delta;
-            units.reserved += reserved_delta;
-            self.plan.is_detailed = true;
-            self.plan
-                .restocked
-                .extend((on_hand_delta > 0).then(|| location.to_owned()));
+        row.backorder_limit += entry.limit_delta;
+        if !delta.is_empty() {
+            let is_other = !matches!(place, DEFAULT_LOCATION | BACKORDER);
+            if is_other && row.at(place).is_empty() && !row.unsellable.contains_key(place) {
+                self.plan.restocked.insert(place.to_owned(), is_sellable);
+            }
+            add_units(row, place, is_sellable, delta);
         }
+        // Between the two movements of a reallocation, the SKU only seems to have enough units.
+        let is_half_done = entry.kind == MovementKind::Reallocated && delta.reserved < 0;
+        if entry.is_fact() {
+            row.shortage_version = if row.shortage() > 0 { row.version } else { 0 };
+        } else if row.shortage_version > 0 && !is_half_done && row.shortage() == 0 {
+            row.shortage_version = 0;
+        }
+        self.plan.is_detailed |= place != DEFAULT_LOCATION || entry.limit_delta != 0;
         self.plan.movements.push(Movement {
             sku: sku.to_owned(),
             version: row.version,
             kind: entry.kind,
-            location: location.to_owned(),
-            on_hand_delta,
-            reserved_delta,
+            location: place.to_owned(),
+            on_hand_delta: delta.on_hand,
+            reserved_delta: delta.reserved,
+            confirmed_delta: delta.confirmed,
+            limit_delta: entry.limit_delta,
             reservation: entry.reservation,
             reason: entry.reason.map(str::to_owned),
         });
         row
+    }
+
+    /// The present units of a SKU at a place.
+    fn units(&self, sku: &str, place: &str) -> Units {
+        self.row(sku).map(|row| row.at(place)).unwrap_or_default()
     }
 
     /// Reports a changed row on the feed, even if its level stays the same.
@@ -366,7 +440,8 @@ impl Decider {
         let now = self.now;
         let keep_until = self.now.saturating_add(keep);
         let mut plan = self.plan;
-        plan.is_detailed |= plan.made.iter().any(|made| !made.locations.is_empty());
+        let is_plain = |made: &Reservation| made.state == State::Held && made.locations.is_empty();
+        plan.is_detailed |= !plan.made.iter().all(is_plain);
         for entry in self.rows.into_values() {
             let (Some(row), before) = (entry.now, entry.before) else {
                 continue;
@@ -374,6 +449,9 @@ impl Decider {
             let expected = before.as_ref().map_or(0, |before| before.version);
             if expected == row.version {
                 continue;
+            }
+            if row.shortage_version > 0 {
+                plan.changes.extend(new_shortage(before.as_ref(), &row));
             }
             let level = before.as_ref().map(StockRow::level);
             plan.is_detailed |= before
@@ -390,6 +468,35 @@ impl Decider {
             ..plan
         }
     }
+}
+
+fn add_units(row: &mut StockRow, place: &str, is_sellable: bool, delta: Units) {
+    if !is_sellable {
+        *row.unsellable.entry(place.to_owned()).or_default() += delta.on_hand;
+        row.unsellable.retain(|_, on_hand| *on_hand != 0);
+        return;
+    }
+    row.on_hand += delta.on_hand;
+    row.reserved += delta.reserved;
+    row.confirmed += delta.confirmed;
+    match place {
+        DEFAULT_LOCATION => row.default_stocked |= delta.on_hand > 0,
+        BACKORDER => row.backorders = row.backorders + delta,
+        _ => {
+            let units = row.at(place) + delta;
+            row.elsewhere.insert(place.to_owned(), units);
+        }
+    }
+}
+
+/// Returns the codes that meet a condition, if there are any.
+fn matching(codes: &[impl AsRef<str>], condition: impl Fn(&str) -> bool) -> Option<Vec<String>> {
+    let found = codes
+        .iter()
+        .map(AsRef::as_ref)
+        .filter(|code| condition(code));
+    let found: Vec<_> = found.map(str::to_owned).collect();
+    (!found.is_empty()).then_some(found)
 }
 
 /// Whether a command whose result is there already meets its precondition: it names that result, or the version just before it.
@@ -415,6 +522,20 @@ fn announcement(row: &StockRow, is_new: bool) -> Change {
         kind: if is_new { Kind::Created } else { Kind::Updated },
         state: Some(row.level().as_str().into()),
     }
+}
+
+/// Announces a row if more units are missing at one of its places than `before`.
+fn new_shortage(before: Option<&StockRow>, row: &StockRow) -> Option<Change> {
+    let known: BTreeMap<_, _> = before.into_iter().flat_map(StockRow::shortages).collect();
+    let mut shortages = row.shortages();
+    let has_grown = shortages.any(|(place, missing)| known.get(place) < Some(&missing));
+    has_grown.then(|| Change {
+        topic: SHORTAGE_TOPIC.into(),
+        key: row.sku.clone(),
+        version: row.version,
+        kind: Kind::Updated,
+        state: None,
+    })
 }
 
 fn scope(key: &IdempotencyKey) -> (String, String, String) {

@@ -21,17 +21,18 @@ pub enum StockError {
         /// The current rows, read under their locks.
         rows: Vec<StockRow>,
     },
-    /// The stock cannot move to another SKU or be written off while units are reserved.
-    #[error("{} units of {} are reserved", .current.reserved, .current.sku)]
+    /// The stock cannot move to another SKU or be written off while carts hold units.
+    #[error("{} units of {} are held by carts", .current.held(), .current.sku)]
     Reserved {
         /// The row, read under its lock.
         current: StockRow,
         /// The time at which the last reservation expires.
         until: Option<Timestamp>,
     },
-    /// The location cannot be deleted, because it is the default one, or because units are on hand there.
-    #[error("{}", .sku.as_ref().map_or("the default location cannot be deleted".to_owned(), |sku| format!("the location still has units \
-        of {sku}: transfer or write off all its units first")))]
+    /// The location cannot be deleted or change whether it is sellable, because it is the default one, or because units are on hand or
+    /// promised there.
+    #[error("{}", .sku.as_ref().map_or("the default location always exists and is always sellable".to_owned(), |sku| format!("the location \
+        still has units or reservations of {sku}: ship or move its reservations, and transfer or write off its units first")))]
     LocationInUse {
         /// One of the SKUs with units at the location; `None` for the default location.
         sku: Option<String>,
@@ -71,6 +72,9 @@ pub enum Invalid {
     /// The SKU is empty or too long, or contains a NUL.
     #[error("a SKU must have 1 to 64 characters")]
     Sku,
+    /// A SKU would be renamed to itself.
+    #[error("the new SKU must differ from the old one")]
+    SameSku,
     /// The code of a location is invalid, so that no such location can exist.
     #[error(
         "a location code must have 1 to 32 lowercase letters, digits, `-` and `_`, and begin with a letter or a digit"
@@ -103,8 +107,8 @@ pub enum Invalid {
     /// The reference is empty or too long, or contains a NUL.
     #[error("a reference must have 1 to 200 characters")]
     Reference,
-    /// A count is negative or too large.
-    #[error("a count must be from 0 to 1000000000000 units")]
+    /// A count is too large.
+    #[error("a count must be at most 1000000000000 units, with 0 to 1000000000 unshipped ones")]
     Count,
     /// The threshold is negative or too large.
     #[error("a threshold must be from 0 to 1000000000000 units")]

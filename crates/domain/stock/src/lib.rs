@@ -12,6 +12,7 @@ pub mod conformance;
 pub mod decide;
 mod engine;
 mod error;
+mod former_skus;
 mod locations;
 mod locked_rows;
 mod model;
@@ -26,22 +27,25 @@ mod threshold;
 pub use audit::{Breach, Finding};
 pub use builder::StockBuilder;
 pub use config::{StockConfig, UncountedSkus};
-pub use decide::{RESERVATION_TOPIC, TOPIC};
+pub use decide::{RESERVATION_TOPIC, SHORTAGE_TOPIC, TOPIC};
 pub use error::{Invalid, StockError};
 pub use locations::{Locations, MAX_LOCATION_NAME};
 pub use model::{
-    Allocation, DEFAULT_LOCATION, HeldLine, LedgerEntry, Level, Line, Lines, LinesError, Location,
-    MAX_BUNDLES, MAX_CART_SKUS, MAX_COMPONENTS, MAX_LINES, MAX_LOCATION_CODE, MAX_LOCATIONS,
-    MAX_ON_HAND, MAX_QUANTITY, MAX_SKU, Movement, MovementKind, Outcome, Refusal, Reservation,
-    Short, State, StockRow, Units,
+    Allocation, BACKORDER, DEFAULT_LOCATION, FormerSku, HeldLine, LedgerEntry, Level, Line, Lines,
+    LinesError, Location, MAX_BUNDLES, MAX_CART_SKUS, MAX_COMPONENTS, MAX_LINES, MAX_LOCATION_CODE,
+    MAX_LOCATIONS, MAX_ON_HAND, MAX_QUANTITY, MAX_SKU, Movement, MovementKind, Outcome, Refusal,
+    Reservation, Short, State, StockRow, Units,
 };
-pub use request::{Adjust, Amend, Configure, Count, MAX_REASON, MAX_REFERENCE, Reserve, Transfer};
+pub use request::{
+    Adjust, Amend, Configure, Confirm, Count, Fulfill, MAX_COUNT_AGE, MAX_REASON, MAX_REFERENCE,
+    Release, Reserve, Return, Transfer,
+};
 pub use retention::{MIN_RETENTION, OpeningBalance, Removed, Retention};
 pub use stanchion_kernel::{Timestamp, Uuid};
 pub use stanchion_store::idempotency::IdempotencyKey;
 pub use stanchion_store::{Store, StoreConfig, StoreError, Transaction, Tx};
 pub use stock::{
-    COUNT_CHUNK, Counted, Hold, MAX_HOLDS, MIGRATIONS, Page, ReservationCursor, Stock,
+    COUNT_CHUNK, Counted, MIGRATIONS, Page, ReservationCursor, ReservationFilter, Stock,
 };
 pub use strategy::Strategy;
 pub use threshold::{DefaultThreshold, Threshold};

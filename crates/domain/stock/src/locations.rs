@@ -1,7 +1,7 @@
 //! The list of locations.
 //!
 //! Deleting a location races with a delivery to it: each could find the other's change missing. So a write that adds units locks the row
-//! of their location against deletion, and the deletion looks for units after it has that row.
+//! of their location against deletion, and the deletion looks for units after it has that row. A change of `sellable` does the same.
 
 use std::collections::HashMap;
 
@@ -15,11 +15,14 @@ use crate::request::{check_location, is_text};
 /// Longest name of a location, in characters.
 pub const MAX_LOCATION_NAME: usize = 200;
 
-pub(crate) const LIST: &str = "SELECT code, name, priority FROM stanchion_stock.locations";
+pub(crate) const LIST: &str =
+    "SELECT code, name, priority, sellable FROM stanchion_stock.locations";
 const LOCK: &str = "SELECT 1
     FROM pg_advisory_xact_lock(hashtextextended('stanchion locations', 0)) --? postgres";
-const PUT: &str = "INSERT INTO stanchion_stock.locations (code, name, priority) VALUES ($1, $2, $3)
-    ON CONFLICT (code) DO UPDATE SET name = excluded.name, priority = excluded.priority";
+const LOCK_ONE: &str = "SELECT 1 FROM stanchion_stock.locations WHERE code = $1
+    FOR UPDATE --? postgres";
+const PUT: &str = "INSERT INTO stanchion_stock.locations (code, name, priority, sellable) VALUES ($1, $2, $3, $4)
+    ON CONFLICT (code) DO UPDATE SET name = excluded.name, priority = excluded.priority, sellable = excluded.sellable";
 const IMPORTED_NAMES: &str =
     "SELECT code, imported_name FROM stanchion_stock.locations WHERE imported_name IS NOT NULL";
 const SET_IMPORTED_NAME: &str = "UPDATE stanchion_stock.locations SET imported_name = $2 WHERE code = $1 AND imported_name IS NULL";
@@ -48,14 +51,18 @@ impl Locations {
         Ok(Location::complete(stored.await?))
     }
 
-    /// Creates a location, or replaces the name and the priority of the one with its code. Returns whether it is new.
+    /// Creates a location, or replaces the one with its code. Returns whether it is new. Only an empty location can change whether it is
+    /// sellable, and the default one cannot.
     ///
     /// # Errors
-    /// [`StockError::Invalid`], [`StockError::TooManyLocations`] or [`StockError::Store`].
+    /// [`StockError::Invalid`], [`StockError::TooManyLocations`], [`StockError::LocationInUse`] or [`StockError::Store`].
     pub async fn put(&self, new: &Location) -> Result<bool, StockError> {
         check_location(Some(&new.code))?;
         if !is_text(&new.name, MAX_LOCATION_NAME) {
             return Err(Invalid::LocationName.into());
+        }
+        if new.code == DEFAULT_LOCATION && !new.sellable {
+            return Err(StockError::LocationInUse { sku: None });
         }
         let mut tx = self.0.begin().await?;
         Query::new("stock_lock_locations", LOCK)
@@ -70,7 +77,15 @@ impl Locations {
         let put = Query::new("stock_put_location", PUT)
             .bind(new.code.clone())
             .bind(new.name.clone())
-            .bind(new.priority);
+            .bind(new.priority)
+            .bind(new.sellable);
+        let is_switched =
+            |known: &Location| known.code == new.code && known.sellable != new.sellable;
+        if all.iter().any(is_switched) {
+            let lock = Query::new("stock_lock_location", LOCK_ONE).bind(new.code.clone());
+            lock.run_in(&mut tx, |_| Ok(())).await?;
+            self.check_unused(&new.code, Some(&mut tx)).await?;
+        }
         put.run_in(&mut tx, |_| Ok(())).await?;
         tx.commit().await?;
         Ok(is_new)
@@ -100,7 +115,7 @@ impl Locations {
         Ok(tx.commit().await?)
     }
 
-    /// Deletes a location without units. Returns whether it existed. Its movements remain.
+    /// Deletes a location without units and reservations. Returns whether it existed. Its movements remain.
     ///
     /// It reads the stock of all SKUs, because an index of their locations would slow every sale.
     ///
@@ -151,13 +166,6 @@ pub(crate) fn location(row: &Row<'_>) -> Result<Location, StoreError> {
         code: row.get("code")?,
         name: row.lossy_text("name")?,
         priority: row.get("priority")?,
+        sellable: row.get("sellable")?,
     })
-}
-
-/// The codes of the stored locations and the default one, by priority.
-pub(crate) fn codes(stored: Vec<Location>) -> Vec<String> {
-    Location::complete(stored)
-        .into_iter()
-        .map(|location| location.code)
-        .collect()
 }

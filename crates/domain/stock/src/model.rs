@@ -1,5 +1,6 @@
 //! The data types of the ledger.
 
+mod former_sku;
 mod held_line;
 mod lines;
 mod location;
@@ -8,6 +9,7 @@ mod outcome;
 mod reservation;
 mod row;
 
+pub use former_sku::FormerSku;
 pub(crate) use held_line::StoredLine;
 pub use held_line::{Allocation, HeldLine};
 pub(crate) use lines::is_sku;
@@ -15,7 +17,7 @@ pub use lines::{
     Line, Lines, LinesError, MAX_BUNDLES, MAX_CART_SKUS, MAX_COMPONENTS, MAX_LINES, MAX_QUANTITY,
     MAX_SKU,
 };
-pub use location::{DEFAULT_LOCATION, Location, MAX_LOCATION_CODE, MAX_LOCATIONS};
+pub use location::{BACKORDER, DEFAULT_LOCATION, Location, MAX_LOCATION_CODE, MAX_LOCATIONS};
 pub use movement::{LedgerEntry, Movement, MovementKind};
 pub use outcome::{Outcome, Refusal, Short};
 pub use reservation::{Reservation, State};

@@ -1,5 +1,7 @@
 //! Metrics.
 
+use std::time::Duration;
+
 use metrics::{counter, gauge, histogram};
 
 use crate::model::Refusal;
@@ -42,6 +44,11 @@ pub(crate) fn expired(count: usize) {
 /// `stanchion_stock_unreleasable_reservations`: expired reservations that the database refuses to end.
 pub(crate) fn unreleasable(count: usize) {
     gauge!("stanchion_stock_unreleasable_reservations").set(number(count));
+}
+
+/// `stanchion_stock_oldest_unshipped_seconds`: time since the oldest order with unshipped units was confirmed.
+pub(crate) fn oldest_unshipped(age: Duration) {
+    gauge!("stanchion_stock_oldest_unshipped_seconds").set(age.as_secs_f64());
 }
 
 fn number(count: usize) -> f64 {

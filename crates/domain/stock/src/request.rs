@@ -2,16 +2,21 @@
 
 use std::time::Duration;
 
+use stanchion_kernel::Timestamp;
 use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::config::StockConfig;
 use crate::error::Invalid;
-use crate::model::{Lines, Location, MAX_LOCATIONS, MAX_ON_HAND, MAX_QUANTITY, is_sku};
+use crate::model::{
+    DEFAULT_LOCATION, Lines, Location, MAX_LOCATIONS, MAX_ON_HAND, MAX_QUANTITY, StockRow, is_sku,
+};
 
 /// Longest reason of an adjustment, in characters.
 pub const MAX_REASON: usize = 200;
 /// Longest reference of a reservation, in characters.
 pub const MAX_REFERENCE: usize = 200;
+/// Longest time between a count and its arrival.
+pub const MAX_COUNT_AGE: Duration = Duration::from_hours(7 * 24);
 const MAX_KEY: usize = 255;
 
 /// A new reservation.
@@ -20,7 +25,7 @@ pub struct Reserve {
     /// The quantities. All lines are reserved or none.
     pub lines: Lines,
     /// The locations from which units may be reserved, in order; empty for all of them by priority. One location that has the whole
-    /// cart is preferred. Backorders need the default location.
+    /// cart is preferred. A reservation with a list cannot backorder.
     pub locations: Vec<String>,
     /// Lifetime of the reservation; `None` for [`StockConfig::default_ttl`].
     pub ttl: Option<Duration>,
@@ -30,12 +35,14 @@ pub struct Reserve {
     pub key: Option<IdempotencyKey>,
 }
 
-/// A change of a held reservation.
+/// A change of a held or confirmed reservation.
 #[derive(Clone, Debug, Default)]
 pub struct Amend {
-    /// The lines that replace all present ones; `None` keeps them.
+    /// The lines that replace all present ones; `None` keeps them. A confirmed reservation can only lose unshipped units.
     pub lines: Option<Lines>,
-    /// The lifetime from now on; `None` keeps the expiry. It ends [`StockConfig::longest_ttl`] after the creation at the latest.
+    /// The locations that replace [`Reserve::locations`]; `None` keeps them. Unshipped units elsewhere move to these locations.
+    pub locations: Option<Vec<String>>,
+    /// The lifetime of a held reservation from now on; `None` keeps the expiry. It ends [`StockConfig::longest_ttl`] after the creation at the latest.
     pub ttl: Option<Duration>,
     /// The required version of the reservation.
     pub if_version: Option<i64>,
@@ -43,24 +50,80 @@ pub struct Amend {
     pub key: Option<IdempotencyKey>,
 }
 
-/// The counted units of a SKU.
+/// The payment of a reservation.
+#[derive(Clone, Debug, Default)]
+pub struct Confirm {
+    /// The lines that were paid for; `None` for all. The rest is released.
+    pub lines: Option<Lines>,
+    /// Whether an expired reservation gets [`Refusal::Expired`](crate::Refusal::Expired) instead of being reserved again. The caller can
+    /// then check that its products are still for sale, and repeat the call without this flag.
+    pub only_held: bool,
+    /// The version of the cart that was paid for. The expiry does not invalidate it.
+    pub if_version: Option<i64>,
+    /// The caller's idempotency key.
+    pub key: Option<IdempotencyKey>,
+}
+
+/// A shipment.
+#[derive(Clone, Debug, Default)]
+pub struct Fulfill {
+    /// The shipped units; `None` for all that are on the shelf.
+    pub lines: Option<Lines>,
+    /// Code of the location that ships them; `None` for the locations at which they are allocated.
+    pub location: Option<String>,
+    /// As [`Confirm::only_held`], because a shipment also confirms a cart.
+    pub only_held: bool,
+    /// The required version of the reservation.
+    pub if_version: Option<i64>,
+    /// The caller's idempotency key. Without one, a repeated call is another shipment.
+    pub key: Option<IdempotencyKey>,
+}
+
+/// Shipped units that came back.
+#[derive(Clone, Debug)]
+pub struct Return {
+    /// The returned units. A bundle comes back with the components that it was sold with.
+    pub lines: Lines,
+    /// Code of the location that gets the units; `None` if they are not restocked.
+    pub location: Option<String>,
+    /// The required version of the reservation.
+    pub if_version: Option<i64>,
+    /// The caller's idempotency key. Without one, a repeated call is another return.
+    pub key: Option<IdempotencyKey>,
+}
+
+/// The end of a cart, or the cancellation of an order's unshipped units.
+#[derive(Clone, Debug, Default)]
+pub struct Release {
+    /// The required version of the reservation.
+    pub if_version: Option<i64>,
+    /// The caller's idempotency key.
+    pub key: Option<IdempotencyKey>,
+}
+
+/// The counted units of a SKU. A count is a fact, so it is accepted even if more units are promised.
 #[derive(Clone, Debug, Default)]
 pub struct Count {
     /// The SKU.
     pub sku: String,
-    /// Code of the location. `None` is the default one, and is refused if the SKU has units elsewhere.
+    /// Code of the location. `None` is the default one, and is refused if the SKU has ever had units at another sellable location.
     pub location: Option<String>,
-    /// Units at the location, including reserved ones; 0 to [`MAX_ON_HAND`].
+    /// Units on the shelf, including those that are promised and not shipped; at most [`MAX_ON_HAND`]. A negative number means 0.
     pub on_hand: i64,
-    /// The required quantity on hand at the location before the count. A SKU without a row has 0. It must be given while that
-    /// quantity is negative.
+    /// The time of the count, up to [`MAX_COUNT_AGE`] ago; `None` for now. Units that have arrived or left since are applied on top.
+    pub counted_at: Option<Timestamp>,
+    /// The required quantity on hand at the location before the count. A SKU without a row has 0.
     pub expected: Option<i64>,
-    /// Whether to refuse the count if the location has ever had units of the SKU, so that an old file cannot undo sales. Units at a
-    /// location that was deleted count too, because it may be the same one under a new code.
+    /// Whether to refuse the count if the location has ever had units of the SKU or was counted, so that an old file cannot undo sales.
+    /// Units at a location that was deleted count too, because it may be the same one under a new code.
     pub only_first: bool,
-    /// Whether the count takes over the backorders of another system. At the default location, it may then be negative or below the
-    /// reserved units, as far as the backorder limit allows.
-    pub may_owe: bool,
+    /// Whether `on_hand` leaves out sold units, as the quantity in another shop's product file does. The units that are confirmed at the
+    /// location are then added.
+    pub excludes_confirmed: bool,
+    /// Units that another shop system has sold and not shipped, 0 to [`MAX_QUANTITY`]. They replace the earlier ones in the SKU's
+    /// [imported](crate::Reservation::imported) reservation: at the `location`, or as backorders without one. With
+    /// `excludes_confirmed`, this is a negative available quantity: the imported units at the location stay, and only the rest is added.
+    pub unshipped: Option<i64>,
 }
 
 /// A change of the quantity on hand.
@@ -70,7 +133,7 @@ pub struct Adjust {
     pub sku: String,
     /// Code of the location; `None` for the default one.
     pub location: Option<String>,
-    /// Units to add, or to remove if negative; not 0.
+    /// Units to add, or to remove if negative; not 0. A write-off of more than there is ends at 0, and ranks as a count of 0.
     pub delta: i64,
     /// The reason for people, with 1 to [`MAX_REASON`] characters.
     pub reason: Option<String>,
@@ -80,7 +143,7 @@ pub struct Adjust {
     pub key: Option<IdempotencyKey>,
 }
 
-/// A move of available units from one location to another.
+/// A move of units from one location to another. Reservations stay where they are, so it can leave the first location short.
 #[derive(Clone, Debug, Default)]
 pub struct Transfer {
     /// The SKU.
@@ -108,9 +171,11 @@ pub struct Configure {
     pub low_stock: Option<i64>,
     /// Whether the SKU gives up its own threshold, and follows the [default](crate::DefaultThreshold) again. `low_stock` overrides it.
     pub resets_low_stock: bool,
-    /// Number of units that may be promised beyond the stock, 0 to [`MAX_QUANTITY`]. A limit below the present shortfall stops new
-    /// backorders, and the existing ones can still be committed.
+    /// Number of units that may be promised beyond the stock, 0 to [`MAX_QUANTITY`]. A limit below the present backorders leaves the
+    /// SKU short. Confirmed orders stay, but carts can be confirmed only within the new limit.
     pub backorder_limit: Option<i64>,
+    /// Whether the limit returns to 0, as if it had never been set. `backorder_limit` overrides it.
+    pub resets_backorder_limit: bool,
     /// The required version of the row.
     pub if_version: Option<i64>,
     /// The caller's idempotency key.
@@ -132,11 +197,23 @@ impl Reserve {
 }
 
 impl Count {
+    /// The code of the counted location.
+    #[must_use]
+    pub fn location(&self) -> &str {
+        self.location.as_deref().unwrap_or(DEFAULT_LOCATION)
+    }
+
+    /// The epoch of the counted SKU, given the rows of its batch.
+    pub(crate) fn epoch_in(&self, rows: &[StockRow]) -> i64 {
+        let row = rows.iter().find(|row| row.sku == self.sku);
+        row.map_or(0, |row| row.epoch)
+    }
+
     pub(crate) fn check(&self) -> Result<(), Invalid> {
         check_sku(&self.sku)?;
         check_location(self.location.as_deref())?;
-        let lowest = if self.may_owe { -MAX_ON_HAND } else { 0 };
-        let is_right = (lowest..=MAX_ON_HAND).contains(&self.on_hand);
+        let is_quantity = |units| (0..=MAX_QUANTITY).contains(&units);
+        let is_right = self.on_hand <= MAX_ON_HAND && self.unshipped.is_none_or(is_quantity);
         is_right.then_some(()).ok_or(Invalid::Count)
     }
 }

@@ -15,6 +15,7 @@ use utoipa::ToSchema;
 
 use crate::backend::stored::Stored;
 use crate::error::{Invalid, StockError};
+use crate::model::BACKORDER;
 
 /// Shortest retention. It is longer than the longest reservation and the longest life of its idempotency key together.
 pub const MIN_RETENTION: Duration = Duration::from_hours(45 * 24);
@@ -29,7 +30,8 @@ const LOCK: &str = "SELECT 1
 const CUTOFF: &str = "SELECT now() - $1 AS cutoff_at";
 pub(crate) const FIRST_MOVEMENTS: &str = include_str!("retention/first_movements.sql");
 pub(crate) const OLDEST: &str =
-    "SELECT version, coalesce(location, 'default') AS location, on_hand_delta, reserved_delta,
+    "SELECT version, coalesce(location, 'default') AS location, on_hand_delta AS on_hand, reserved_delta AS reserved,
+    confirmed_delta AS confirmed, coalesce(limit_delta, 0) AS backorder_limit,
     at AS moved_at --? postgres
     at_us AS moved_at --? !postgres
     FROM stanchion_stock.stock_movements WHERE sku = $1 ORDER BY version LIMIT $2";
@@ -37,22 +39,28 @@ const CARRY_FORWARD: &str = include_str!("retention/carry_forward.sql");
 pub(crate) const DELETE_MOVEMENTS: &str =
     "DELETE FROM stanchion_stock.stock_movements WHERE sku = $1 AND version <= $2";
 pub(crate) const BALANCES: &str =
-    "SELECT location, on_hand, reserved, version, moved_at FROM stanchion_stock.opening_balances
+    "SELECT location, on_hand, reserved, confirmed, backorder_limit, version, moved_at FROM stanchion_stock.opening_balances
     WHERE sku = $1 ORDER BY location";
 pub(crate) const OUTCOMES: &str = "SELECT caller, route, key, outcome FROM stanchion_stock.requests
     WHERE (caller, route, key) > ($1, $2, $3) ORDER BY caller, route, key LIMIT $4";
 pub(crate) const RESERVATIONS: &str = "SELECT id, created_at, settled_at FROM stanchion_stock.reservations WHERE id > $1 ORDER BY id LIMIT $2";
-pub(crate) const DELETE_RESERVATIONS: &str = "DELETE FROM stanchion_stock.reservations WHERE id >= $1 AND id <= $2 AND settled_at IS NOT NULL RETURNING 1";
+pub(crate) const DELETE_RESERVATIONS: &str = "DELETE FROM stanchion_stock.reservations
+    WHERE id >= $1 AND id <= $2 AND settled_at + $3 < now() RETURNING 1";
 
 /// The sum of the removed movements of a SKU at one location.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, ToSchema)]
 pub struct OpeningBalance {
-    /// Code of the location.
-    pub location: String,
+    /// Code of the location; `null` for backordered units.
+    pub location: Option<String>,
     /// Units on hand after these movements.
     pub on_hand: i64,
     /// Reserved units after these movements.
     pub reserved: i64,
+    /// Confirmed units after these movements.
+    pub confirmed: i64,
+    /// The sum of their changes of the backorder limit.
+    #[serde(skip)]
+    pub backorder_limit: i64,
     /// Version of the last of these movements.
     pub version: i64,
     /// Time of the last of these movements.
@@ -65,7 +73,7 @@ pub struct OpeningBalance {
 pub struct Removed {
     /// Movements that are now part of opening balances.
     pub movements: usize,
-    /// Reservations that were committed, released or expired.
+    /// Reservations that were fulfilled, released or expired.
     pub reservations: usize,
 }
 
@@ -86,12 +94,11 @@ impl Retention {
     /// [`StockError::Store`].
     pub async fn opening_balances(&self, sku: &str) -> Result<Vec<OpeningBalance>, StockError> {
         let balances = Query::new("stock_balances", BALANCES).bind(sku.to_owned());
-        let convert = |row: &Row<'_>| balance(row, "on_hand", "reserved");
-        Ok(balances.read(&self.0, convert).await?)
+        Ok(balances.read(&self.0, balance).await?)
     }
 
     /// Folds the movements that are older than `keep` into opening balances, and deletes the reservations that ended before. A
-    /// reservation stays while the outcome of an idempotency key names it.
+    /// reservation stays while it has unshipped units, and while the outcome of an idempotency key names it.
     ///
     /// It works in short transactions that lock no stock, so sales go on. It can be interrupted at any point, and several processes can
     /// run it at the same time.
@@ -111,7 +118,7 @@ impl Retention {
         // Movements go first, so that the audit never finds one without its reservation.
         Ok(Removed {
             movements: self.fold_all(cutoff).await?,
-            reservations: self.delete_reservations(cutoff).await?,
+            reservations: self.delete_reservations(cutoff, keep).await?,
         })
     }
 
@@ -154,20 +161,20 @@ impl Retention {
         let oldest = Query::new("stock_oldest", OLDEST)
             .bind(sku.to_owned())
             .bind(PAGE);
-        let oldest = oldest
-            .run_in(&mut tx, |row| {
-                balance(row, "on_hand_delta", "reserved_delta")
-            })
-            .await?;
+        let oldest = oldest.run_in(&mut tx, balance).await?;
         let old: Vec<_> = oldest
             .iter()
             .take_while(|movement| movement.at < cutoff)
             .collect();
         let mut sums: BTreeMap<&str, OpeningBalance> = BTreeMap::new();
         for movement in &old {
-            let sum = sums.entry(&movement.location).or_default();
+            let sum = sums
+                .entry(movement.location.as_deref().unwrap_or(BACKORDER))
+                .or_default();
             sum.on_hand += movement.on_hand;
             sum.reserved += movement.reserved;
+            sum.confirmed += movement.confirmed;
+            sum.backorder_limit += movement.backorder_limit;
             sum.version = movement.version;
         }
         for (location, sum) in sums {
@@ -175,6 +182,7 @@ impl Retention {
                 .bind(sku.to_owned())
                 .bind(location.to_owned());
             let carry = carry.bind(sum.on_hand).bind(sum.reserved).bind(sum.version);
+            let carry = carry.bind(sum.confirmed).bind(sum.backorder_limit);
             carry.run_in(&mut tx, |_| Ok(())).await?;
         }
         let last = old.last().map_or(0, |movement| movement.version);
@@ -187,7 +195,11 @@ impl Retention {
     }
 
     /// Ids are ordered by the time of their creation, so the old reservations are at the start of the primary key.
-    async fn delete_reservations(&self, cutoff: Timestamp) -> Result<usize, StoreError> {
+    async fn delete_reservations(
+        &self,
+        cutoff: Timestamp,
+        keep: Duration,
+    ) -> Result<usize, StoreError> {
         let named = self.named_by_keys().await?;
         let unchecked = named.last().filter(|_| named.len() == MAX_NAMED);
         let is_named = |id: &Uuid| named.contains(id) || unchecked.is_some_and(|last| id > last);
@@ -210,9 +222,11 @@ impl Retention {
             };
             for run in page.split(|row| !is_old(row)) {
                 if let (Some((first, ..)), Some((last, ..))) = (run.first(), run.last()) {
+                    // A return or a late payment may have changed one of them since.
                     let delete = Query::new("stock_delete_reservations", DELETE_RESERVATIONS)
                         .bind(*first)
-                        .bind(*last);
+                        .bind(*last)
+                        .bind_duration(keep);
                     total += delete.write(&self.0, |_| Ok(())).await?.len();
                 }
             }
@@ -253,11 +267,14 @@ impl Retention {
 }
 
 /// Reads a balance, or a movement as the balance of itself.
-fn balance(row: &Row<'_>, on_hand: &str, reserved: &str) -> Result<OpeningBalance, StoreError> {
+fn balance(row: &Row<'_>) -> Result<OpeningBalance, StoreError> {
+    let place: String = row.get("location")?;
     Ok(OpeningBalance {
-        location: row.get("location")?,
-        on_hand: row.get(on_hand)?,
-        reserved: row.get(reserved)?,
+        location: (place != BACKORDER).then_some(place),
+        on_hand: row.get("on_hand")?,
+        reserved: row.get("reserved")?,
+        confirmed: row.get("confirmed")?,
+        backorder_limit: row.get("backorder_limit")?,
         version: row.get("version")?,
         at: row.time("moved_at")?,
     })

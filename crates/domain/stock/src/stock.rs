@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use stanchion_kernel::calls::{self, CallKind};
-use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
+use stanchion_kernel::{Clock, Entropy, Ids, Timestamp, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::{Backend, Migration, Migrations, Store, StoreError, Transaction};
 
@@ -9,12 +9,13 @@ mod counts;
 mod identity;
 mod lists;
 mod replay;
+mod steps;
 mod upkeep;
 
 use crate::backend::postgres::PostgresLedger;
 use crate::backend::sqlite::SqliteLedger;
-use crate::backend::{StickyConnection, StockStore, corrupt};
-use crate::command::{Action, Command, End, IMPLICIT_ROUTE};
+use crate::backend::{StickyConnection, StockStore};
+use crate::command::{Action, Command, IMPLICIT_ROUTE, Step};
 use crate::config::StockConfig;
 use crate::decide::decide;
 use crate::engine::{Engine, only};
@@ -22,14 +23,13 @@ use crate::error::StockError;
 use crate::model::{Lines, Outcome, Refusal, Reservation, Short, StockRow};
 use crate::observe;
 use crate::request::{
-    Adjust, Amend, Configure, Reserve, Transfer, check_key, check_locations, check_reference,
-    check_ttl,
+    Adjust, Configure, Reserve, Transfer, check_key, check_locations, check_reference, check_ttl,
 };
 use crate::strategy::batched::{self, Queue};
 use crate::strategy::{Strategy, atomic, optimistic, pessimistic};
 
-pub use counts::{COUNT_CHUNK, Counted, Hold, MAX_HOLDS};
-pub use lists::{Page, ReservationCursor};
+pub use counts::{COUNT_CHUNK, Counted};
+pub use lists::{Page, ReservationCursor, ReservationFilter};
 
 /// The tables of this crate. They need the tables of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
@@ -125,11 +125,11 @@ impl Stock {
         &self.engine.config
     }
 
-    /// Reserves units, all lines or none, until the reservation is committed, released or expired.
+    /// Reserves units, all lines or none, until the reservation is confirmed, released or expired.
     ///
     /// # Errors
     /// [`StockError::Invalid`]; [`StockError::Refused`] with [`Refusal::Insufficient`], [`Refusal::UnknownLocations`],
-    /// [`Refusal::TooManyUnits`], [`Refusal::TooManySkus`] or [`Refusal::KeyReused`]; [`StockError::Contended`], [`StockError::Busy`] or [`StockError::Store`].
+    /// [`Refusal::UnsellableLocations`], [`Refusal::TooManyUnits`], [`Refusal::TooManySkus`] or [`Refusal::KeyReused`]; [`StockError::Contended`], [`StockError::Busy`] or [`StockError::Store`].
     pub async fn reserve(
         &self,
         reserve: Reserve,
@@ -163,11 +163,14 @@ impl Stock {
         let ttl = self.config().default_ttl;
         let longest = self.config().longest_ttl;
         let action = match held {
-            Some(seen) => Action::Amend {
+            Some(seen) => Action::Update {
                 seen,
-                lines: Some(lines),
-                ttl: None,
-                longest,
+                step: Step::Amend {
+                    lines: Some(lines),
+                    locations: None,
+                    ttl: None,
+                    longest,
+                },
                 if_version: None,
             },
             None => Action::Reserve {
@@ -193,88 +196,7 @@ impl Stock {
         Ok(Vec::new())
     }
 
-    /// Changes the lines or the lifetime of a held reservation. Only the difference is reserved or released, and a refusal leaves the
-    /// reservation as it was.
-    ///
-    /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::Settled`] or [`Refusal::ReservationChanged`]; otherwise as
-    /// for [`Stock::reserve`].
-    pub async fn amend(
-        &self,
-        id: Uuid,
-        amend: Amend,
-        tx: Option<&mut dyn Transaction>,
-    ) -> Result<Reservation, StockError> {
-        let Amend {
-            lines,
-            ttl,
-            if_version,
-            key,
-        } = amend;
-        check_ttl(ttl, self.config())?;
-        // Without a key, a retry after a lost commit could undo a later amendment.
-        let key = key.or_else(|| tx.is_none().then(|| self.new_key()));
-        let action = |seen| Action::Amend {
-            seen,
-            lines: lines.clone(),
-            ttl,
-            longest: self.config().longest_ttl,
-            if_version,
-        };
-        self.decide_held(id, action, key, tx).await
-    }
-
-    /// Sells the units of a reservation: all of them, or the given lines, and releases the rest. A repeated call gets the
-    /// same result.
-    ///
-    /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::Settled`], [`Refusal::MoreThanReserved`] or
-    /// [`Refusal::KeyReused`]; otherwise as for [`Stock::reserve`].
-    pub async fn commit(
-        &self,
-        id: Uuid,
-        lines: Option<Lines>,
-        key: Option<IdempotencyKey>,
-        tx: Option<&mut dyn Transaction>,
-    ) -> Result<Reservation, StockError> {
-        self.settle(id, End::Commit(lines), None, key, tx).await
-    }
-
-    /// Releases the units of a reservation. A repeated call gets the same result.
-    ///
-    /// # Errors
-    /// As for [`Stock::commit`].
-    pub async fn release(
-        &self,
-        id: Uuid,
-        key: Option<IdempotencyKey>,
-        tx: Option<&mut dyn Transaction>,
-    ) -> Result<Reservation, StockError> {
-        self.settle(id, End::Release, None, key, tx).await
-    }
-
-    /// Ends a reservation like [`Stock::commit`] or [`Stock::release`], but with `if_version` only if it still has that version. A
-    /// repeated call gets the same result, although the first one has raised the version.
-    ///
-    /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::ReservationChanged`]; otherwise as for [`Stock::commit`].
-    pub async fn settle(
-        &self,
-        id: Uuid,
-        end: End,
-        if_version: Option<i64>,
-        key: Option<IdempotencyKey>,
-        tx: Option<&mut dyn Transaction>,
-    ) -> Result<Reservation, StockError> {
-        let action = |seen| Action::Settle {
-            seen,
-            end: end.clone(),
-            if_version,
-        };
-        self.decide_held(id, action, key, tx).await
-    }
-
-    /// Changes the quantity on hand: a receipt, a loss or a correction.
+    /// Changes the quantity on hand: a receipt, a loss or a correction. A loss is accepted even if its units are promised.
     ///
     /// # Errors
     /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::OutOfBounds`], [`Refusal::UnknownLocations`],
@@ -289,7 +211,7 @@ impl Stock {
         row(self.decide(Action::Adjust(adjust), key, tx).await?)
     }
 
-    /// Moves available units from one location to another, as two movements.
+    /// Moves units from one location to another, as two movements. Reservations keep their locations, even if that leaves them short.
     ///
     /// # Errors
     /// As for [`Stock::adjust`].
@@ -334,12 +256,20 @@ impl Stock {
         self.engine.backend.rows(skus).await
     }
 
-    /// Reads a reservation. An expired one may be `held` until the sweeper or a commit ends it.
+    /// Reads a reservation. An expired one may be `held` until the sweeper or its next step ends it.
     ///
     /// # Errors
     /// [`StockError::Store`].
     pub async fn reservation(&self, id: Uuid) -> Result<Option<Reservation>, StockError> {
         Ok(self.engine.backend.reservation(None, id).await?)
+    }
+
+    /// Reads the database's clock, by which reservations expire and counts are ordered.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn now(&self) -> Result<Timestamp, StockError> {
+        Ok(self.engine.backend.view(&self.engine.batch([])).await?.now)
     }
 
     /// Returns whether an earlier request with this idempotency key has a stored outcome.
@@ -361,7 +291,7 @@ impl Stock {
         }
     }
 
-    /// Creates the idempotency key of an [`Amend`] that has a required version but no key, from a hash of the whole request.
+    /// Creates the idempotency key of an [`Amend`](crate::Amend) that has a required version but no key, from a hash of the whole request.
     ///
     /// Each version is amended only once, so an equal request is a retry. Only a success is stored under this key, because the caller
     /// could not choose another key to try again after a refusal.
@@ -382,33 +312,6 @@ impl Stock {
         self.queue.depth()
     }
 
-    /// Reads a reservation to learn its rows, and decides an action on it. Starts again if it was amended in between.
-    async fn decide_held(
-        &self,
-        id: Uuid,
-        action: impl Fn(Reservation) -> Action + Send,
-        key: Option<IdempotencyKey>,
-        mut tx: Option<&mut dyn Transaction>,
-    ) -> Result<Reservation, StockError> {
-        check_key(key.as_ref())?;
-        let until = self.engine.until();
-        for _ in 0..self.config().attempts.max(1) {
-            let seen = self
-                .engine
-                .backend
-                .reservation(reborrow(&mut tx), id)
-                .await?;
-            let seen = seen.ok_or_else(|| refused(Refusal::NoReservation { id }))?;
-            let action = action(seen.checked().map_err(corrupt)?);
-            match self.decide(action, key.clone(), reborrow(&mut tx)).await? {
-                Outcome::Stale if self.engine.clock.monotonic() >= until => break,
-                Outcome::Stale => {}
-                outcome => return reservation(outcome),
-            }
-        }
-        Err(self.engine.busy())
-    }
-
     /// Decides an action. Starts again with more rows if it names a bundle whose components were not known.
     async fn decide(
         &self,
@@ -418,10 +321,7 @@ impl Stock {
     ) -> Result<Outcome, StockError> {
         check_key(key.as_ref())?;
         // A retry finds an effect without an id by its key.
-        let has_id = matches!(
-            action,
-            Action::Reserve { .. } | Action::Amend { .. } | Action::Settle { .. }
-        );
+        let has_id = matches!(action, Action::Reserve { .. } | Action::Update { .. });
         if tx.is_none() && !has_id {
             key.get_or_insert_with(|| self.new_key());
         }
@@ -481,7 +381,7 @@ fn reborrow<'a>(tx: &'a mut Option<&mut dyn Transaction>) -> Option<&'a mut dyn 
 
 fn reservation(outcome: Outcome) -> Result<Reservation, StockError> {
     match outcome {
-        Outcome::Reserved(found) | Outcome::Amended(found) | Outcome::Settled(found) => Ok(found),
+        Outcome::Reserved(found) | Outcome::Updated(found) => Ok(found),
         other => Err(failure(other)),
     }
 }
@@ -505,6 +405,9 @@ fn failure(outcome: Outcome) -> StockError {
 }
 
 fn refused(refusal: Refusal) -> StockError {
-    observe::refused(&refusal);
+    // The caller goes on after this one.
+    if !matches!(refusal, Refusal::Expired { .. }) {
+        observe::refused(&refusal);
+    }
     refusal.into()
 }

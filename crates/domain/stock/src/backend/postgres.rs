@@ -15,12 +15,11 @@ use crate::batch_queue::BUSY;
 use crate::command::Batch;
 use crate::config::StockConfig;
 use crate::decide::{Known, Plan, View, decide};
-use crate::model::{LedgerEntry, Outcome, Reservation, StockRow};
+use crate::former_skus;
+use crate::model::{FormerSku, LedgerEntry, Outcome, Reservation, StockRow};
 
 const PRUNE: &str = include_str!("postgres/prune.sql");
 const UNBOUNDED: &str = "SET LOCAL statement_timeout = 0; SET LOCAL enable_seqscan = on";
-const ADD_EMPTY: &str = include_str!("postgres/add_empty.sql");
-const REMOVE_EMPTY: &str = include_str!("postgres/remove_empty.sql");
 const LOCK_TIMEOUT: &str = "SELECT current_setting('lock_timeout')";
 const SET_LOCK_TIMEOUT: &str = "SELECT set_config('lock_timeout', $1, true)";
 const AUDIT: &str = include_str!("postgres/audit.sql");
@@ -37,7 +36,7 @@ pub(crate) struct PostgresLedger {
     sales: Postgres,
     /// The application's query for uncounted SKUs.
     uncounted: Option<&'static str>,
-    /// Reads of single reservations, with which each commit, release and amendment begins.
+    /// Reads of single reservations, with which each of their steps begins.
     reservations: SharedReads<Uuid, Option<Reservation>, StoreError>,
 }
 
@@ -309,15 +308,8 @@ impl StockStore for PostgresLedger {
         self.postgres.timed("stock_due", due).await
     }
 
-    async fn lock_missing(&self, tx: &mut dyn Transaction, sku: &str) -> Result<bool, StoreError> {
-        let connection = tx.postgres()?;
-        let added = sqlx::query(ADD_EMPTY).bind(sku);
-        if added.execute(&mut *connection).await?.rows_affected() == 0 {
-            return Ok(false);
-        }
-        let removed = sqlx::query(REMOVE_EMPTY).bind(sku);
-        removed.execute(connection).await?;
-        Ok(true)
+    async fn former_skus(&self, sku: &str) -> Result<Vec<FormerSku>, StoreError> {
+        former_skus::of(&self.store, sku).await
     }
 
     async fn held_until(

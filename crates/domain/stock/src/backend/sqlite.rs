@@ -17,7 +17,8 @@ use crate::audit::Finding;
 use crate::command::Batch;
 use crate::config::StockConfig;
 use crate::decide::{Plan, View, decide};
-use crate::model::{LedgerEntry, Outcome, Reservation, StockRow};
+use crate::former_skus;
+use crate::model::{FormerSku, LedgerEntry, Outcome, Reservation, StockRow};
 
 const PRUNE: &str = include_str!("sqlite/prune.sql");
 const AUDIT: &str = include_str!("sqlite/audit.sql");
@@ -190,6 +191,10 @@ impl StockStore for SqliteLedger {
         let now = self.clock.now();
         let read = move |connection: &Connection| read::due(connection, now, &search);
         self.sqlite.read("stock_due", read).await
+    }
+
+    async fn former_skus(&self, sku: &str) -> Result<Vec<FormerSku>, StoreError> {
+        former_skus::of(&self.store, sku).await
     }
 
     async fn held_until(

@@ -1,5 +1,6 @@
 //! The stored form of outcomes, and of the columns that contain lists.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
@@ -9,7 +10,8 @@ use stanchion_store::StoreError;
 
 use super::corrupt;
 use crate::model::{
-    DEFAULT_LOCATION, HeldLine, Outcome, Refusal, Reservation, StockRow, StoredLine,
+    BACKORDER, DEFAULT_LOCATION, HeldLine, Outcome, Refusal, Reservation, StockRow, StoredLine,
+    Units,
 };
 
 /// An outcome in the table of keyed requests. Of a new reservation only what an amendment can change is stored, because its own row
@@ -22,8 +24,7 @@ pub(crate) enum Stored {
         lines: Vec<StoredLine>,
         ttl_us: u64,
     },
-    Amended(Reservation),
-    Settled(Reservation),
+    Updated(Reservation),
     Changed(StockRow),
     Refused(Refusal),
 }
@@ -39,8 +40,7 @@ impl Stored {
                     .abs_diff(made.created_at.as_micros()),
                 lines: made.lines.iter().map(StoredLine::from).collect(),
             },
-            Outcome::Amended(reservation) => Self::Amended(reservation),
-            Outcome::Settled(reservation) => Self::Settled(reservation),
+            Outcome::Updated(reservation) => Self::Updated(reservation),
             Outcome::Changed(row) => Self::Changed(row),
             Outcome::Refused(refusal) => Self::Refused(refusal),
             other => {
@@ -60,15 +60,14 @@ impl Stored {
     pub(super) fn made(&self) -> Option<Uuid> {
         match self {
             Self::Reserved { id, .. } => Some(*id),
-            Self::Amended(_) | Self::Settled(_) | Self::Changed(_) | Self::Refused(_) => None,
+            Self::Updated(_) | Self::Changed(_) | Self::Refused(_) => None,
         }
     }
 
     /// The id of the reservation that the outcome is about.
     pub(crate) fn reservation_id(&self) -> Option<Uuid> {
         match self {
-            Self::Amended(reservation)
-            | Self::Settled(reservation)
+            Self::Updated(reservation)
             | Self::Refused(
                 Refusal::Settled { reservation } | Refusal::ReservationChanged { reservation },
             ) => Some(reservation.id),
@@ -90,8 +89,7 @@ impl Stored {
                     ..Reservation::held(id, lines, reference, found.created_at, ttl)
                 })
             }
-            Self::Amended(reservation) => Outcome::Amended(reservation),
-            Self::Settled(reservation) => Outcome::Settled(reservation),
+            Self::Updated(reservation) => Outcome::Updated(reservation),
             Self::Changed(row) => Outcome::Changed(row),
             Self::Refused(refusal) => Outcome::Refused(refusal),
         })
@@ -116,16 +114,39 @@ pub(super) fn parse_locations(text: Option<&str>) -> Vec<String> {
         .collect()
 }
 
-/// The column `location` of a movement, which is NULL for the default one.
+/// The column `location` of a movement, which is NULL for the default one and empty for backorders.
 pub(super) fn location(code: &str) -> Option<&str> {
     (code != DEFAULT_LOCATION).then_some(code)
 }
 
-pub(super) fn parse_location(code: Option<String>) -> String {
-    code.unwrap_or_else(|| DEFAULT_LOCATION.to_owned())
+pub(super) fn parse_location(code: Option<String>) -> Option<String> {
+    let place = code.unwrap_or_else(|| DEFAULT_LOCATION.to_owned());
+    (place != BACKORDER).then_some(place)
 }
 
-/// The column `elsewhere` or `components` of a stock row, which is NULL if it is empty.
+/// The column `elsewhere` of a stock row. The backorders are one of its entries, so that the default location has the rest of the totals.
+pub(super) fn elsewhere(row: &StockRow) -> Option<String> {
+    let mut places: BTreeMap<&str, Units> = row
+        .elsewhere
+        .iter()
+        .map(|(code, units)| (&**code, *units))
+        .collect();
+    if !row.backorders.is_empty() {
+        places.insert(BACKORDER, row.backorders);
+    }
+    json(&places)
+}
+
+/// Returns the locations and the backorders in the column `elsewhere`.
+pub(super) fn parse_elsewhere(
+    text: Option<&str>,
+) -> Result<(BTreeMap<String, Units>, Units), StoreError> {
+    let mut places: BTreeMap<String, Units> = parse_json(text)?;
+    let backorders = places.remove(BACKORDER).unwrap_or_default();
+    Ok((places, backorders))
+}
+
+/// A JSON column, which is NULL if it is empty.
 pub(super) fn json<T: Serialize + Default + PartialEq>(value: &T) -> Option<String> {
     let text = || serde_json::to_string(value).expect("strings and integers can always be written");
     (*value != T::default()).then(text)

@@ -1,8 +1,8 @@
 use futures_util::future::join_all;
 
 use super::locations::allocated;
-use super::{Subject, adjust, is_short, lines, refusal, reserve, reserve_from, transfer};
-use crate::{Count, Counted, Level, Refusal};
+use super::{Subject, count, from, is_short, paid, parcel, refusal, reserve, reserve_from};
+use crate::{Confirm, Count, Counted, Fulfill, Level, Refusal, State};
 
 pub(super) async fn backorders_are_counted_up_to_their_limit(subject: Subject) {
     subject.receive("A", 3).await;
@@ -10,11 +10,11 @@ pub(super) async fn backorders_are_counted_up_to_their_limit(subject: Subject) {
     let order = subject.hold(&[("A", 5)]).await;
     assert_eq!(
         (order.lines[0].backordered, allocated(&order)),
-        (2, "A default 5".to_owned())
+        (2, "A default 3".to_owned())
     );
     assert_eq!(subject.row("A").await.level(), Level::Backorder);
-    subject.commit(order.id).await;
-    assert_eq!(subject.counts("A").await, (-2, 0));
+    subject.pay(order.id).await;
+    assert_eq!(subject.counts("A").await, (3, 5));
     let Refusal::Insufficient { lines } =
         refusal(subject.stock.reserve(reserve(&[("A", 3)]), None).await)
     else {
@@ -23,12 +23,7 @@ pub(super) async fn backorders_are_counted_up_to_their_limit(subject: Subject) {
     assert_eq!(lines[0].available, 2);
     subject.hold(&[("A", 2)]).await;
     assert_eq!(subject.row("A").await.level(), Level::SoldOut);
-    // A loss is no backorder, and a delivery is welcome however small it is.
-    assert_eq!(subject.receive("A", 1).await.shortfall(), 3);
-    assert!(matches!(
-        refusal(subject.stock.adjust(adjust("A", -1), None).await),
-        Refusal::OutOfBounds { .. }
-    ));
+    assert_eq!(subject.row("A").await.shortage(), 0);
 }
 
 pub(super) async fn concurrent_backorders_on_two_servers_stay_within_the_limit(subject: Subject) {
@@ -58,7 +53,7 @@ pub(super) async fn concurrent_backorders_on_two_servers_stay_within_the_limit(s
             .sum::<i64>(),
         4
     );
-    assert_eq!(subject.levels("A").await, "default 2/6, berlin 3/3");
+    assert_eq!(subject.levels("A").await, "default 2/2, berlin 3/3");
 }
 
 pub(super) async fn units_that_are_owed_are_not_sold_again_elsewhere(subject: Subject) {
@@ -70,17 +65,15 @@ pub(super) async fn units_that_are_owed_are_not_sold_again_elsewhere(subject: Su
             .reserve(reserve_from(&["berlin"], &[("A", 1)]), None)
             .await
     ));
-    subject.commit(subject.hold(&[("A", 3)]).await.id).await;
+    let order = subject.order(&[("A", 3)]).await;
     subject.receive_at("A", "berlin", 5).await;
-    assert!(is_short(
-        &subject.stock.reserve(reserve(&[("A", 3)]), None).await
-    ));
-    assert_eq!(allocated(&subject.hold(&[("A", 2)]).await), "A berlin 2");
-    let settled = subject
-        .stock
-        .transfer(transfer("A", "berlin", "default", 3), None)
-        .await;
-    assert_eq!(settled.expect("transferred").shortfall(), 0);
+    let cart = subject.hold(&[("A", 3)]).await;
+    assert_eq!(
+        (cart.lines[0].backordered, &*allocated(&cart)),
+        (1, "A berlin 2")
+    );
+    assert_eq!(allocated(&subject.ship(order).await), "A berlin 3");
+    assert_eq!(subject.levels("A").await, "berlin 2/2");
 }
 
 pub(super) async fn backordered_units_are_given_up_first(subject: Subject) {
@@ -92,82 +85,95 @@ pub(super) async fn backordered_units_are_given_up_first(subject: Subject) {
     let reduced = subject.amend(id, &[("A", 4)]).await;
     assert_eq!(
         (reduced.lines[0].backordered, &*allocated(&reduced)),
-        (1, "A default 2, A berlin 2")
+        (1, "A default 1, A berlin 2")
     );
-    let sold = subject
-        .stock
-        .commit(id, Some(lines(&[("A", 3)])), None, None)
-        .await;
-    sold.expect("committed");
-    assert_eq!(subject.levels("A").await, "");
+    let sold = subject.confirm(id, paid(&[("A", 3)])).await;
+    assert_eq!(sold.expect("confirmed").lines[0].backordered, 0);
+    assert_eq!(subject.levels("A").await, "default 1/1, berlin 2/2");
 }
 
-pub(super) async fn a_lower_limit_stops_only_new_backorders(subject: Subject) {
+pub(super) async fn a_lower_limit_keeps_orders_and_stops_carts(subject: Subject) {
     subject.allow_backorders("A", 5).await;
-    let first = subject.hold(&[("A", 3)]).await;
-    let second = subject.hold(&[("A", 2)]).await;
+    let order = subject.order(&[("A", 3)]).await;
+    let cart = subject.hold(&[("A", 2)]).await.id;
     subject.allow_backorders("A", 0).await;
+    assert_eq!(subject.row("A").await.shortage(), 5);
     assert_eq!(subject.stock.audit(10).await.expect("an audit"), []);
-    subject.amend(second.id, &[("A", 1)]).await;
-    assert!(is_short(
-        &subject.stock.reserve(reserve(&[("A", 1)]), None).await
-    ));
-    subject.commit(first.id).await;
-    subject.release(second.id).await;
-    assert_eq!(subject.counts("A").await, (-3, 0));
+    subject.amend(cart, &[("A", 1)]).await;
+    assert!(subject.is_sold_out("A").await);
+    assert!(is_short(&subject.confirm(cart, Confirm::default()).await));
+    subject.receive("A", 4).await;
+    subject.pay(cart).await;
+    assert_eq!(subject.ship(order).await.state, State::Fulfilled);
+    assert_eq!(subject.counts("A").await, (1, 1));
 }
 
-pub(super) async fn owed_units_survive_counts_and_a_new_sku(subject: Subject) {
+pub(super) async fn nightly_counts_of_zero_do_not_renew_the_backorder_limit(subject: Subject) {
+    subject.allow_backorders("A", 2).await;
+    subject.order(&[("A", 2)]).await;
+    let report = Count {
+        expected: Some(0),
+        ..count("A", None, 0)
+    };
+    assert!(matches!(subject.count(report).await, Counted::Unchanged(_)));
+    assert!(subject.is_sold_out("A").await);
+}
+
+pub(super) async fn backorders_get_their_location_when_they_ship(subject: Subject) {
+    subject.open(&["berlin"]).await;
+    subject.allow_backorders("A", 3).await;
+    let early = subject.order(&[("A", 1)]).await;
+    let urgent = subject.order(&[("A", 2)]).await;
+    assert!(is_short(&subject.fulfill(urgent, Fulfill::default()).await));
+    assert!(is_short(
+        &subject.fulfill(urgent, parcel(&[("A", 1)])).await
+    ));
+    // The merchant chooses who is served first.
+    subject.receive_at("A", "berlin", 2).await;
+    assert!(is_short(&subject.fulfill(urgent, from("default")).await));
+    let shipped = subject.ship(urgent).await;
+    assert_eq!(
+        (
+            shipped.state,
+            shipped.lines[0].backordered,
+            &*allocated(&shipped)
+        ),
+        (State::Fulfilled, 0, "A berlin 2")
+    );
+    assert!(is_short(&subject.fulfill(early, Fulfill::default()).await));
+    subject.receive_at("A", "berlin", 9).await;
+    subject.ship(early).await;
+    let counted = subject.count(count("A", Some("berlin"), 8)).await;
+    assert!(matches!(counted, Counted::Unchanged(row) if row.available() == 8));
+}
+
+pub(super) async fn backorders_follow_a_new_sku(subject: Subject) {
     subject.open(&["berlin"]).await;
     subject.allow_backorders("A", 5).await;
-    let count = |on_hand, expected, may_owe| Count {
-        sku: "A".to_owned(),
-        on_hand,
-        expected,
-        may_owe,
-        ..Count::default()
-    };
-    assert!(matches!(
-        subject.count(count(-6, None, true)).await,
-        Counted::BelowReserved(_)
-    ));
-    assert!(matches!(
-        subject.count(count(-4, None, true)).await,
-        Counted::Changed(_)
-    ));
-    assert!(matches!(
-        subject.count(count(0, None, false)).await,
-        Counted::Refused(Refusal::Owed { .. })
-    ));
+    let order = subject.order(&[("A", 4)]).await;
     subject.receive_at("A", "berlin", 1).await;
     subject.allow_backorders("A", 2).await;
     assert!(matches!(
         refusal(subject.rename("A", None).await),
-        Refusal::Owed { .. }
+        Refusal::Unshipped { .. }
     ));
     // The first name gets a row that exists already.
     for (from, to) in [("A", "B"), ("B", "A")] {
         subject.rename(from, Some(to)).await.expect("renamed");
+        let [old, new] = [subject.row(from).await, subject.row(to).await];
+        assert_eq!((old.has_units(), old.backorder_limit), (false, 0));
         assert_eq!(
-            [subject.levels(from).await, subject.levels(to).await],
-            ["", "default -4/0, berlin 1/0"]
+            (
+                new.on_hand,
+                new.backorders.confirmed,
+                new.backorder_limit,
+                new.shortage()
+            ),
+            (1, 4, 2, 1)
         );
-        assert_eq!(
-            [
-                subject.row(from).await.backorder_limit,
-                subject.row(to).await.backorder_limit
-            ],
-            [0, 2]
-        );
+        assert_eq!(subject.stock.audit(10).await.expect("an audit"), []);
     }
-    let confirmed = Count {
-        location: Some("default".to_owned()),
-        ..count(0, Some(-4), false)
-    };
-    assert!(matches!(
-        subject.count(confirmed).await,
-        Counted::Changed(_)
-    ));
+    subject.release(order).await;
     subject.rename("A", None).await.expect("written off");
     assert_eq!(subject.levels("A").await, "");
 }

@@ -1,7 +1,7 @@
 use futures_util::future::join_all;
 
 use super::locations::allocated;
-use super::{Subject, adjust, is_short, key, lines, refusal, reserve, reserve_with};
+use super::{Subject, adjust, is_short, key, paid, refusal, reserve, reserve_with};
 use crate::{Invalid, MAX_COMPONENTS, MAX_QUANTITY, Refusal, Short, StockError};
 
 /// Other systems have checked each line alone.
@@ -37,11 +37,9 @@ pub(super) async fn lines_that_share_a_component_are_checked_together(subject: S
         ("KIT", "PART default 2, PART default 1")
     );
     assert_eq!(subject.reserve(request).await, order);
-    let sold = subject
-        .stock
-        .commit(order.id, Some(lines(&[("KIT", 1)])), None, None)
-        .await;
-    sold.expect("committed");
+    let sold = subject.confirm(order.id, paid(&[("KIT", 1)])).await;
+    sold.expect("confirmed");
+    subject.ship(order.id).await;
     assert_eq!(subject.counts("PART").await, (1, 0));
 }
 
@@ -89,7 +87,7 @@ pub(super) async fn a_reservation_keeps_the_components_that_it_was_made_with(sub
         "A default 3, B default 9"
     );
     subject.bundle("KIT", &[]).await.expect("a single product");
-    subject.commit(kept).await;
+    subject.ship(kept).await;
     assert_eq!(
         [subject.counts("A").await, subject.counts("B").await],
         [(7, 3), (9, 9)]
@@ -201,7 +199,7 @@ pub(super) async fn a_new_sku_reaches_its_bundles(subject: Subject) {
         matches!(held, Err(StockError::Reserved { until, .. }) if until == Some(order.expires_at))
     );
     subject.rename("KIT", Some("SET")).await.expect("renamed");
-    subject.commit(order.id).await;
+    subject.ship(order.id).await;
     subject.rename("A", Some("C")).await.expect("renamed");
     assert_eq!(
         allocated(&subject.hold(&[("SET", 1)]).await),

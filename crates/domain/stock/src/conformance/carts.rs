@@ -2,9 +2,10 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::{Subject, amend, is_short, key, lines, refusal, reserve_for, reserve_with};
-use crate::command::End;
-use crate::{Amend, Refusal, State, Stock, StockError};
+use super::{Subject, amend, is_short, key, paid, refusal, reserve_for, reserve_with};
+use crate::{
+    Amend, Confirm, Fulfill, Refusal, Release, ReservationFilter, State, Stock, StockError,
+};
 
 pub(super) async fn a_line_follows_its_record_when_the_switch_changes(subject: Subject) {
     subject.receive("A", 5).await;
@@ -24,17 +25,15 @@ pub(super) async fn a_line_follows_its_record_when_the_switch_changes(subject: S
     assert!(subject.amend(counted, &[("A", 1)]).await.lines[0].counted);
     assert!(!subject.amend(grown, &[("A", 50)]).await.lines[0].counted);
     assert_eq!(subject.counts("A").await, (5, 1));
-    subject.commit(counted).await;
+    subject.ship(counted).await;
     subject.receive("~A", -1).await;
     assert!(is_short(
         &subject.stock.amend(free, amend(&[("A", 5)]), None).await
     ));
     subject.amend(free, &[("A", 4)]).await;
     subject.release(grown).await;
-    let sold = subject
-        .stock
-        .commit(both, Some(lines(&[("A", 60)])), None, None);
-    assert_eq!(sold.await.expect("sold").lines[0].committed, Some(60));
+    let sold = subject.confirm(both, paid(&[("A", 60)]));
+    assert_eq!(sold.await.expect("sold").lines[0].quantity, 60);
     assert_eq!(subject.counts("A").await, (4, 4));
     assert_eq!(subject.stock.row("ROWLESS").await.expect("a result"), None);
 }
@@ -78,7 +77,12 @@ pub(super) async fn an_amendment_moves_only_the_difference_or_nothing(subject: S
     assert_eq!(subject.reserve(request).await, first);
     assert_eq!(stock.amend(first.id, more, None).await.ok(), Some(second));
     subject.hold(&[("B", 1)]).await;
-    let found = stock.reservations(Some(State::Held), Some("cart-7"), None, 9);
+    let filter = ReservationFilter {
+        state: Some(State::Held),
+        reference: Some("cart-7".to_owned()),
+        ..ReservationFilter::default()
+    };
+    let found = stock.reservations(&filter, None, 9);
     assert_eq!(found.await.expect("a page").items, [third]);
     let ttl = Some(Duration::from_micros(1));
     let brief = stock.amend(
@@ -104,14 +108,16 @@ pub(super) async fn an_amendment_moves_only_the_difference_or_nothing(subject: S
 pub(super) async fn only_one_of_the_changes_that_require_a_version_succeeds(subject: Subject) {
     subject.receive("A", 100).await;
     let stock = &subject.stock;
-    for commit_at in 1..=4 {
+    for confirm_at in 1..=4 {
         let id = subject.hold(&[("A", 1)]).await.id;
         // Each change is sent twice, like a retry that overtakes the first request.
         let results = join_all([1, 2, 3, 4, 1, 2, 3, 4].map(|number: u8| async move {
-            if number == commit_at {
-                return stock
-                    .settle(id, End::Commit(None), Some(1), None, None)
-                    .await;
+            if number == confirm_at {
+                let confirm = Confirm {
+                    if_version: Some(1),
+                    ..Confirm::default()
+                };
+                return stock.confirm(id, confirm, None).await;
             }
             let change = Amend {
                 if_version: Some(1),
@@ -126,13 +132,8 @@ pub(super) async fn only_one_of_the_changes_that_require_a_version_succeeds(subj
         let (won, lost): (Vec<_>, Vec<_>) = results.into_iter().partition(Result::is_ok);
         let won: Vec<_> = won.into_iter().flatten().collect();
         assert_eq!(won, [present.clone(), present.clone()]);
-        let expected = match present.state {
-            State::Held => Refusal::ReservationChanged {
-                reservation: present,
-            },
-            _ => Refusal::Settled {
-                reservation: present,
-            },
+        let expected = Refusal::ReservationChanged {
+            reservation: present,
         };
         for result in lost {
             assert_eq!(refusal(result), expected);
@@ -150,8 +151,8 @@ pub(super) async fn concurrent_amendments_and_ends_keep_the_ledger_exact(subject
             let stock = subject.server(n);
             tokio::spawn(async move {
                 match n {
-                    6 => stock.commit(id, None, None, None).await,
-                    7 => stock.release(id, None, None).await,
+                    6 => stock.fulfill(id, Fulfill::default(), None).await,
+                    7 => stock.release(id, Release::default(), None).await,
                     _ => {
                         stock
                             .amend(id, amend(&[(["A", "B", "FREE"][n % 3], 2)]), None)

@@ -6,7 +6,7 @@ use super::{Subject, reserve, reserve_for};
 use crate::{Configure, RESERVATION_TOPIC, TOPIC};
 
 /// The announced changes of a topic.
-async fn changes(tail: &mut Tail, topic: &str) -> Vec<Change> {
+pub(super) async fn changes(tail: &mut Tail, topic: &str) -> Vec<Change> {
     let mut changes = Vec::new();
     for _ in 0..5 {
         let polled = tail.poll().await.expect("polled");
@@ -23,7 +23,7 @@ async fn announced(tail: &mut Tail, sku: &str) -> Vec<(i64, Kind)> {
     of_sku.map(|change| (change.version, change.kind)).collect()
 }
 
-async fn tail(subject: &Subject) -> Tail {
+pub(super) async fn tail(subject: &Subject) -> Tail {
     let tail = subject.store.tail("conformance", Start::Now).await;
     tail.expect("a tail")
 }

@@ -2,9 +2,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::{Subject, adjust, config, key, over, refusal, reserve_with};
+use super::{Subject, adjust, config, key, over, parcel, refusal, reserve_with};
 use crate::model::Refusal;
-use crate::{Adjust, StockConfig};
+use crate::{Adjust, Fulfill, StockConfig};
 
 pub(super) async fn a_retried_key_gets_the_first_result_and_changes_nothing(subject: Subject) {
     let receipt = Adjust {
@@ -14,18 +14,21 @@ pub(super) async fn a_retried_key_gets_the_first_result_and_changes_nothing(subj
     let row = subject.adjust(receipt.clone()).await;
     let request = reserve_with(key("order", 1), &[("A", 4)]);
     let reserved = subject.reserve(request.clone()).await;
-    let sale = || key("sale", 1);
-    let sold = subject.stock.commit(reserved.id, None, sale(), None).await;
-    let sold = sold.expect("committed");
+    let sale = || Fulfill {
+        key: key("sale", 1),
+        ..parcel(&[("A", 2)])
+    };
+    let sold = subject.stock.fulfill(reserved.id, sale(), None).await;
+    let sold = sold.expect("shipped");
     for stock in [&subject.other, &subject.stock] {
         let again = stock.adjust(receipt.clone(), None).await;
         assert_eq!(again.expect("the first result"), row);
         let again = stock.reserve(request.clone(), None).await;
         assert_eq!(again.expect("the first result"), reserved);
-        let again = stock.commit(reserved.id, None, sale(), None).await;
+        let again = stock.fulfill(reserved.id, sale(), None).await;
         assert_eq!(again.expect("the first result"), sold);
     }
-    assert_eq!(subject.counts("A").await, (6, 0));
+    assert_eq!(subject.counts("A").await, (8, 2));
 }
 
 pub(super) async fn a_key_with_another_request_is_refused(subject: Subject) {

@@ -15,7 +15,7 @@ pub(super) async fn every_change_bumps_the_version(subject: Subject) {
     assert_eq!(subject.receive("A", 10).await.version, 1);
     let reserved = subject.hold(&[("A", 2)]).await;
     assert_eq!(subject.row("A").await.version, 2);
-    subject.commit(reserved.id).await;
+    subject.pay(reserved.id).await;
     assert_eq!(subject.row("A").await.version, 3);
     let reserved = subject.hold(&[("A", 2)]).await;
     subject.release(reserved.id).await;
@@ -31,7 +31,7 @@ pub(super) async fn every_change_bumps_the_version(subject: Subject) {
     let same = subject.other.configure(low, None).await.expect("set");
     assert_eq!(same.version, 6);
     let row = subject.adjust(adjust("A", -1)).await;
-    assert_eq!((row.version, row.on_hand), (7, 7));
+    assert_eq!((row.version, row.on_hand), (7, 9));
     assert_eq!(subject.row("A").await, row);
 }
 
@@ -66,7 +66,7 @@ pub(super) async fn stock_stays_within_its_bounds(subject: Subject) {
     subject.receive("A", 10).await;
     subject.hold(&[("A", 8)]).await;
     let current = subject.row("A").await;
-    for delta in [-3, -MAX_ON_HAND, MAX_ON_HAND] {
+    for delta in [MAX_ON_HAND - 9, MAX_ON_HAND] {
         let refused = refusal(subject.stock.adjust(adjust("A", delta), None).await);
         let current = current.clone();
         assert_eq!(
@@ -83,7 +83,8 @@ pub(super) async fn stock_stays_within_its_bounds(subject: Subject) {
         assert!(is_invalid, "{invalid:?}");
     }
     assert_eq!(subject.row("A").await, current);
-    assert_eq!(subject.adjust(adjust("A", -2)).await.available(), 0);
+    let emptied = subject.adjust(adjust("A", -MAX_ON_HAND)).await;
+    assert_eq!((emptied.on_hand, emptied.shortage()), (0, 8));
 }
 
 pub(super) async fn a_new_sku_is_created_once(subject: Subject) {
@@ -107,13 +108,12 @@ pub(super) async fn a_new_sku_is_created_once(subject: Subject) {
 
 pub(super) async fn each_count_has_its_own_result(subject: Subject) {
     subject.receive("A", 5).await;
-    let id = subject.hold(&[("A", 3)]).await.id;
+    subject.hold(&[("A", 3)]).await;
     let counts = [
-        ("A", 2, None),
         ("A", 9, Some(4)),
         ("A", 3, Some(5)),
         ("A", 3, None),
-        ("A", -1, None),
+        ("A", MAX_ON_HAND + 1, None),
         ("B", 7, Some(0)),
     ];
     let counts = counts.map(|(sku, on_hand, expected)| Count {
@@ -134,7 +134,6 @@ pub(super) async fn each_count_has_its_own_result(subject: Subject) {
     let after = subject.row("A").await;
     assert_eq!((after.on_hand, after.version), (3, before.version + 1));
     let expected = [
-        Counted::BelowReserved(before.clone()),
         Counted::Conflict(before),
         Counted::Changed(after.clone()),
         Counted::Unchanged(after.clone()),
@@ -142,9 +141,4 @@ pub(super) async fn each_count_has_its_own_result(subject: Subject) {
         Counted::Changed(subject.row("B").await),
     ];
     assert_eq!(results.expect("counted"), expected);
-    let holds = subject.stock.holds(&after, "default").await.expect("holds");
-    assert_eq!(
-        (holds.len(), holds[0].reservation_id, holds[0].quantity),
-        (1, id, 3)
-    );
 }

@@ -1,6 +1,8 @@
 use futures_util::future::join_all;
 
-use super::{Subject, adjust, amend, is_short, lines, refusal, reserve, reserve_from, transfer};
+use super::{
+    Subject, adjust, amend, is_short, move_to, paid, refusal, reserve, reserve_from, transfer,
+};
 use crate::{
     Adjust, Count, Counted, Invalid, Location, Locations, MAX_LOCATIONS, MovementKind, Refusal,
     Reservation, StockError,
@@ -56,12 +58,10 @@ pub(super) async fn a_reservation_ends_at_its_recorded_locations(subject: Subjec
     let other = subject.hold(&[("A", 1)]).await;
     subject.receive("A", 9).await;
     subject.open(&["paris", "berlin"]).await;
-    let sold = subject
-        .stock
-        .commit(split.id, Some(lines(&[("A", 3)])), None, None)
-        .await;
-    let sold = sold.expect("committed").lines.remove(0).allocations;
-    assert_eq!([sold[0].committed, sold[1].committed], [Some(2), Some(1)]);
+    let sold = subject.confirm(split.id, paid(&[("A", 3)])).await;
+    sold.expect("confirmed");
+    let sold = subject.ship(split.id).await.lines.remove(0).allocations;
+    assert_eq!([sold[0].fulfilled, sold[1].fulfilled], [2, 1]);
     assert_eq!(subject.levels("A").await, "default 9/0, paris 2/1");
     subject.release(other.id).await;
     assert_eq!(subject.levels("A").await, "default 9/0, paris 2/0");
@@ -96,9 +96,18 @@ pub(super) async fn a_changed_cart_keeps_its_allocations_and_its_list(subject: S
         subject.levels("A").await,
         "default 9/0, berlin 2/1, paris 2/2"
     );
+    assert!(is_short(
+        &subject.stock.amend(id, move_to(&["berlin"]), None).await
+    ));
+    assert_eq!(
+        subject.levels("A").await,
+        "default 9/0, berlin 2/1, paris 2/2"
+    );
+    let moved = subject.stock.amend(id, move_to(&["default"]), None).await;
+    assert_eq!(allocated(&moved.expect("moved")), "A default 3");
 }
 
-pub(super) async fn a_transfer_moves_only_available_units(subject: Subject) {
+pub(super) async fn a_transfer_moves_only_units_on_the_shelf(subject: Subject) {
     subject.open(&["berlin"]).await;
     subject.receive("A", 5).await;
     subject.hold(&[("A", 2)]).await;
@@ -110,7 +119,7 @@ pub(super) async fn a_transfer_moves_only_available_units(subject: Subject) {
     };
     let before = subject.row("A").await;
     assert!(matches!(
-        refusal(send("default", "berlin", 4).await),
+        refusal(send("default", "berlin", 6).await),
         Refusal::OutOfBounds { .. }
     ));
     let codes = vec!["rome".to_owned()];
@@ -134,10 +143,26 @@ pub(super) async fn a_transfer_moves_only_available_units(subject: Subject) {
         .items;
     let ledger: Vec<_> = ledger
         .iter()
-        .map(|movement| (movement.kind, &*movement.location, movement.on_hand_delta))
+        .map(|movement| {
+            (
+                movement.kind,
+                movement.location.as_deref(),
+                movement.on_hand_delta,
+            )
+        })
         .collect();
     let kind = MovementKind::Transferred;
-    assert_eq!(ledger, [(kind, "berlin", 3), (kind, "default", -3)]);
+    assert_eq!(
+        ledger,
+        [(kind, Some("berlin"), 3), (kind, Some("default"), -3)]
+    );
+    assert_eq!(
+        send("default", "berlin", 2)
+            .await
+            .expect("transferred")
+            .shortage(),
+        2
+    );
 }
 
 pub(super) async fn a_count_needs_its_location_once_there_are_several(subject: Subject) {
@@ -172,13 +197,22 @@ pub(super) async fn a_count_needs_its_location_once_there_are_several(subject: S
         Counted::Changed(_)
     ));
     // Both locations sell out, and an old file must not fill them again.
-    subject.commit(subject.hold(&[("A", 5)]).await.id).await;
+    subject.sell(&[("A", 5)]).await;
     for location in ["default", "berlin"] {
         assert!(matches!(
             count(Some(location), 4, true).await,
             Counted::Refused(Refusal::AlreadyStocked { .. })
         ));
     }
+    // It may still be the total, or the count of Berlin.
+    assert!(matches!(
+        count(None, 2, false).await,
+        Counted::Refused(Refusal::AmbiguousCount { .. })
+    ));
+    Locations::new(&subject.store)
+        .delete("berlin")
+        .await
+        .expect("deleted");
     assert!(matches!(count(None, 2, false).await, Counted::Changed(_)));
     assert_eq!(subject.levels("A").await, "default 2/0");
 }
@@ -193,6 +227,7 @@ pub(super) async fn locations_are_bounded_and_deleted_only_without_units(subject
                 code,
                 name,
                 priority: 0,
+                sellable: true,
             })
             .await
     };
@@ -209,7 +244,7 @@ pub(super) async fn locations_are_bounded_and_deleted_only_without_units(subject
             matches!(refused, Err(StockError::LocationInUse { sku }) if sku.as_deref() == expected)
         );
     }
-    subject.commit(subject.hold(&[("A", 1)]).await.id).await;
+    subject.sell(&[("A", 1)]).await;
     assert!(locations.delete(code).await.expect("deleted"));
     assert!(!locations.delete(code).await.expect("a result"));
     let unknown = subject

@@ -5,7 +5,7 @@ use stanchion_kernel::Uuid;
 
 use super::{Fault, Faulty, Subject, config, is_short, over, refusal, reserve, reserve_for};
 use crate::model::{Refusal, Short, State};
-use crate::{Invalid, StockConfig, StockError, Strategy};
+use crate::{Invalid, Release, StockConfig, StockError, Strategy};
 
 pub(super) async fn reserved_units_are_not_available(subject: Subject) {
     subject.receive("A", 5).await;
@@ -101,7 +101,7 @@ pub(super) async fn opposite_line_orders_on_two_servers_never_fail(subject: Subj
             for round in 0..5 {
                 let request = reserve(&requests[(n + round) % requests.len()]);
                 let reserved = stock.reserve(request, None).await.expect("reserved");
-                let released = stock.release(reserved.id, None, None).await;
+                let released = stock.release(reserved.id, Release::default(), None).await;
                 released.expect("released");
             }
         })

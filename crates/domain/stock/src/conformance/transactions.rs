@@ -1,5 +1,5 @@
-use super::{Subject, adjust, is_short, key, lines, reserve, reserve_with};
-use crate::model::State;
+use super::{Subject, adjust, is_short, key, paid, reserve, reserve_with};
+use crate::{Fulfill, Release, State};
 
 pub(super) async fn a_rollback_undoes_all_changes_of_a_shared_transaction(subject: Subject) {
     subject.receive("A", 10).await;
@@ -9,7 +9,9 @@ pub(super) async fn a_rollback_undoes_all_changes_of_a_shared_transaction(subjec
     let request = reserve_with(key("order", 1), &[("A", 2)]);
     let mut tx = subject.store.begin().await.expect("begun");
     let undone = stock.reserve(request.clone(), Some(&mut tx)).await;
-    let sold = stock.commit(reserved, None, None, Some(&mut tx)).await;
+    let sold = stock
+        .fulfill(reserved, Fulfill::default(), Some(&mut tx))
+        .await;
     let received = stock.adjust(adjust("A", 5), Some(&mut tx)).await;
     assert!(sold.is_ok() && received.is_ok());
     tx.rollback().await.expect("rolled back");
@@ -21,7 +23,9 @@ pub(super) async fn a_rollback_undoes_all_changes_of_a_shared_transaction(subjec
     // The rollback also frees the key.
     let mut tx = subject.store.begin().await.expect("begun");
     let made = stock.reserve(request.clone(), Some(&mut tx)).await;
-    let released = stock.release(reserved, None, Some(&mut tx)).await;
+    let released = stock
+        .release(reserved, Release::default(), Some(&mut tx))
+        .await;
     released.expect("released");
     tx.commit().await.expect("committed");
     assert_eq!(subject.reserve(request).await, made.expect("reserved"));
@@ -49,9 +53,12 @@ pub(super) async fn units_are_reserved_and_sold_in_one_transaction(subject: Subj
     let mut tx = subject.store.begin().await.expect("begun");
     let reserved = stock.reserve(reserve(&[("A", 3)]), Some(&mut tx)).await;
     let id = reserved.expect("reserved").id;
-    let part = lines(&[("A", 2)]);
-    let sold = stock.commit(id, Some(part), None, Some(&mut tx)).await;
+    stock
+        .confirm(id, paid(&[("A", 2)]), Some(&mut tx))
+        .await
+        .expect("confirmed");
+    let sold = stock.fulfill(id, Fulfill::default(), Some(&mut tx)).await;
     tx.commit().await.expect("committed");
-    assert_eq!(sold.expect("committed").state, State::Committed);
+    assert_eq!(sold.expect("shipped").state, State::Fulfilled);
     assert_eq!(subject.counts("A").await, (1, 0));
 }

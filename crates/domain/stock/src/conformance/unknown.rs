@@ -2,7 +2,7 @@ use std::sync::atomic::AtomicU32;
 
 use stanchion_store::StoreError;
 
-use super::{Fault, Faulty, Subject, adjust, config, key, over, reserve, reserve_with};
+use super::{Fault, Faulty, Subject, adjust, config, key, over, parcel, reserve, reserve_with};
 use crate::{Adjust, Configure, Stock, StockConfig, StockError};
 
 /// Makes each kind of change once, each behind a new fault. The resulting figures show whether each happened once.
@@ -33,14 +33,18 @@ async fn every_change_once(subject: &Subject, fault: fn(AtomicU32) -> Fault) {
     let many = faulty().hold(&[("A", 4), ("B", 5)]).await;
     assert_eq!(subject.counts("A").await, (20, 9));
     assert_eq!(subject.counts("B").await, (20, 5));
-    faulty().commit(one.id).await;
-    let stock = faulty().stock;
-    let sold = stock.commit(many.id, None, key("sale", 1), None).await;
-    sold.expect("committed");
+    faulty().ship(one.id).await;
+    faulty().pay(many.id).await;
+    let half = parcel(&[("A", 2)]);
+    faulty().fulfill(many.id, half).await.expect("shipped");
+    let returned = faulty()
+        .take_back(one.id, &[("A", 1)], Some("default"))
+        .await;
+    returned.expect("returned");
     faulty().release(keyed.id).await;
-    assert_eq!(subject.counts("A").await, (14, 0));
-    assert_eq!(subject.counts("B").await, (15, 0));
-    assert_eq!(subject.row("A").await.version, 8);
+    assert_eq!(subject.counts("A").await, (17, 2));
+    assert_eq!(subject.row("B").await.confirmed, 5);
+    assert_eq!(subject.row("A").await.version, 11);
     subject.receive("~FREE", 1).await;
     let free = faulty().hold(&[("FREE", 1)]).await.id;
     assert_eq!(faulty().amend(free, &[("A", 1)]).await.version, 2);

@@ -1,4 +1,4 @@
-//! New and amended reservations.
+//! The units that carts hold.
 //!
 //! A cart with a camping kit and a tent needs two tents, although each line alone would pass with one. So the lines are expanded into
 //! their parts first, and all parts of a SKU draw on the same units.
@@ -9,10 +9,11 @@ use std::time::Duration;
 use stanchion_kernel::Uuid;
 
 use super::lot::Lot;
+use super::update::short_line;
 use super::{Decider, Entry};
 use crate::model::{
     HeldLine, Line, Lines, MAX_CART_SKUS, MAX_QUANTITY, MovementKind, Outcome, Refusal,
-    Reservation, Short, State,
+    Reservation, Units,
 };
 
 /// The content of a new reservation.
@@ -34,23 +35,19 @@ impl Decider {
             locations: cart.locations.to_vec(),
             ..Reservation::held(id, lines, cart.reference.map(str::to_owned), now, ttl)
         };
-        // An earlier attempt made it. The caller gets its first state, even if it is settled by now. Only the first allocations of an
-        // amended reservation are not known any more.
+        // An earlier attempt made it. The caller gets its first state, unless that is no longer known.
         if let Some(made) = self.reservations.get(&id) {
-            let mut first = held(made.lines.clone(), made.created_at);
-            first
-                .lines
-                .iter_mut()
-                .for_each(|line| super::settle::set_sold(line, None));
-            let requested = cart.lines.iter().map(|line| (&line.sku, line.quantity));
-            let is_same = requested.eq(made.lines.iter().map(|line| (&line.sku, line.quantity)));
+            let requested = cart.lines.iter().map(|line| (&line.sku, line.quantity, 0));
+            let present = made.lines.iter();
+            let is_same =
+                requested.eq(present.map(|line| (&line.sku, line.quantity, line.fulfilled)));
             return Ok(Outcome::Reserved(if is_same {
-                first
+                held(made.lines.clone(), made.created_at)
             } else {
                 made.clone()
             }));
         }
-        self.check_locations(cart.locations.iter().map(String::as_str))?;
+        self.check_sellable(cart.locations)?;
         let mut lines = self.expand(&[], cart.lines)?;
         if let Some(unexpanded) = self.unexpanded(cart.lines.skus()) {
             return Ok(unexpanded);
@@ -62,51 +59,26 @@ impl Decider {
         Ok(Outcome::Reserved(made))
     }
 
-    pub(super) fn amend(
+    /// Replaces the lines of a cart, and reserves or releases the difference. Returns [`Outcome::Unexpanded`] if it needs more rows.
+    pub(super) fn replace_lines(
         &mut self,
-        seen: &Reservation,
-        lines: Option<&Lines>,
-        ttl: Option<Duration>,
-        longest: Duration,
-        if_version: Option<i64>,
-    ) -> Result<Outcome, Refusal> {
-        let mut reservation = self.unexpired(seen.id)?;
-        if reservation.state != State::Held {
-            return Err(Refusal::Settled { reservation });
+        cart: &mut Reservation,
+        wanted: &Lines,
+    ) -> Result<Option<Outcome>, Refusal> {
+        let old = &cart.lines;
+        let mut lines = self.expand(old, wanted)?;
+        let grown = wanted.iter().filter(|line| kept(old, line).is_none());
+        if let Some(unexpanded) = self.unexpanded(grown.map(|line| &*line.sku)) {
+            return Ok(Some(unexpanded));
         }
-        if if_version.is_some_and(|version| version != reservation.version) {
-            return Err(Refusal::ReservationChanged { reservation });
-        }
-        if let Some(wanted) = lines {
-            let old = &reservation.lines;
-            let mut lines = self.expand(old, wanted)?;
-            let grown = wanted.iter().filter(|line| kept(old, line).is_none());
-            if let Some(unexpanded) = self.unexpanded(grown.map(|line| &*line.sku)) {
-                return Ok(unexpanded);
-            }
-            match self.hold(seen.id, old, &mut lines, &reservation.locations) {
-                // Without locks, the rows may have been read before the other amendment, and the lines after it.
-                Err(_) if reservation.version != seen.version => return Ok(Outcome::Stale),
-                held => held?,
-            }
-            reservation.lines = lines;
-        }
-        if let Some(ttl) = ttl {
-            let created_at = reservation.created_at;
-            let latest = created_at
-                .saturating_add(longest)
-                .max(reservation.expires_at);
-            reservation.expires_at = self.now.max(created_at).saturating_add(ttl).min(latest);
-        }
-        Ok(Outcome::Amended(self.update(reservation)))
+        self.hold(cart.id, old, &mut lines, &cart.locations)?;
+        cart.lines = lines;
+        Ok(None)
     }
 
-    /// Whether a reservation holds units of a SKU whose row the command has not asked for, or that may have had no row then.
-    pub(super) fn is_stale(&self, seen: &Reservation) -> bool {
-        let is_new = |part: &HeldLine| part.counted && HeldLine::units(&seen.lines, &part.sku) == 0;
-        self.reservations.get(&seen.id).is_some_and(|found| {
-            found.state == State::Held && found.version != seen.version && found.parts().any(is_new)
-        })
+    /// The present epoch of a SKU.
+    pub(super) fn epoch(&self, sku: &str) -> i64 {
+        self.row(sku).map_or(0, |row| row.epoch)
     }
 
     /// Returns the `wanted` lines with their components, but without allocations.
@@ -118,18 +90,22 @@ impl Decider {
         for wanted @ Line { sku, quantity } in wanted.iter() {
             let line = match kept(old, wanted) {
                 Some(old) => {
-                    let scaled = |component: &HeldLine| {
-                        unallocated(
-                            &component.sku,
-                            component.quantity / old.quantity * quantity,
-                            component.counted,
-                        )
+                    let scaled = |part: &HeldLine| HeldLine {
+                        sku: part.sku.clone(),
+                        epoch: part.epoch,
+                        quantity: part.quantity / old.quantity * quantity,
+                        counted: part.counted,
+                        ..HeldLine::default()
                     };
                     bundle(scaled(old), old.components.iter().map(scaled).collect())
                 }
                 None => {
-                    let part = |sku: &str, quantity| {
-                        unallocated(sku, quantity, !self.uncounted.contains(sku))
+                    let part = |sku: &str, quantity| HeldLine {
+                        sku: sku.to_owned(),
+                        epoch: self.epoch(sku),
+                        quantity,
+                        counted: !self.uncounted.contains(sku),
+                        ..HeldLine::default()
                     };
                     let components = self.row(sku).into_iter().flat_map(|row| &row.components);
                     let components = components.map(|component| {
@@ -172,13 +148,14 @@ impl Decider {
                 let mut lot = Lot::of(part);
                 let mut heirs = successor.iter_mut().flat_map(|line| line.parts_mut());
                 if let Some(heir) = heirs.find(|heir| heir.counted && heir.sku == part.sku) {
-                    lot.take(heir.quantity).record(heir);
+                    let covered = |location: &str| self.unconfirmed(&part.sku, location);
+                    lot.take_covered(heir.quantity, covered).record(heir);
                 }
                 spare.entry(part.sku.clone()).or_default().merge(lot);
             }
         }
         let locations = self.candidates(listed, new);
-        let demand = self.demand(new, &spare, &locations)?;
+        let demand = self.demand(new, &spare, &locations, listed.is_empty())?;
         for (sku, lot) in self.allocate(&demand, &locations) {
             spare.entry(sku.to_owned()).or_default().merge(lot);
         }
@@ -190,37 +167,10 @@ impl Decider {
                     lot.record(part);
                 }
             }
-            let lacking = |part: &HeldLine| {
-                part.backordered
-                    .unsigned_abs()
-                    .div_ceil((part.quantity / line.quantity).unsigned_abs())
-            };
-            line.backordered = line
-                .parts()
-                .iter()
-                .map(lacking)
-                .max()
-                .unwrap_or_default()
-                .cast_signed();
+            line.count_backordered_bundles();
         }
         self.move_holds(id, old, new);
         Ok(())
-    }
-
-    /// Returns the locations that a reservation may use, in order. Those that it uses already come first, to avoid another parcel.
-    fn candidates<'a>(&'a self, listed: &'a [String], lines: &[HeldLine]) -> Vec<&'a str> {
-        let mut locations = match listed {
-            [] => self.locations.iter().map(String::as_str).collect(),
-            _ => listed.iter().map(String::as_str).collect::<Vec<_>>(),
-        };
-        let used = || {
-            lines
-                .iter()
-                .flat_map(HeldLine::parts)
-                .flat_map(|part| &part.allocations)
-        };
-        locations.sort_by_key(|code| !used().any(|allocation| allocation.location == *code));
-        locations
     }
 
     /// Returns the number of units of each SKU that the lines need beyond their own and the `spare` ones, or names all short lines.
@@ -231,6 +181,7 @@ impl Decider {
         lines: &'a [HeldLine],
         spare: &BTreeMap<String, Lot>,
         locations: &[&str],
+        may_backorder: bool,
     ) -> Result<BTreeMap<&'a str, i64>, Refusal> {
         let mut demand = BTreeMap::<&str, i64>::new();
         let mut short = Vec::new();
@@ -246,8 +197,8 @@ impl Decider {
             let each = |part: &HeldLine| part.quantity / line.quantity;
             let possible = parts().map(|part| {
                 let sku = &*part.sku;
-                let free =
-                    spare(sku) + self.obtainable(sku, locations) - demand.get(sku).unwrap_or(&0);
+                let free = spare(sku) + self.obtainable(sku, locations, may_backorder)
+                    - demand.get(sku).unwrap_or(&0);
                 ((own(part) + free) / each(part), sku)
             });
             let scarcest = possible
@@ -257,12 +208,9 @@ impl Decider {
             for part in parts() {
                 *demand.entry(&part.sku).or_default() += (served * each(part) - own(part)).max(0);
             }
-            short.extend(scarcest.map(|(available, sku)| Short {
-                sku: line.sku.clone(),
-                requested: line.quantity,
-                available,
-                component: (!line.components.is_empty()).then(|| sku.to_owned()),
-            }));
+            short.extend(
+                scarcest.map(|(available, sku)| short_line(line, line.quantity, available, sku)),
+            );
         }
         if !short.is_empty() {
             short.sort_by(|a, b| a.sku.cmp(&b.sku));
@@ -275,23 +223,23 @@ impl Decider {
         Ok(demand)
     }
 
-    /// Adds a movement for each SKU and location at which the `new` lines hold other units than the `old` ones.
+    /// Adds a movement for each SKU and place at which the `new` lines hold other units than the `old` ones.
     fn move_holds(&mut self, id: Uuid, old: &[HeldLine], new: &[HeldLine]) {
         let mut deltas: BTreeMap<(&str, &str), i64> = BTreeMap::new();
         for (lines, sign) in [(old, -1), (new, 1)] {
             for part in lines.iter().flat_map(HeldLine::parts) {
-                for allocation in &part.allocations {
-                    *deltas.entry((&part.sku, &allocation.location)).or_default() +=
-                        sign * allocation.quantity;
+                for (place, quantity) in part.unshipped() {
+                    *deltas.entry((&part.sku, place)).or_default() += sign * quantity;
                 }
             }
         }
-        for ((sku, location), delta) in deltas.into_iter().filter(|(_, delta)| *delta != 0) {
+        for ((sku, place), delta) in deltas.into_iter().filter(|(_, delta)| *delta != 0) {
             let kind = match HeldLine::units(old, sku) {
                 0 => MovementKind::Reserved,
                 _ => MovementKind::Amended,
             };
-            self.change(sku, Entry::of_reservation(id, kind, location, (0, delta)));
+            let delta = Units::promised(delta, false);
+            self.change(sku, Entry::of_reservation(id, kind, place, delta));
         }
     }
 }
@@ -300,18 +248,6 @@ impl Decider {
 fn kept<'a>(old: &'a [HeldLine], wanted: &Line) -> Option<&'a HeldLine> {
     old.iter()
         .find(|old| old.sku == wanted.sku && old.quantity >= wanted.quantity)
-}
-
-fn unallocated(sku: &str, quantity: i64, counted: bool) -> HeldLine {
-    HeldLine {
-        sku: sku.to_owned(),
-        quantity,
-        counted,
-        backordered: 0,
-        allocations: Vec::new(),
-        components: Vec::new(),
-        committed: None,
-    }
 }
 
 /// Gives a line its components, if it has any.
@@ -329,7 +265,7 @@ fn missing(part: &HeldLine) -> i64 {
         .map(|allocation| allocation.quantity)
         .sum();
     if part.counted {
-        part.quantity - allocated
+        part.quantity - allocated - part.backordered
     } else {
         0
     }

@@ -3,9 +3,11 @@
 //! The rules for bundles involve several SKUs. For example, `KIT` must not gain the component `TENT` while `TENT` itself becomes a
 //! bundle. Both commands write the row of `TENT`, because a component counts its bundles, so one of them sees the other.
 
-use super::levels::set_backorder_limit;
 use super::{Decider, Entry};
-use crate::model::{Line, MAX_BUNDLES, Outcome, Refusal, StockRow, Units};
+use crate::model::{
+    BACKORDER, DEFAULT_LOCATION, FormerSku, Line, MAX_BUNDLES, MovementKind, Outcome, Refusal,
+    StockRow, Units,
+};
 
 impl Decider {
     pub(super) fn set_components(
@@ -21,7 +23,7 @@ impl Decider {
             return Ok(unexpanded);
         }
         check_no_component(&current)?;
-        if current.locations().next().is_some() {
+        if current.has_units() {
             return Err(Refusal::HasUnits { current });
         }
         for component in components {
@@ -41,13 +43,18 @@ impl Decider {
         };
         self.announce(sku);
         let low_stock = self.default_low_stock;
-        let row = self.change(sku, Entry::setting(reason));
+        let entry = Entry {
+            limit_delta: -current.backorder_limit,
+            ..Entry::setting(reason)
+        };
+        let row = self.change(sku, entry);
         *row = blank(row, low_stock);
         row.components = components.to_vec();
         Ok(Outcome::Changed(row.clone()))
     }
 
-    /// Moves everything from one SKU to another, or writes it off. `bundles` must be all bundles that contain `from`.
+    /// Moves everything from one SKU to another, or writes it off. `bundles` must be all bundles that contain `from`. The
+    /// outcome has the row of `from` as it was before.
     pub(super) fn rename(
         &mut self,
         from: &str,
@@ -56,11 +63,7 @@ impl Decider {
     ) -> Result<Outcome, Refusal> {
         let moved = self.row_or_new(from);
         let left = to.map(|to| self.row_or_new(to));
-        if let Some(current) = [&moved]
-            .into_iter()
-            .chain(&left)
-            .find(|row| row.reserved > 0)
-        {
+        if let Some(current) = [&moved].into_iter().chain(&left).find(|row| row.held() > 0) {
             return Err(Refusal::HasUnits {
                 current: current.clone(),
             });
@@ -73,8 +76,8 @@ impl Decider {
         // The row that loses its content.
         let ended = left.as_ref().unwrap_or(&moved);
         check_no_component(ended)?;
-        if ended.shortfall() > 0 {
-            return Err(Refusal::Owed {
+        if ended.confirmed > 0 {
+            return Err(Refusal::Unshipped {
                 current: ended.clone(),
             });
         }
@@ -91,18 +94,25 @@ impl Decider {
         }
         self.count_bundle(&ended.sku, &ended.components, &[]);
         if let Some(left) = left.as_ref().filter(|left| !is_blank(left)) {
-            self.write_off(left, "left by an earlier product");
-        }
-        if moved.version == 0 {
-            return Ok(Outcome::Unchanged(moved));
+            self.give_up(left, MovementKind::Adjusted, "left by an earlier product");
         }
         let Some(to) = to else {
-            return Ok(Outcome::Changed(
-                self.write_off(&moved, "the product was deleted"),
-            ));
+            self.give_up(&moved, MovementKind::Adjusted, "the product was deleted");
+            return Ok(Outcome::Changed(moved));
         };
-        let emptied = self.write_off(&moved, &format!("the SKU is now {to}"));
+        let last_version = self.give_up(
+            &moved,
+            MovementKind::Renamed,
+            &format!("the SKU is now {to}"),
+        );
         self.inherit(to, &moved);
+        self.plan.renamed.push(FormerSku {
+            sku: from.to_owned(),
+            epoch: moved.epoch,
+            last_version,
+            present_sku: to.to_owned(),
+            present_epoch: self.epoch(to),
+        });
         for bundle in bundles {
             let row = self.change(
                 bundle,
@@ -116,7 +126,7 @@ impl Decider {
             row.components.sort_by(|a, b| a.sku.cmp(&b.sku));
             self.announce(bundle);
         }
-        Ok(Outcome::Changed(emptied))
+        Ok(Outcome::Changed(moved))
     }
 
     /// Tells the components that a bundle gains or loses.
@@ -131,43 +141,62 @@ impl Decider {
         }
     }
 
-    /// Removes the units and the settings of a row, and returns it afterwards.
-    fn write_off(&mut self, old: &StockRow, reason: &str) -> StockRow {
+    /// Removes the units and the settings of a row, and starts its next epoch, which it returns. A SKU without a row gets one for that.
+    fn give_up(&mut self, old: &StockRow, kind: MovementKind, reason: &str) -> i64 {
         let low_stock = self.default_low_stock;
-        let row = self.move_units(&old.sku, old, -1, reason);
+        let row = self.move_units(&old.sku, old, kind, reason);
         *row = blank(row, low_stock);
-        row.clone()
+        row.epoch = row.version;
+        row.epoch
     }
 
     /// Gives an empty row the units and the settings of another one.
     fn inherit(&mut self, sku: &str, old: &StockRow) {
-        let row = self.move_units(sku, old, 1, &format!("the SKU was {}", old.sku));
+        let reason = format!("the SKU was {}", old.sku);
+        let row = self.move_units(sku, old, MovementKind::Renamed, &reason);
         *row = StockRow {
             sku: sku.to_owned(),
             version: row.version,
+            epoch: row.epoch,
+            shortage_version: row.shortage_version,
             updated_at: row.updated_at,
             ..old.clone()
         };
-        set_backorder_limit(row, old.backorder_limit);
     }
 
-    /// Adds or subtracts the units that `source` has at each location. If it has none, a movement still shows the change in the ledger.
+    /// Subtracts the units of `source` from its own SKU, or adds them to another one. The last movement does the same for the backorder
+    /// limit, and shows the change in the ledger even if there are no units.
     fn move_units(
         &mut self,
         sku: &str,
         source: &StockRow,
-        sign: i64,
+        kind: MovementKind,
         reason: &str,
     ) -> &mut StockRow {
-        let entry = |(location, units): (_, Units)| {
-            Entry::adjustment(location, sign * units.on_hand, Some(reason))
+        let is_leaving = sku == source.sku;
+        let entry = |(place, units): (_, Units)| Entry {
+            delta: if is_leaving { -units } else { units },
+            ..Entry::on_shelf(kind, place, 0, Some(reason))
         };
-        let mut entries: Vec<_> = source.locations().map(entry).collect();
-        let last = entries.pop().unwrap_or(Entry::setting(reason));
-        for entry in entries {
-            self.change(sku, entry);
+        let unsellable = source.unsellable.iter();
+        let mut places: Vec<_> = source
+            .locations()
+            .chain(unsellable.map(|(code, on_hand)| (&**code, Units::on_shelf(*on_hand))))
+            .chain([(BACKORDER, source.backorders)])
+            .filter(|(_, units)| !units.is_empty())
+            .collect();
+        let last = places.pop().unwrap_or((DEFAULT_LOCATION, Units::default()));
+        for place in places {
+            self.change(sku, entry(place));
         }
-        self.announce(sku);
+        if source.version > 0 {
+            self.announce(sku);
+        }
+        let limit = source.backorder_limit;
+        let last = Entry {
+            limit_delta: if is_leaving { -limit } else { limit },
+            ..entry(last)
+        };
         self.change(sku, last)
     }
 }
@@ -177,6 +206,7 @@ fn blank(row: &StockRow, low_stock: i64) -> StockRow {
         low_stock,
         sku: row.sku.clone(),
         version: row.version,
+        epoch: row.epoch,
         updated_at: row.updated_at,
         ..StockRow::default()
     }

@@ -1,34 +1,23 @@
-//! The units of one SKU in a line, with their locations.
+//! The units of one SKU in a line of a cart, with their locations.
 
-use crate::model::{Allocation, DEFAULT_LOCATION, HeldLine};
+use crate::model::{Allocation, HeldLine};
 
 /// Units in the order in which a customer wants to keep them: those in stock before backordered ones.
 ///
-/// Reductions and partial commits both keep the front of this order, so they give up backordered units first.
+/// Reductions and partial confirmations both keep the front of this order, so they give up backordered units first.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lot {
     in_stock: Vec<Allocation>,
-    /// Units that are promised at the default location.
     backordered: i64,
 }
 
 impl Lot {
     /// The units that a line or a component holds.
     pub(super) fn of(part: &HeldLine) -> Self {
-        let mut lot = Self::default();
-        for Allocation {
-            location, quantity, ..
-        } in &part.allocations
-        {
-            let backordered = if location == DEFAULT_LOCATION {
-                part.backordered
-            } else {
-                0
-            };
-            lot.add(location, quantity - backordered);
-            lot.backorder(backordered);
+        Self {
+            in_stock: part.allocations.clone(),
+            backordered: part.backordered,
         }
-        lot
     }
 
     pub(super) fn quantity(&self) -> i64 {
@@ -37,20 +26,6 @@ impl Lot {
             .map(|allocation| allocation.quantity)
             .sum::<i64>()
             + self.backordered
-    }
-
-    /// Number of units at a location, including backordered ones.
-    pub(super) fn at(&self, location: &str) -> i64 {
-        let in_stock = self
-            .in_stock
-            .iter()
-            .find(|allocation| allocation.location == location);
-        let backordered = if location == DEFAULT_LOCATION {
-            self.backordered
-        } else {
-            0
-        };
-        in_stock.map_or(0, |allocation| allocation.quantity) + backordered
     }
 
     /// Adds units that are in stock.
@@ -64,7 +39,7 @@ impl Lot {
             None if quantity > 0 => self.in_stock.push(Allocation {
                 location: location.to_owned(),
                 quantity,
-                committed: None,
+                fulfilled: 0,
             }),
             None => {}
         }
@@ -90,24 +65,41 @@ impl Lot {
         if quantity >= self.quantity() {
             return std::mem::take(self);
         }
-        let mut taken = Self::default();
-        let mut missing = quantity;
-        self.in_stock.retain_mut(|allocation| {
-            let some = allocation.quantity.min(missing);
-            taken.add(&allocation.location, some);
-            missing -= some;
-            allocation.quantity -= some;
-            allocation.quantity > 0
-        });
+        let mut taken = self.take_in_stock(quantity, |_| i64::MAX);
+        let missing = quantity - taken.quantity();
         taken.backorder(missing);
         self.backordered -= missing;
         taken
     }
 
+    /// Like [`Lot::take`], but starts with the units that exist. After a count, a location may have `covered` fewer than were held there.
+    pub(super) fn take_covered(&mut self, quantity: i64, covered: impl Fn(&str) -> i64) -> Self {
+        if quantity >= self.quantity() {
+            return std::mem::take(self);
+        }
+        let mut taken = self.take_in_stock(quantity, covered);
+        taken.merge(self.take(quantity - taken.quantity()));
+        taken
+    }
+
+    fn take_in_stock(&mut self, quantity: i64, limit: impl Fn(&str) -> i64) -> Self {
+        let mut taken = Self::default();
+        let mut missing = quantity;
+        self.in_stock.retain_mut(|allocation| {
+            let some = limit(&allocation.location)
+                .min(allocation.quantity)
+                .min(missing);
+            taken.add(&allocation.location, some);
+            missing -= some;
+            allocation.quantity -= some;
+            allocation.quantity > 0
+        });
+        taken
+    }
+
     /// Records the units in a line or a component.
-    pub(super) fn record(mut self, part: &mut HeldLine) {
+    pub(super) fn record(self, part: &mut HeldLine) {
         part.backordered = self.backordered;
-        self.add(DEFAULT_LOCATION, self.backordered);
         part.allocations = self.in_stock;
     }
 }

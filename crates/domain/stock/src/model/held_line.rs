@@ -1,31 +1,35 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{DEFAULT_LOCATION, Line};
+use super::{BACKORDER, DEFAULT_LOCATION, Line};
 
 /// A line of a reservation, or a component of such a line.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(from = "StoredLine")]
 pub struct HeldLine {
-    /// The SKU.
+    /// The SKU. Once the reservation is confirmed, it follows a change of the product's SKU.
     pub sku: String,
-    /// Number of reserved units. For a component, this is the total for all bundles in its line.
+    /// The [epoch](crate::StockRow::epoch) of the SKU, which tells its product from earlier and later ones with the same SKU.
+    #[serde(skip)]
+    pub epoch: i64,
+    /// Number of units, including shipped ones. For a component, this is the total for all bundles in its line.
     pub quantity: i64,
     /// Whether the line holds units. This is `false` if the SKU's stock was not tracked when the line was added or last increased. A bundle
     /// holds units if one of its components does.
     pub counted: bool,
-    /// Number of units that were not in stock when they were reserved. They are part of the allocation at `default`. For a bundle, it
-    /// is the number of bundles that lack a component.
+    /// Number of units that are promised but have no location yet, because they were not in stock. For a bundle, it is the number of
+    /// bundles that lack a component.
     pub backordered: i64,
-    /// The locations of the units; empty for an uncounted line and for a bundle.
+    /// Number of shipped units.
+    pub fulfilled: i64,
+    /// Number of shipped units that came back.
+    pub returned: i64,
+    /// The locations of the units that are not backordered; empty for an uncounted line and for a bundle.
     pub allocations: Vec<Allocation>,
     /// The contents of a bundle when the line was added or last increased, sorted by SKU.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(no_recursion)]
     pub components: Vec<HeldLine>,
-    /// Number of sold units, if the reservation is committed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub committed: Option<i64>,
 }
 
 /// The units of a line at one location.
@@ -34,11 +38,10 @@ pub struct Allocation {
     /// Code of the location.
     #[schema(example = "default")]
     pub location: String,
-    /// Number of reserved units.
+    /// Number of units, including shipped ones.
     pub quantity: i64,
-    /// Number of sold units, if the reservation is committed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub committed: Option<i64>,
+    /// Number of units that were shipped from here.
+    pub fulfilled: i64,
 }
 
 impl HeldLine {
@@ -79,26 +82,56 @@ impl HeldLine {
         held.map(|part| part.quantity).sum()
     }
 
+    /// The unshipped units of a [part](HeldLine::parts) by place: first its locations, and then [`BACKORDER`].
+    pub fn unshipped(&self) -> impl Iterator<Item = (&str, i64)> {
+        let allocations = self.allocations.iter();
+        allocations
+            .map(|units| (&*units.location, units.quantity - units.fulfilled))
+            .chain([(BACKORDER, self.backordered)])
+            .filter(|(_, quantity)| *quantity > 0)
+    }
+
+    /// Adds unshipped units at a place of a part, or removes them if the quantity is negative.
+    pub(crate) fn allocate(&mut self, place: &str, quantity: i64) {
+        let mut allocations = self.allocations.iter_mut();
+        match allocations.find(|allocation| allocation.location == place) {
+            Some(allocation) => allocation.quantity += quantity,
+            None if place == BACKORDER => self.backordered += quantity,
+            None => self.allocations.push(Allocation {
+                location: place.to_owned(),
+                quantity,
+                fulfilled: 0,
+            }),
+        }
+        self.allocations.retain(|units| units.quantity > 0);
+    }
+
+    /// Derives the backorders of a bundle from those of its components.
+    pub(crate) fn count_backordered_bundles(&mut self) {
+        let lacking = |part: &Self| {
+            let each = part.quantity / self.quantity;
+            (part.backordered + each - 1) / each
+        };
+        self.backordered = self.parts().iter().map(lacking).max().unwrap_or_default();
+    }
+
     /// Whether the quantities of a stored line agree with each other.
     pub(crate) fn adds_up(&self) -> bool {
-        self.parts().iter().all(|part| {
-            let quantities = || {
-                part.allocations
-                    .iter()
-                    .map(|allocation| allocation.quantity)
-            };
-            let at_default = part
-                .allocations
-                .iter()
-                .find(|allocation| allocation.location == DEFAULT_LOCATION);
+        let is_ordered = |low, middle, high| 0 <= low && low <= middle && middle <= high;
+        let part_adds_up = |part: &Self| {
+            let mut allocations = part.allocations.iter();
+            let total = allocations.try_fold(part.backordered, |total: i64, units| {
+                is_ordered(units.fulfilled, units.quantity, part.quantity)
+                    .then(|| total.checked_add(units.quantity))?
+            });
             part.quantity > 0
                 && part.quantity % self.quantity == 0
-                && quantities().all(|quantity| (1..=part.quantity).contains(&quantity))
-                && quantities().try_fold(0, i64::checked_add)
-                    == Some(if part.counted { part.quantity } else { 0 })
-                && (0..=at_default.map_or(0, |allocation| allocation.quantity))
-                    .contains(&part.backordered)
-        })
+                && part.backordered >= 0
+                && total == Some(if part.counted { part.quantity } else { 0 })
+        };
+        self.quantity > 0
+            && is_ordered(self.returned, self.fulfilled, self.quantity)
+            && self.parts().iter().all(part_adds_up)
     }
 }
 
@@ -106,31 +139,41 @@ impl HeldLine {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct StoredLine {
     sku: String,
+    #[serde(default, skip_serializing_if = "is_zero")]
+    epoch: i64,
     quantity: i64,
     #[serde(skip_serializing_if = "Option::is_none")]
     counted: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    backordered: Option<i64>,
+    #[serde(default, skip_serializing_if = "is_zero")]
+    backordered: i64,
+    #[serde(default, skip_serializing_if = "is_zero")]
+    fulfilled: i64,
+    #[serde(default, skip_serializing_if = "is_zero")]
+    returned: i64,
     #[serde(skip_serializing_if = "Option::is_none")]
     allocations: Option<Vec<Allocation>>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     components: Vec<StoredLine>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    committed: Option<i64>,
+}
+
+fn is_zero(number: &i64) -> bool {
+    *number == 0
 }
 
 impl From<&HeldLine> for StoredLine {
     fn from(line: &HeldLine) -> Self {
         let is_elsewhere = |allocation: &Allocation| allocation.location != DEFAULT_LOCATION;
-        let is_located = line.allocations.iter().any(is_elsewhere);
+        let is_located = line.backordered > 0 || line.allocations.iter().any(is_elsewhere);
         Self {
             sku: line.sku.clone(),
+            epoch: line.epoch,
             quantity: line.quantity,
             counted: (!line.counted).then_some(false),
-            backordered: (line.backordered > 0).then_some(line.backordered),
+            backordered: line.backordered,
+            fulfilled: line.fulfilled,
+            returned: line.returned,
             allocations: is_located.then(|| line.allocations.clone()),
             components: line.components.iter().map(Self::from).collect(),
-            committed: line.committed,
         }
     }
 }
@@ -141,18 +184,20 @@ impl From<StoredLine> for HeldLine {
         let at_default = || Allocation {
             location: DEFAULT_LOCATION.to_owned(),
             quantity: line.quantity,
-            committed: line.committed,
+            fulfilled: line.fulfilled,
         };
         let has_units = counted && line.components.is_empty();
         let implied = || has_units.then(at_default).into_iter().collect::<Vec<_>>();
         Self {
             allocations: line.allocations.unwrap_or_else(implied),
             sku: line.sku,
+            epoch: line.epoch,
             quantity: line.quantity,
             counted,
-            backordered: line.backordered.unwrap_or_default(),
+            backordered: line.backordered,
+            fulfilled: line.fulfilled,
+            returned: line.returned,
             components: line.components.into_iter().map(Self::from).collect(),
-            committed: line.committed,
         }
     }
 }

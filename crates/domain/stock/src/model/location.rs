@@ -1,8 +1,10 @@
 use serde::Serialize;
 use utoipa::ToSchema;
 
-/// Code of the location that always exists. Requests without a location mean this one, and backorders are promised here.
+/// Code of the location that always exists. Requests without a location mean this one.
 pub const DEFAULT_LOCATION: &str = "default";
+/// The place of backordered units, which have no location yet. A *place* is this or the code of a location.
+pub const BACKORDER: &str = "";
 /// Largest number of locations, including the default one.
 pub const MAX_LOCATIONS: usize = 32;
 /// Longest code of a location, in characters.
@@ -19,6 +21,8 @@ pub struct Location {
     pub name: String,
     /// Reservations try locations with a lower number first. In a tie, `default` comes first, and the others follow by code.
     pub priority: i32,
+    /// Whether its units are for sale. Otherwise it holds damaged, quarantined or incoming units, which count in no total.
+    pub sellable: bool,
 }
 
 impl Location {
@@ -41,6 +45,7 @@ impl Location {
                 code: DEFAULT_LOCATION.to_owned(),
                 name: "Default".to_owned(),
                 priority: 0,
+                sellable: true,
             });
         }
         stored.sort_by_cached_key(|location| {

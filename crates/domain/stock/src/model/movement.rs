@@ -10,19 +10,31 @@ pub enum MovementKind {
     Received,
     /// Units were removed: a correction, a loss or a return to the supplier.
     Adjusted,
+    /// A count found another quantity on the shelf.
+    Counted,
     /// Units left a location, or arrived at another one. A transfer has one movement of each sign.
     Transferred,
-    /// No units moved, but the threshold, the backorder limit, a bundle or the name of the SKU changed.
+    /// No units moved, but the threshold, the backorder limit or a bundle changed.
     Configured,
-    /// Units were reserved.
+    /// The product got another SKU. Its stock leaves the old SKU and arrives at the new one.
+    Renamed,
+    /// Units were promised to a cart.
     Reserved,
     /// A line of a reservation was changed or removed.
     Amended,
-    /// Reserved units were sold. The rest of the reservation is available again.
-    Committed,
-    /// Reserved units are available again, because the reservation was released.
+    /// Promised units got another location. There is one movement of each sign.
+    Reallocated,
+    /// Promised units were paid for. They stay on hand until they ship.
+    Confirmed,
+    /// Unshipped orders of another shop system were taken over.
+    Imported,
+    /// Confirmed units were shipped.
+    Fulfilled,
+    /// Shipped units came back, and were restocked.
+    Returned,
+    /// Promised units are available again, because the reservation was released.
     Released,
-    /// Reserved units are available again, because the reservation expired.
+    /// Promised units are available again, because the reservation expired.
     Expired,
 }
 
@@ -33,14 +45,29 @@ impl MovementKind {
         match self {
             Self::Received => "received",
             Self::Adjusted => "adjusted",
+            Self::Counted => "counted",
             Self::Transferred => "transferred",
             Self::Configured => "configured",
+            Self::Renamed => "renamed",
             Self::Reserved => "reserved",
             Self::Amended => "amended",
-            Self::Committed => "committed",
+            Self::Reallocated => "reallocated",
+            Self::Confirmed => "confirmed",
+            Self::Imported => "imported",
+            Self::Fulfilled => "fulfilled",
+            Self::Returned => "returned",
             Self::Released => "released",
             Self::Expired => "expired",
         }
+    }
+
+    /// Whether units physically arrived or left. These movements are applied on top of an earlier count that arrives late.
+    #[must_use]
+    pub fn is_physical(self) -> bool {
+        matches!(
+            self,
+            Self::Received | Self::Adjusted | Self::Transferred | Self::Fulfilled | Self::Returned
+        )
     }
 }
 
@@ -53,15 +80,19 @@ pub struct Movement {
     pub version: i64,
     /// The kind of the movement.
     pub kind: MovementKind,
-    /// Code of the location whose units changed.
+    /// Code of the location whose units changed, or [`BACKORDER`](crate::BACKORDER).
     pub location: String,
     /// The change of `on_hand`.
     pub on_hand_delta: i64,
     /// The change of `reserved`.
     pub reserved_delta: i64,
+    /// The change of `confirmed`.
+    pub confirmed_delta: i64,
+    /// The change of the backorder limit. With it, the audit knows the limit at the time of each promise.
+    pub limit_delta: i64,
     /// The reservation that caused the movement.
     pub reservation: Option<Uuid>,
-    /// Human-readable reason, unless a reservation caused the movement.
+    /// Human-readable reason.
     pub reason: Option<String>,
 }
 
@@ -72,15 +103,17 @@ pub struct LedgerEntry {
     pub version: i64,
     /// The kind of the movement.
     pub kind: MovementKind,
-    /// Code of the location whose units changed.
-    pub location: String,
+    /// Code of the location whose units changed; `null` for backordered units.
+    pub location: Option<String>,
     /// The change of `on_hand`.
     pub on_hand_delta: i64,
     /// The change of `reserved`.
     pub reserved_delta: i64,
+    /// The change of `confirmed`.
+    pub confirmed_delta: i64,
     /// The reservation that caused the movement.
     pub reservation_id: Option<Uuid>,
-    /// Human-readable reason, unless a reservation caused the movement.
+    /// Human-readable reason.
     pub reason: Option<String>,
     /// Time of the movement, by the database's clock.
     #[schema(value_type = String, format = DateTime)]

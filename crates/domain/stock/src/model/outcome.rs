@@ -10,13 +10,11 @@ use super::{MAX_BUNDLES, MAX_CART_SKUS, MAX_QUANTITY, Reservation, StockRow};
 pub enum Outcome {
     /// The units are reserved.
     Reserved(Reservation),
-    /// The reservation has new lines or a new lifetime.
-    Amended(Reservation),
-    /// The reservation is committed, released or expired.
-    Settled(Reservation),
+    /// The reservation after a [`Step`](crate::command::Step).
+    Updated(Reservation),
     /// The row after the change.
     Changed(StockRow),
-    /// The row has the counted units already. A missing row has version 0.
+    /// The row has the counted units already. This is never stored.
     Unchanged(StockRow),
     /// Nothing changed.
     Refused(Refusal),
@@ -48,7 +46,7 @@ pub struct Short {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Refusal {
-    /// Too few units are available.
+    /// Too few units are available to reserve, confirm, move or ship.
     #[error("not enough units: {}", list(.lines))]
     Insufficient {
         /// All lines with too few units. A SKU without a stock row has none.
@@ -57,6 +55,12 @@ pub enum Refusal {
     /// These locations do not exist.
     #[error("unknown locations: {}", .codes.join(", "))]
     UnknownLocations {
+        /// Their codes.
+        codes: Vec<String>,
+    },
+    /// These locations are not sellable, so nothing can be promised or shipped from them.
+    #[error("these locations are not sellable: {}", .codes.join(", "))]
+    UnsellableLocations {
         /// Their codes.
         codes: Vec<String>,
     },
@@ -75,7 +79,13 @@ pub enum Refusal {
         /// The requested id.
         id: Uuid,
     },
-    /// The reservation was settled in another way, or has expired.
+    /// The reservation has expired, and the command is only for a held one. This is never stored under an idempotency key.
+    #[error("the reservation has expired")]
+    Expired {
+        /// The reservation.
+        reservation: Reservation,
+    },
+    /// The state of the reservation does not allow the step.
     #[error("the reservation is already {}", .reservation.state)]
     Settled {
         /// The reservation.
@@ -87,11 +97,31 @@ pub enum Refusal {
         /// The current reservation.
         reservation: Reservation,
     },
-    /// A commit has more units of a SKU than the reservation.
-    #[error("the commit exceeds the reservation: {}", list(.lines))]
+    /// A confirmation, a shipment or the change of an order names more units than the reservation has for it.
+    #[error("the request exceeds the reservation: {}", list(.lines))]
     MoreThanReserved {
-        /// The lines that are too large. Their `available` is the reserved quantity.
+        /// The lines that are too large. Their `available` is the largest quantity allowed.
         lines: Vec<Short>,
+    },
+    /// A return names more units than were shipped and have not come back yet.
+    #[error("the return exceeds the shipped units: {}", list(.lines))]
+    MoreThanShipped {
+        /// The lines that are too large. Their `available` is the largest quantity allowed.
+        lines: Vec<Short>,
+    },
+    /// The change of an order would remove shipped units.
+    #[error("units of {} were shipped already: keep them in the order, and record a return", .skus.join(", "))]
+    AlreadyShipped {
+        /// The SKUs of the lines that are too small or missing.
+        skus: Vec<String>,
+    },
+    /// Returned units cannot be restocked, because their product was deleted or has become a bundle.
+    #[error(
+        "the shipped product {sku} no longer has a stock: record its return without restocking"
+    )]
+    NotRestockable {
+        /// The SKU that the product had.
+        sku: String,
     },
     /// The row does not have the required version.
     #[error("the stock of {} is at version {}", .current.sku, .current.version)]
@@ -105,30 +135,32 @@ pub enum Refusal {
         /// The current row.
         current: StockRow,
     },
-    /// A count names no location, although there are units at other locations than the default one.
-    #[error("{} has stock outside the default location: specify which location was counted", .current.sku)]
+    /// A count names no location, although the SKU has had units at another sellable location than the default one.
+    #[error("{} has had stock outside the default location: specify which location was counted", .current.sku)]
     AmbiguousCount {
         /// The current row.
         current: StockRow,
     },
-    /// A count is only for the first units of a location, which has had some before.
-    #[error("the location has had units of {} before", .current.sku)]
+    /// A count is only for the first units of a location, which has had some or was counted before.
+    #[error("the location has had a quantity of {} before", .current.sku)]
     AlreadyStocked {
         /// The current row.
         current: StockRow,
     },
-    /// A count without `expected`, or the removal of the SKU, would erase units that were sold on backorder.
-    #[error("{} backordered units of {} are owed: record their delivery as an adjustment first", .current.shortfall(), .current.sku)]
-    Owed {
+    /// A count is not newer than the last one at its location.
+    #[error("the location has a count that is at least as recent")]
+    Superseded,
+    /// The time of a count is in the future, or more than [`MAX_COUNT_AGE`](crate::MAX_COUNT_AGE) ago.
+    #[error("`counted_at` must be within the last 7 days, and not in the future")]
+    CountTime,
+    /// A SKU with confirmed units cannot be given up.
+    #[error("{} units of {} are paid for and not shipped: fulfill or release their reservations first", .current.confirmed, .current.sku)]
+    Unshipped {
         /// The current row.
         current: StockRow,
     },
-    /// The change would leave a location with fewer units than are reserved, or the SKU with more than
-    /// [`MAX_ON_HAND`](crate::MAX_ON_HAND).
-    #[error(
-        "the change is out of bounds: {} units are on hand at {location}, {} of them reserved",
-        .current.at(.location).on_hand, .current.at(.location).reserved
-    )]
+    /// A transfer takes more units than are on the shelf, or the SKU would have more than [`MAX_ON_HAND`](crate::MAX_ON_HAND).
+    #[error("the change is out of bounds: {} units are on hand at {location}", .current.on_hand_at(.location))]
     OutOfBounds {
         /// The current row.
         current: StockRow,
@@ -136,7 +168,7 @@ pub enum Refusal {
         location: String,
     },
     /// A SKU with units or reservations cannot become a bundle.
-    #[error("{} cannot become a bundle while it has units on hand, reserved or owed", .current.sku)]
+    #[error("{} cannot become a bundle while it has units on hand or reserved", .current.sku)]
     HasUnits {
         /// The current row.
         current: StockRow,
@@ -179,20 +211,27 @@ impl Refusal {
         match self {
             Self::Insufficient { .. } => "insufficient",
             Self::UnknownLocations { .. } => "unknown_locations",
+            Self::UnsellableLocations { .. } => "unsellable_locations",
             Self::TooManyUnits { .. } => "too_many_units",
             Self::TooManySkus => "too_many_skus",
             Self::AmbiguousCount { .. } => "ambiguous_count",
             Self::AlreadyStocked { .. } => "already_stocked",
-            Self::Owed { .. } => "owed",
+            Self::Superseded => "superseded",
+            Self::CountTime => "count_time",
+            Self::Unshipped { .. } => "unshipped",
             Self::HasUnits { .. } => "has_units",
             Self::IsBundle { .. } => "is_bundle",
             Self::IsComponent { .. } => "is_component",
             Self::NestedBundle { .. } => "nested_bundle",
             Self::TooManyBundles { .. } => "too_many_bundles",
             Self::NoReservation { .. } => "no_reservation",
+            Self::Expired { .. } => "expired",
             Self::Settled { .. } => "settled",
             Self::ReservationChanged { .. } => "reservation_changed",
             Self::MoreThanReserved { .. } => "more_than_reserved",
+            Self::MoreThanShipped { .. } => "more_than_shipped",
+            Self::AlreadyShipped { .. } => "already_shipped",
+            Self::NotRestockable { .. } => "not_restockable",
             Self::VersionConflict { .. } => "version_conflict",
             Self::CountConflict { .. } => "count_conflict",
             Self::OutOfBounds { .. } => "out_of_bounds",

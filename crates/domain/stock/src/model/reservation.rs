@@ -6,19 +6,21 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
-use super::{HeldLine, Line, Lines};
+use super::{HeldLine, Line, MAX_LINES, MAX_QUANTITY, is_sku};
 
 /// The state of a reservation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum State {
-    /// The units are reserved until `expires_at`.
+    /// The units are promised to a cart until `expires_at`.
     Held,
-    /// The units were sold.
-    Committed,
-    /// The reservation was released by its owner.
+    /// The order is paid for, and has units that are not shipped yet. It does not expire.
+    Confirmed,
+    /// All units were shipped.
+    Fulfilled,
+    /// The cart was given up, or the unshipped rest of the order was canceled.
     Released,
-    /// The reservation expired.
+    /// The cart expired. It can still be confirmed if its units are available.
     Expired,
 }
 
@@ -28,10 +30,17 @@ impl State {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Held => "held",
-            Self::Committed => "committed",
+            Self::Confirmed => "confirmed",
+            Self::Fulfilled => "fulfilled",
             Self::Released => "released",
             Self::Expired => "expired",
         }
+    }
+
+    /// Whether a reservation in this state keeps its unshipped units from being sold to others.
+    #[must_use]
+    pub fn is_open(self) -> bool {
+        matches!(self, Self::Held | Self::Confirmed)
     }
 }
 
@@ -45,10 +54,16 @@ impl FromStr for State {
     type Err = ();
 
     fn from_str(text: &str) -> Result<Self, ()> {
-        [Self::Held, Self::Committed, Self::Released, Self::Expired]
-            .into_iter()
-            .find(|state| state.as_str() == text)
-            .ok_or(())
+        [
+            Self::Held,
+            Self::Confirmed,
+            Self::Fulfilled,
+            Self::Released,
+            Self::Expired,
+        ]
+        .into_iter()
+        .find(|state| state.as_str() == text)
+        .ok_or(())
     }
 }
 
@@ -59,8 +74,13 @@ pub struct Reservation {
     pub id: Uuid,
     /// The state.
     pub state: State,
-    /// The version. It starts at 1, and increases with each change and when the reservation ends.
+    /// The version. It starts at 1, and increases with each change.
     pub version: i64,
+    /// The last version in which it was held, once that is over. A confirmation accepts the `ETag` of this version even after the expiry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub held_version: Option<i64>,
+    /// Whether it stands for the unshipped orders of another shop system. Only an import creates such a reservation.
+    pub imported: bool,
     /// The caller's name for the reservation, such as the id of a cart or an order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reference: Option<String>,
@@ -69,13 +89,20 @@ pub struct Reservation {
     pub locations: Vec<String>,
     /// The lines, sorted by SKU.
     pub lines: Vec<HeldLine>,
+    /// The lines that the confirmation has named, if any. They identify a repeat even after the order was reduced or a SKU has changed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub confirmed_lines: Vec<Line>,
     /// Time of the reservation, by the database's clock.
     #[schema(value_type = String, format = DateTime)]
     pub created_at: Timestamp,
-    /// Time at which the reservation expires, by the database's clock.
+    /// Time at which the reservation expires unless it is confirmed, by the database's clock.
     #[schema(value_type = String, format = DateTime)]
     pub expires_at: Timestamp,
-    /// Time of the commit, release or expiry.
+    /// Time of the confirmation. It stays if the order is canceled.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub confirmed_at: Option<Timestamp>,
+    /// Time of the last change of a fulfilled, released or expired reservation. The retention period starts then.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub settled_at: Option<Timestamp>,
@@ -94,11 +121,15 @@ impl Reservation {
             id,
             state: State::Held,
             version: 1,
+            held_version: None,
+            imported: false,
             reference,
             locations: Vec::new(),
             lines,
+            confirmed_lines: Vec::new(),
             created_at: now,
             expires_at: now.saturating_add(ttl),
+            confirmed_at: None,
             settled_at: None,
         }
     }
@@ -110,12 +141,12 @@ impl Reservation {
 
     /// Checks the stored lines, before units are moved by them.
     pub(crate) fn checked(self) -> Result<Self, String> {
-        let lines = self.lines.iter().map(|line| Line {
-            sku: line.sku.clone(),
-            quantity: line.quantity,
-        });
-        Lines::new(lines.collect()).map_err(|error| error.to_string())?;
-        match self.lines.iter().find(|line| !line.adds_up()) {
+        if !(1..=MAX_LINES).contains(&self.lines.len()) {
+            return Err(format!("a reservation has {} lines", self.lines.len()));
+        }
+        let is_valid =
+            |line: &HeldLine| is_sku(&line.sku) && line.quantity <= MAX_QUANTITY && line.adds_up();
+        match self.lines.iter().find(|line| !is_valid(line)) {
             Some(line) => Err(format!("the quantities of {} do not add up", line.sku)),
             None => Ok(self),
         }

@@ -1,27 +1,30 @@
 use std::collections::BTreeMap;
+use std::ops::{Add, Neg};
 
 use serde::{Deserialize, Serialize};
-use stanchion_kernel::Timestamp;
+use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::Change;
 
-use super::{DEFAULT_LOCATION, Line};
+use super::{BACKORDER, DEFAULT_LOCATION, Line};
 
 /// Largest number of units of a SKU.
 pub const MAX_ON_HAND: i64 = 1_000_000_000_000;
 
 /// The stock of a SKU at all locations. The row is the unit of locking.
 ///
-/// It keeps the totals, and the units of each location other than [`DEFAULT_LOCATION`]. The default location has the rest, so the totals
-/// cannot disagree with the locations, and a shop with one warehouse stores nothing about them.
+/// It keeps the totals, the backorders, and the units of each location other than [`DEFAULT_LOCATION`]. The default location has the rest,
+/// so the totals cannot disagree with the locations, and a shop with one warehouse stores nothing about them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct StockRow {
     /// The SKU.
     pub sku: String,
-    /// Units at all locations, including reserved ones; at most [`MAX_ON_HAND`]. Sold backorders can make it negative.
+    /// Units on the shelves of all sellable locations, including promised ones; 0 to [`MAX_ON_HAND`].
     pub on_hand: i64,
-    /// Reserved units, including backordered ones.
+    /// Promised units: held and confirmed ones, including backorders.
     pub reserved: i64,
+    /// The part of `reserved` that is paid for and not shipped yet.
+    pub confirmed: i64,
     /// Number of movements of this SKU.
     pub version: i64,
     /// Stock is reported as low when this many units or fewer are available. With 0, only sold-out stock is reported.
@@ -30,10 +33,21 @@ pub struct StockRow {
     pub has_own_low_stock: bool,
     /// Number of units that may be promised beyond the stock.
     pub backorder_limit: i64,
-    /// The [shortfall](StockRow::shortfall) that existed when the limit was lowered below it, and otherwise 0. With it, the audit can
-    /// tell those backorders from oversold units.
-    pub accepted_shortfall: i64,
-    /// The units at other locations than the default one, by code. A location that has run out keeps its entry, and so
+    /// Whether `backorder_limit` was set, even if to 0.
+    pub has_backorder_limit: bool,
+    /// The version of the last reported fact, such as a count, that left the SKU [short](StockRow::shortages); 0 if it is not short. The
+    /// database rejects a shortage that is not declared in this way.
+    pub shortage_version: i64,
+    /// The promised units that have no location yet. Their `on_hand` is 0.
+    pub backorders: Units,
+    /// The units at locations that are not sellable, by code. They are in none of the totals.
+    pub unsellable: BTreeMap<String, i64>,
+    /// The version at which the SKU was last given up, because its product was renamed or deleted; 0 if that never happened. Lines record
+    /// it, so that an old order cannot take or return units of a later product with the same SKU.
+    pub epoch: i64,
+    /// The latest [imported](crate::Reservation::imported) reservation of this SKU.
+    pub imported_reservation: Option<Uuid>,
+    /// The units at other sellable locations than the default one, by code. A location that has run out keeps its entry, and so
     /// does a deleted one until the row has 64 entries.
     pub elsewhere: BTreeMap<String, Units>,
     /// Whether the default location has ever received units. For any location, use [`StockRow::was_stocked`].
@@ -46,50 +60,121 @@ pub struct StockRow {
     pub updated_at: Timestamp,
 }
 
-/// The units of a SKU at one location.
+/// The units of a SKU at one location, or a change of them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Units {
-    /// Units at the location, including reserved ones.
+    /// Units on the shelf, including promised ones.
     pub on_hand: i64,
-    /// Reserved units. Only the default location can have more of them than `on_hand`.
+    /// Promised units: held and confirmed ones.
     pub reserved: i64,
+    /// The part of `reserved` that is paid for and not shipped yet.
+    pub confirmed: i64,
 }
 
 impl Units {
-    /// Units that are on hand and not reserved; negative after backorders.
+    /// Units on a shelf that are not promised.
+    pub(crate) fn on_shelf(on_hand: i64) -> Self {
+        Self {
+            on_hand,
+            ..Self::default()
+        }
+    }
+
+    /// A promise of units, to a cart or to a confirmed order.
+    pub(crate) fn promised(quantity: i64, is_confirmed: bool) -> Self {
+        Self {
+            on_hand: 0,
+            reserved: quantity,
+            confirmed: if is_confirmed { quantity } else { 0 },
+        }
+    }
+
+    /// Units that are promised to carts.
+    #[must_use]
+    pub fn held(self) -> i64 {
+        self.reserved - self.confirmed
+    }
+
+    /// Units that are on hand and not promised; negative if more are promised.
     #[must_use]
     pub fn available(self) -> i64 {
         self.on_hand - self.reserved
     }
 
-    /// Whether no unit is on hand, reserved or owed.
+    /// Whether no unit is on hand or promised.
     #[must_use]
     pub fn is_empty(self) -> bool {
         self == Self::default()
     }
 }
 
+impl Add for Units {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        Self {
+            on_hand: self.on_hand + other.on_hand,
+            reserved: self.reserved + other.reserved,
+            confirmed: self.confirmed + other.confirmed,
+        }
+    }
+}
+
+impl Neg for Units {
+    type Output = Self;
+
+    fn neg(self) -> Self {
+        Self {
+            on_hand: -self.on_hand,
+            reserved: -self.reserved,
+            confirmed: -self.confirmed,
+        }
+    }
+}
+
 impl StockRow {
-    /// Units that are on hand and not reserved, at all locations; negative if more are owed.
+    /// The units at all sellable locations, together with the backorders.
+    #[must_use]
+    pub fn total(&self) -> Units {
+        Units {
+            on_hand: self.on_hand,
+            reserved: self.reserved,
+            confirmed: self.confirmed,
+        }
+    }
+
+    /// Units that are promised to carts.
+    #[must_use]
+    pub fn held(&self) -> i64 {
+        self.total().held()
+    }
+
+    /// Units that are on hand and not promised, at all sellable locations; negative if more are promised.
     #[must_use]
     pub fn available(&self) -> i64 {
-        self.on_hand - self.reserved
+        self.total().available()
     }
 
-    /// The units at a location.
+    /// The units at a sellable location, or at [`BACKORDER`]. Any other location has none here, so that no promise can rely on it.
     #[must_use]
-    pub fn at(&self, location: &str) -> Units {
-        if location != DEFAULT_LOCATION {
-            return self.elsewhere.get(location).copied().unwrap_or_default();
-        }
-        let elsewhere = || self.elsewhere.values();
-        Units {
-            on_hand: self.on_hand - elsewhere().map(|units| units.on_hand).sum::<i64>(),
-            reserved: self.reserved - elsewhere().map(|units| units.reserved).sum::<i64>(),
+    pub fn at(&self, place: &str) -> Units {
+        match place {
+            BACKORDER => self.backorders,
+            DEFAULT_LOCATION => {
+                let others = self.elsewhere.values().copied();
+                self.total() + -others.fold(self.backorders, Add::add)
+            }
+            _ => self.elsewhere.get(place).copied().unwrap_or_default(),
         }
     }
 
-    /// The locations at which units are on hand, reserved or owed: the default one first, then by code.
+    /// Number of units on the shelf of a location, whether it is sellable or not.
+    #[must_use]
+    pub fn on_hand_at(&self, location: &str) -> i64 {
+        self.at(location).on_hand + self.unsellable.get(location).unwrap_or(&0)
+    }
+
+    /// The sellable locations at which units are on hand or promised: the default one first, then by code.
     pub fn locations(&self) -> impl Iterator<Item = (&str, Units)> {
         let elsewhere = self.elsewhere.iter().map(|(code, units)| (&**code, *units));
         [(DEFAULT_LOCATION, self.at(DEFAULT_LOCATION))]
@@ -98,7 +183,13 @@ impl StockRow {
             .filter(|(_, units)| !units.is_empty())
     }
 
-    /// Whether a location has ever had units, even if it has sold them all.
+    /// Whether any unit is on hand or promised, at any location.
+    #[must_use]
+    pub fn has_units(&self) -> bool {
+        !self.total().is_empty() || !self.unsellable.is_empty()
+    }
+
+    /// Whether a sellable location has ever had units, even if it has sold them all.
     #[must_use]
     pub fn was_stocked(&self, location: &str) -> bool {
         match location {
@@ -107,16 +198,40 @@ impl StockRow {
         }
     }
 
-    /// Units that the default location has promised beyond its stock; 0 or more.
+    /// The places at which more is promised than there is, with the number of missing units. [`BACKORDER`] stands for the whole SKU, and
+    /// has the units that exceed the backorder limit.
+    pub fn shortages(&self) -> impl Iterator<Item = (&str, i64)> {
+        self.lacking(|units| units.reserved)
+    }
+
+    /// Like [`StockRow::shortages`], but without the carts. They take nothing from an order, because they could not be confirmed.
+    pub fn shortages_of_orders(&self) -> impl Iterator<Item = (&str, i64)> {
+        self.lacking(|units| units.confirmed)
+    }
+
+    fn lacking(&self, promised: fn(Units) -> i64) -> impl Iterator<Item = (&str, i64)> {
+        let limit = Units {
+            on_hand: self.on_hand + self.backorder_limit,
+            reserved: self.reserved,
+            confirmed: self.confirmed,
+        };
+        self.locations()
+            .chain([(BACKORDER, limit)])
+            .map(move |(place, units)| (place, promised(units) - units.on_hand))
+            .filter(|(_, missing)| *missing > 0)
+    }
+
+    /// Number of [missing](StockRow::shortages) units; 0 unless the SKU or one of its locations is short.
     #[must_use]
-    pub fn shortfall(&self) -> i64 {
-        (-self.at(DEFAULT_LOCATION).available()).max(0)
+    pub fn shortage(&self) -> i64 {
+        let at_locations = self.locations().map(|(_, units)| -units.available().min(0));
+        (-self.available() - self.backorder_limit).max(at_locations.sum())
     }
 
     /// Units that can still be backordered; 0 or more.
     #[must_use]
     pub fn backorderable(&self) -> i64 {
-        (self.backorder_limit - self.shortfall()).max(0)
+        (self.backorder_limit + self.available().min(0)).max(0)
     }
 
     /// Largest quantity that a new reservation can get if it may use all locations.
@@ -139,14 +254,14 @@ impl StockRow {
 
     /// Whether two rows differ at most in the values that every sale and every delivery at the default location writes.
     pub(crate) fn has_details_of(&self, other: &Self) -> bool {
-        let numbers = |row: &Self| {
-            (
-                row.backorder_limit,
-                row.accepted_shortfall,
-                row.bundle_count,
-            )
-        };
-        numbers(self) == numbers(other)
+        self.backorder_limit == other.backorder_limit
+            && self.has_backorder_limit == other.has_backorder_limit
+            && self.shortage_version == other.shortage_version
+            && self.backorders == other.backorders
+            && self.unsellable == other.unsellable
+            && self.epoch == other.epoch
+            && self.imported_reservation == other.imported_reservation
+            && self.bundle_count == other.bundle_count
             && self.has_own_low_stock == other.has_own_low_stock
             && self.default_stocked == other.default_stocked
             && self.elsewhere == other.elsewhere

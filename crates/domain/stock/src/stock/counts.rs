@@ -3,10 +3,8 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use serde::Serialize;
 use stanchion_kernel::Uuid;
 use stanchion_store::{StoreError, Transaction};
-use utoipa::ToSchema;
 
 use super::{Stock, reborrow};
 use crate::backend::corrupt;
@@ -14,19 +12,15 @@ use crate::command::{Action, Command};
 use crate::decide::decide;
 use crate::error::{Invalid, StockError};
 use crate::locked_rows::LOCK_WAIT;
-use crate::model::{Outcome, Refusal, State, StockRow};
+use crate::model::{Outcome, Refusal, StockRow};
 use crate::request::{Configure, Count, check_reason};
 
 /// Number of counts in a transaction of [`Stock::count`]. Buyers of these SKUs wait for it.
 pub const COUNT_CHUNK: usize = 500;
-/// Largest number of reservations that [`Stock::holds`] returns.
-pub const MAX_HOLDS: u32 = 10;
-/// Number of pages of a ledger in which [`Stock::holds`] searches.
-const HOLD_PAGES: usize = 10;
 /// Number of times that a call halves its lines to isolate a lock without a visible holder. Each costs a wait for the lock.
 const MAX_SPLITS: u32 = 50;
 
-/// The result of a [`Count`]. A SKU without a row has one with version 0.
+/// The result of a [`Count`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Counted {
     /// The row after its new movement.
@@ -35,27 +29,15 @@ pub enum Counted {
     Unchanged(StockRow),
     /// The location does not have the expected units.
     Conflict(StockRow),
-    /// The location has more reserved units than were counted. [`Stock::holds`] names their reservations.
-    BelowReserved(StockRow),
-    /// The count is refused for another reason: [`Refusal::UnknownLocations`], [`Refusal::AmbiguousCount`], [`Refusal::AlreadyStocked`],
-    /// [`Refusal::Owed`] or [`Refusal::IsBundle`].
+    /// The location has a count that is at least as recent, so this one has no effect.
+    Superseded,
+    /// The count is refused for another reason, such as [`Refusal::UnknownLocations`], [`Refusal::AmbiguousCount`],
+    /// [`Refusal::AlreadyStocked`], [`Refusal::CountTime`] or [`Refusal::IsBundle`].
     Refused(Refusal),
     /// Another client has locked the row.
     Locked,
     /// The SKU, the location or the quantity is invalid.
     Invalid(Invalid),
-}
-
-/// The units of one SKU at one location in a held reservation.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct Hold {
-    /// The id of the reservation.
-    pub reservation_id: Uuid,
-    /// The reference of the reservation.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub reference: Option<String>,
-    /// Number of reserved units.
-    pub quantity: i64,
 }
 
 /// Counts for one transaction, each with its index in the call.
@@ -77,7 +59,7 @@ impl Stock {
     ///
     /// # Errors
     /// [`StockError::Invalid`] for the reason, or [`StockError::Store`]. Without `tx`, a part of the counts may be stored then. An unknown
-    /// commit is not repeated, because that could undo a sale in between.
+    /// commit is not repeated, because that could undo a shipment in between. Counts with a `counted_at` are safe to send again.
     pub async fn count(
         &self,
         counts: &[Count],
@@ -98,12 +80,7 @@ impl Stock {
         let mut waits = Waits::default();
         let mut conflicts = 0;
         while let Some(part) = parts.pop() {
-            let command = |(_, count): &(usize, &Count)| {
-                let count = (*count).clone();
-                let reason = reason.map(str::to_owned);
-                let action = Action::Count { count, reason };
-                Command::new(action, None)
-            };
+            let command = |(_, count): &(usize, &Count)| self.count_command(count, reason);
             let mut batch = self
                 .engine
                 .batch(part.iter().map(command).collect::<Vec<_>>());
@@ -136,15 +113,7 @@ impl Stock {
     /// # Errors
     /// [`StockError::Store`].
     pub async fn preview_counts(&self, counts: &[Count]) -> Result<Vec<Counted>, StockError> {
-        let command = |count: &Count| {
-            Command::new(
-                Action::Count {
-                    count: count.clone(),
-                    reason: None,
-                },
-                None,
-            )
-        };
+        let command = |count| self.count_command(count, None);
         let valid = counts.iter().filter(|count| count.check().is_ok());
         let batch = self.engine.batch(valid.map(command).collect::<Vec<_>>());
         let (outcomes, _unused_plan) = decide(self.engine.backend.view(&batch).await?, &batch);
@@ -156,6 +125,17 @@ impl Stock {
             )
         };
         Ok(counts.iter().filter_map(result).collect::<Result<_, _>>()?)
+    }
+
+    fn count_command(&self, count: &Count, reason: Option<&str>) -> Command {
+        let action = Action::Count {
+            count: count.clone(),
+            reason: reason.map(str::to_owned),
+            id: count
+                .unshipped
+                .map_or_else(Uuid::nil, |_| self.engine.ids.next()),
+        };
+        Command::new(action, None)
     }
 
     /// Like [`Stock::configure`] for up to [`COUNT_CHUNK`] SKUs, with the statements of one. Returns a result for each of them.
@@ -241,48 +221,6 @@ impl Stock {
         // A row that another client is adding cannot be seen.
         Ok(vec![part.split_off(part.len() / 2), part])
     }
-
-    /// Finds up to [`MAX_HOLDS`] reservations that hold the reserved units of a row at a location, newest first, in its last 10,000 movements. It
-    /// takes no locks and uses a connection of its own, so call it after the transaction of a count.
-    ///
-    /// # Errors
-    /// [`StockError::Store`].
-    pub async fn holds(&self, row: &StockRow, location: &str) -> Result<Vec<Hold>, StockError> {
-        let mut holds = Vec::<Hold>::new();
-        let mut cursor = None;
-        for _ in 0..HOLD_PAGES {
-            let page = self
-                .reservations_of(&row.sku, Some(State::Held), cursor, MAX_HOLDS)
-                .await?;
-            for found in page.items {
-                let allocations = found
-                    .parts()
-                    .filter(|part| part.sku == row.sku)
-                    .flat_map(|part| &part.allocations);
-                let quantity = allocations
-                    .filter(|allocation| allocation.location == location)
-                    .map(|allocation| allocation.quantity)
-                    .sum();
-                if quantity > 0 && holds.iter().all(|hold| hold.reservation_id != found.id) {
-                    holds.push(Hold {
-                        reservation_id: found.id,
-                        reference: found.reference,
-                        quantity,
-                    });
-                }
-            }
-            cursor = page.next;
-            let units: i64 = holds.iter().map(|hold| hold.quantity).sum();
-            if cursor.is_none()
-                || units >= row.at(location).reserved
-                || holds.len() >= MAX_HOLDS as usize
-            {
-                break;
-            }
-        }
-        holds.truncate(MAX_HOLDS as usize);
-        Ok(holds)
-    }
 }
 
 fn counted(outcome: Outcome) -> Result<Counted, StoreError> {
@@ -290,7 +228,7 @@ fn counted(outcome: Outcome) -> Result<Counted, StoreError> {
         Outcome::Changed(row) => Counted::Changed(row),
         Outcome::Unchanged(row) => Counted::Unchanged(row),
         Outcome::Refused(Refusal::CountConflict { current }) => Counted::Conflict(current),
-        Outcome::Refused(Refusal::OutOfBounds { current, .. }) => Counted::BelowReserved(current),
+        Outcome::Refused(Refusal::Superseded) => Counted::Superseded,
         Outcome::Refused(refusal) => Counted::Refused(refusal),
         other => return Err(corrupt(format!("an unexpected outcome: {other:?}"))),
     })

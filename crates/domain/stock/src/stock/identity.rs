@@ -49,13 +49,13 @@ impl Stock {
         Ok(self.engine.backend.bundles_of(tx, sku).await?)
     }
 
-    /// Moves the units at all locations, the shortfall, the settings and the components of a SKU to another one, and renames it in its
-    /// bundles. Without another SKU, the units are written off. So are units that an earlier product has left at the other SKU.
+    /// Moves the units at all locations, the confirmed orders, the settings and the components of a SKU to another one, and renames it in
+    /// its bundles. Without another SKU, the units are written off. So are units that an earlier product has left at the other SKU.
     ///
-    /// The rows stay locked until the transaction ends.
+    /// Returns the row of `from` as it was before. The rows stay locked until the transaction ends.
     ///
     /// # Errors
-    /// [`StockError::Reserved`] if units of one of the SKUs are reserved. [`StockError::Refused`] with [`Refusal::Owed`] or
+    /// [`StockError::Reserved`] if carts hold units of one of the SKUs. [`StockError::Refused`] with [`Refusal::Unshipped`] or
     /// [`Refusal::IsComponent`] for the SKU that would be written off, or with [`Refusal::IsBundle`] if the other SKU is a bundle.
     /// Otherwise as for [`Stock::adjust`].
     pub async fn rename(
@@ -63,10 +63,10 @@ impl Stock {
         from: &str,
         to: Option<&str>,
         tx: &mut dyn Transaction,
-    ) -> Result<(), StockError> {
+    ) -> Result<StockRow, StockError> {
         [from].into_iter().chain(to).try_for_each(check_sku)?;
         if to == Some(from) {
-            return Ok(());
+            return Err(Invalid::SameSku.into());
         }
         let backend = &self.engine.backend;
         let mut bundles = Vec::new();
@@ -77,10 +77,7 @@ impl Stock {
                 bundles: bundles.clone(),
             };
             match self.decide(action, None, Some(tx)).await? {
-                Outcome::Changed(_) => return Ok(()),
-                // The SKU has no row. If another client has added one by now, its units have to move too.
-                Outcome::Unchanged(_) if backend.lock_missing(tx, from).await? => return Ok(()),
-                Outcome::Unchanged(_) => {}
+                Outcome::Changed(before) => return Ok(before),
                 Outcome::Stale => bundles = backend.bundles_of(tx, from).await?,
                 Outcome::Refused(Refusal::HasUnits { current }) => {
                     let until = backend.held_until(tx, &current.sku).await?;

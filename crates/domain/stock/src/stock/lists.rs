@@ -1,7 +1,9 @@
 //! Lists for a back office. They read bounded ranges of the existing indexes, because another index would slow every sale.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fmt;
+use std::iter::once;
+use std::ops::Range;
 use std::str::FromStr;
 
 use stanchion_kernel::{Timestamp, Uuid};
@@ -9,7 +11,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use super::Stock;
 use crate::backend::ReservationScan;
 use crate::error::StockError;
-use crate::model::{HeldLine, LedgerEntry, MovementKind, Reservation, State};
+use crate::model::{FormerSku, HeldLine, LedgerEntry, MovementKind, Reservation, State, StockRow};
 use crate::request::check_reference;
 
 /// Number of rows that a filtered page examines.
@@ -43,16 +45,36 @@ impl<T, C> Page<T, C> {
     }
 }
 
-/// A position in a list of reservations. It contains the expiry, because that of its reservation can change before the next page.
+/// The conditions of a list of reservations. All of them must hold.
+#[derive(Clone, Debug, Default)]
+pub struct ReservationFilter {
+    /// The state.
+    pub state: Option<State>,
+    /// The reference.
+    pub reference: Option<String>,
+    /// The SKU of a counted line or component. In a list of confirmed reservations, bundles and uncounted lines match too.
+    pub sku: Option<String>,
+    /// Whether to list only reservations with unshipped units at a place that is [short](StockRow::shortages).
+    pub only_short: bool,
+    /// Whether to list only [imported](Reservation::imported) reservations.
+    pub only_imported: bool,
+}
+
+/// A position in a list of reservations. It is valid only with the same filter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReservationCursor {
-    pub(crate) id: Uuid,
-    pub(crate) expires_at: Timestamp,
+    /// Index of the [`Source`] in which the list continues.
+    source: usize,
+    /// The position in that source: a time or a version, and an id. `None` is its start.
+    after: Option<(i64, Uuid)>,
 }
 
 impl fmt::Display for ReservationCursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.id, self.expires_at.as_micros())
+        match self.after {
+            Some((number, id)) => write!(f, "{id}.{number}.{}", self.source),
+            None => write!(f, "next.0.{}", self.source),
+        }
     }
 }
 
@@ -60,14 +82,39 @@ impl FromStr for ReservationCursor {
     type Err = ();
 
     fn from_str(text: &str) -> Result<Self, ()> {
-        let (id, micros) = text.split_once('.').ok_or(())?;
-        let micros = micros.parse().ok().filter(|micros| *micros >= 0);
+        let [id, number, source] = text.split('.').collect::<Vec<_>>()[..] else {
+            return Err(());
+        };
+        let number = number
+            .parse()
+            .ok()
+            .filter(|number| *number >= 0)
+            .ok_or(())?;
+        let id = (id != "next")
+            .then(|| id.parse())
+            .transpose()
+            .map_err(drop)?;
         Ok(Self {
-            id: id.parse().map_err(drop)?,
-            expires_at: Timestamp::from_micros(micros.ok_or(())?),
+            source: source.parse().map_err(drop)?,
+            after: id.map(|id| (number, id)),
         })
     }
 }
+
+/// An index in which a list finds its candidates. A list can have several, one after another.
+enum Source {
+    /// All reservations or those with the reference, newest first.
+    Newest,
+    /// Held reservations, the latest expiry first.
+    Held,
+    /// Confirmed reservations, by the time of their confirmation.
+    Confirmed { is_newest_first: bool },
+    /// The ledger of a SKU, between two versions that are both excluded.
+    Ledger(String, Range<i64>),
+}
+
+/// The position of an examined row in its source, and its reservation if it has one.
+type Candidate = ((i64, Uuid), Option<Reservation>);
 
 impl Stock {
     /// Lists up to `limit` movements of a SKU, newest first. The cursor is a version.
@@ -93,82 +140,223 @@ impl Stock {
         Ok(Page::of(rows, limit, false))
     }
 
-    /// Lists up to `limit` reservations, newest first: all, or those with a reference. The list of all held reservations is ordered by
-    /// their expiry, the latest first, so one that gets a new lifetime between two pages can be missing or repeated.
+    /// Lists up to 100 former SKUs of the product that has this SKU now, the latest first. Its history continues in their movements.
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn former_skus(&self, sku: &str) -> Result<Vec<FormerSku>, StockError> {
+        Ok(self.engine.backend.former_skus(sku).await?)
+    }
+
+    /// Lists up to `limit` reservations, newest first. Three lists without a reference have their own order:
+    ///
+    /// * Confirmed reservations come oldest first, as a warehouse ships them.
+    /// * Short ones come newest first, as a merchant cancels them: the orders, and then the carts.
+    /// * Held ones, unless filtered by SKU, are ordered by their expiry, the latest first. One that gets a new lifetime between two pages
+    ///   can be missing or repeated.
+    ///
+    /// Other lists with a SKU are found in its ledger, including that of its former SKUs. A reservation whose line was removed and added
+    /// again can be on two of their pages.
     ///
     /// # Errors
     /// [`StockError::Invalid`] or [`StockError::Store`].
     pub async fn reservations(
         &self,
-        state: Option<State>,
-        reference: Option<&str>,
+        filter: &ReservationFilter,
         cursor: Option<ReservationCursor>,
         limit: u32,
     ) -> Result<Page<Reservation, ReservationCursor>, StockError> {
-        check_reference(reference)?;
-        let only_held = state == Some(State::Held) && reference.is_none();
-        let max_count = if only_held || state.is_none() {
-            limit.saturating_add(1)
-        } else {
-            SCAN
+        check_reference(filter.reference.as_deref())?;
+        let sources = self.sources(filter).await?;
+        let start = cursor.map_or(0, |cursor| cursor.source);
+        let mut after = cursor.and_then(|cursor| cursor.after);
+        let mut rows = Vec::new();
+        for (index, source) in sources.iter().enumerate().skip(start) {
+            if rows.len() >= SCAN as usize {
+                rows.push((
+                    ReservationCursor {
+                        source: index,
+                        after,
+                    },
+                    None,
+                ));
+                return Ok(Page::of(rows, limit, true));
+            }
+            let max_count = if filter.is_served_by(source) {
+                limit.saturating_add(1)
+            } else {
+                SCAN
+            };
+            let found = self
+                .candidates(source, filter, after.take(), max_count)
+                .await?;
+            let has_more = found.len() == max_count as usize;
+            let stock = self.short_rows(filter, &found).await?;
+            rows.extend(found.into_iter().map(|(position, found)| {
+                let cursor = ReservationCursor {
+                    source: index,
+                    after: Some(position),
+                };
+                (
+                    cursor,
+                    found.filter(|found| filter.matches(found, source, &stock)),
+                )
+            }));
+            if has_more {
+                return Ok(Page::of(rows, limit, true));
+            }
+        }
+        Ok(Page::of(rows, limit, false))
+    }
+
+    async fn sources(&self, filter: &ReservationFilter) -> Result<Vec<Source>, StockError> {
+        let confirmed = Source::Confirmed {
+            is_newest_first: filter.only_short,
         };
-        let cursor = cursor.unwrap_or(ReservationCursor {
-            id: Uuid::max(),
-            expires_at: Timestamp::from_micros(i64::MAX),
-        });
-        let scan = if only_held {
-            ReservationScan::Held(cursor, max_count)
-        } else {
-            ReservationScan::Newest {
-                reference: reference.map(str::to_owned),
-                after: cursor.id,
-                limit: max_count,
+        Ok(match (filter.state, &filter.sku) {
+            _ if filter.reference.is_some() => vec![Source::Newest],
+            (Some(State::Confirmed), _) => vec![confirmed],
+            (None, _) if filter.only_short => vec![confirmed, Source::Held],
+            (Some(State::Held), sku) if sku.is_none() || filter.only_short => vec![Source::Held],
+            (_, None) => vec![Source::Newest],
+            (_, Some(sku)) => {
+                let former = self.former_skus(sku).await?;
+                let epoch = former.first().map_or(0, |latest| latest.present_epoch);
+                let earlier = former
+                    .into_iter()
+                    .map(|name| Source::Ledger(name.sku, name.epoch..name.last_version));
+                once(Source::Ledger(sku.clone(), epoch..i64::MAX))
+                    .chain(earlier)
+                    .collect()
+            }
+        })
+    }
+
+    /// Reads up to `limit` rows of a source.
+    async fn candidates(
+        &self,
+        source: &Source,
+        filter: &ReservationFilter,
+        after: Option<(i64, Uuid)>,
+        limit: u32,
+    ) -> Result<Vec<Candidate>, StockError> {
+        let start = match source {
+            Source::Confirmed {
+                is_newest_first: false,
+            } => (0, Uuid::nil()),
+            _ => (i64::MAX, Uuid::max()),
+        };
+        let (number, id) = after.unwrap_or(start);
+        let after = (Timestamp::from_micros(number), id);
+        let scan = match *source {
+            Source::Newest => ReservationScan::Newest {
+                reference: filter.reference.clone(),
+                after: id,
+                limit,
+            },
+            Source::Held => ReservationScan::Held { after, limit },
+            Source::Confirmed { is_newest_first } => ReservationScan::Confirmed {
+                after,
+                is_newest_first,
+                limit,
+            },
+            Source::Ledger(ref sku, ref versions) => {
+                return self
+                    .in_ledger(sku, versions.start..number.min(versions.end), limit)
+                    .await;
             }
         };
         let found = self.engine.backend.reservations(scan).await?;
-        let has_more = found.len() == max_count as usize;
-        let rows = found.into_iter().map(|found| {
-            let id = found.id;
-            let expires_at = found.expires_at;
-            (ReservationCursor { id, expires_at }, in_state(found, state))
-        });
-        Ok(Page::of(rows, limit, has_more))
+        let candidate = |found: Reservation| {
+            let time = found.confirmed_at.unwrap_or(found.expires_at);
+            ((time.as_micros(), found.id), Some(found))
+        };
+        Ok(found.into_iter().map(candidate).collect())
     }
 
-    /// Lists up to `limit` reservations with a counted line of a SKU, newest first. They are found in its ledger, so the cursor is a
-    /// version, and a reservation whose line was removed and added again can be on two pages.
-    ///
-    /// # Errors
-    /// [`StockError::Store`].
-    pub async fn reservations_of(
+    /// Reads up to `limit` movements of a SKU between two versions, each with the reservation for which it has first promised the SKU.
+    async fn in_ledger(
         &self,
         sku: &str,
-        state: Option<State>,
-        cursor: Option<i64>,
+        versions: Range<i64>,
         limit: u32,
-    ) -> Result<Page<Reservation, i64>, StockError> {
-        let ledger = self.movements(sku, cursor, SCAN).await?;
+    ) -> Result<Vec<Candidate>, StockError> {
+        let backend = &self.engine.backend;
+        let mut ledger = backend.movements(sku, versions.end, limit).await?;
+        ledger.retain(|entry| entry.version > versions.start);
         let made = |entry: &LedgerEntry| {
-            entry
-                .reservation_id
-                .filter(|_| entry.kind == MovementKind::Reserved)
+            let is_first = matches!(entry.kind, MovementKind::Reserved | MovementKind::Imported);
+            entry.reservation_id.filter(|_| is_first)
         };
-        let ids = ReservationScan::Ids(ledger.items.iter().filter_map(made).collect());
-        let found = self.engine.backend.reservations(ids).await?.into_iter();
-        let found = found.filter(|found| HeldLine::units(&found.lines, sku) > 0);
+        let ids = ReservationScan::Ids(ledger.iter().filter_map(made).collect());
+        let found = backend.reservations(ids).await?.into_iter();
         let mut found: HashMap<_, _> = found.map(|found| (found.id, found)).collect();
-        let rows = ledger.items.iter().map(|entry| {
-            let item = made(entry).and_then(|id| in_state(found.remove(&id)?, state));
-            (entry.version, item)
-        });
-        Ok(Page::of(rows, limit, ledger.next.is_some()))
+        let candidate = |entry: &LedgerEntry| {
+            // Later imports change the reservation that the first one has made.
+            let is_origin = |id: &Uuid| {
+                entry.kind != MovementKind::Imported
+                    || found
+                        .get(id)
+                        .is_some_and(|order| order.created_at == entry.at)
+            };
+            let id = made(entry).filter(is_origin);
+            let reservation = id.and_then(|id| found.remove(&id));
+            ((entry.version, Uuid::nil()), reservation)
+        };
+        Ok(ledger.iter().map(candidate).collect())
+    }
+
+    /// Reads the short rows among those of the candidates, if the filter needs them.
+    async fn short_rows(
+        &self,
+        filter: &ReservationFilter,
+        found: &[Candidate],
+    ) -> Result<Vec<StockRow>, StockError> {
+        if !filter.only_short {
+            return Ok(Vec::new());
+        }
+        let parts = found
+            .iter()
+            .flat_map(|(_, found)| found)
+            .flat_map(Reservation::parts);
+        let mut skus: BTreeSet<_> = parts.map(|part| part.sku.clone()).collect();
+        skus.retain(|sku| filter.sku.as_ref().is_none_or(|wanted| wanted == sku));
+        let mut rows = self.rows(skus.into_iter().collect()).await?;
+        rows.retain(|row| row.shortage() > 0);
+        Ok(rows)
     }
 }
 
-fn in_state(reservation: Reservation, state: Option<State>) -> Option<Reservation> {
-    state
-        .is_none_or(|state| state == reservation.state)
-        .then_some(reservation)
+impl ReservationFilter {
+    /// Whether every row of a source matches, so that a page has to read no more rows than it shows.
+    fn is_served_by(&self, source: &Source) -> bool {
+        let has_state = match source {
+            Source::Newest => self.state.is_none(),
+            _ => true,
+        };
+        has_state && self.sku.is_none() && !self.only_short && !self.only_imported
+    }
+
+    fn matches(&self, found: &Reservation, source: &Source, short: &[StockRow]) -> bool {
+        let has_sku = |sku: &String| match source {
+            Source::Confirmed { .. } => found.renamable().any(|line| line.sku == *sku),
+            // A cart keeps its old SKU, and an order gets the new one.
+            Source::Ledger(former, _) if HeldLine::units(&found.lines, former) > 0 => true,
+            _ => HeldLine::units(&found.lines, sku) > 0,
+        };
+        let is_short = |part: &HeldLine| {
+            let is_own = |(place, _): (&str, i64)| part.unshipped().any(|(own, _)| own == place);
+            let mut rows = short.iter().filter(|row| row.sku == part.sku);
+            rows.any(|row| match found.state {
+                State::Confirmed => row.shortages_of_orders().any(is_own),
+                _ => row.shortages().any(is_own),
+            })
+        };
+        self.state.is_none_or(|state| state == found.state)
+            && self.sku.as_ref().is_none_or(has_sku)
+            && (!self.only_imported || found.imported)
+            && (!self.only_short || (found.state.is_open() && found.parts().any(is_short)))
+    }
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use stanchion_store::idempotency::IdempotencyKey;
 
 use super::Stock;
-use crate::command::{Action, Command, End};
+use crate::command::{Action, Command, Step};
 use crate::error::StockError;
 use crate::model::{Outcome, Refusal, Reservation, State, StockRow};
 use crate::request::{Configure, check_key};
@@ -45,9 +45,9 @@ impl Stock {
     /// As for [`Stock::release`].
     pub async fn refresh(&self, reservation: &Reservation) -> Result<Reservation, StockError> {
         let id = reservation.id;
-        let action = Action::Settle {
+        let action = Action::Update {
             seen: reservation.clone(),
-            end: End::Expire,
+            step: Step::Expire,
             if_version: None,
         };
         let batch = self.engine.batch([Command::new(action, None)]);
@@ -59,8 +59,8 @@ impl Stock {
         if found.state != State::Held || view.now < found.expires_at {
             return Ok(found);
         }
-        // Only a write shows whether a commit came just in time.
-        match self.settle(id, End::Expire, None, None, None).await {
+        // Only a write shows whether a confirmation came just in time.
+        match self.take_step(id, Step::Expire, None, None, None).await {
             Err(StockError::Refused(Refusal::Settled { reservation })) => Ok(reservation),
             ended => ended,
         }

@@ -5,10 +5,10 @@ use std::time::Duration;
 use stanchion_store::StoreError;
 use tracing::field::display;
 
-use super::Stock;
+use super::{ReservationFilter, Stock};
 use crate::audit::Finding;
 use crate::backend::{DueSearch, StickyConnection, corrupt};
-use crate::command::{Action, Command, End};
+use crate::command::{Action, Command, Step};
 use crate::error::StockError;
 use crate::locked_rows::LOCK_WAIT;
 use crate::model::{Outcome, Reservation, State, StockRow};
@@ -108,6 +108,25 @@ impl Stock {
         Ok(ended)
     }
 
+    /// Returns the time for which the oldest confirmed reservation has been waiting to ship, and reports it as a metric. It grows without
+    /// end in a shop that never calls [`Stock::fulfill`].
+    ///
+    /// # Errors
+    /// [`StockError::Store`].
+    pub async fn oldest_unshipped(&self) -> Result<Duration, StockError> {
+        let filter = ReservationFilter {
+            state: Some(State::Confirmed),
+            ..ReservationFilter::default()
+        };
+        let oldest = self.reservations(&filter, None, 1).await?.items.pop();
+        let age = match oldest.and_then(|order| order.confirmed_at) {
+            Some(confirmed_at) => self.now().await?.since(confirmed_at),
+            None => Duration::ZERO,
+        };
+        observe::oldest_unshipped(age);
+        Ok(age)
+    }
+
     /// Deletes up to some thousand expired outcomes of keyed requests. Returns their number.
     ///
     /// # Errors
@@ -151,9 +170,9 @@ fn is_rejection(error: &StockError) -> bool {
 }
 
 fn expiry(due: &Reservation) -> Result<Command, StoreError> {
-    let action = Action::Settle {
+    let action = Action::Update {
         seen: due.clone().checked().map_err(corrupt)?,
-        end: End::Expire,
+        step: Step::Expire,
         if_version: None,
     };
     Ok(Command::new(action, None))
@@ -165,5 +184,5 @@ fn skus(due: &[Reservation]) -> Vec<String> {
 }
 
 fn is_expired(outcome: &Outcome) -> bool {
-    matches!(outcome, Outcome::Settled(reservation) if reservation.state == State::Expired)
+    matches!(outcome, Outcome::Updated(reservation) if reservation.state == State::Expired)
 }

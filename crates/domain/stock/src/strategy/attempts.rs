@@ -6,7 +6,7 @@ use crate::StockError;
 use crate::command::{Action, Batch, Command};
 use crate::decide::View;
 use crate::engine::Engine;
-use crate::model::Outcome;
+use crate::model::{Outcome, Refusal};
 use crate::observe;
 
 /// The attempts at one batch: bounded in number and time, with pauses between them.
@@ -49,11 +49,16 @@ impl<'a> Attempts<'a> {
     /// Returns the outcomes of the last attempt, without those that an unknown commit can still overturn.
     ///
     /// A late write is rejected by a unique index if the last attempt has stored the key or the reservation, and by a version if the
-    /// reservation has ended. Row locks are not enough: an uncounted SKU has no row, and a statement on its way holds no lock yet.
+    /// reservation has changed. Row locks are not enough: an uncounted SKU has no row, and a statement on its way holds no lock yet.
     pub(crate) fn finish(&self, batch: &Batch, mut outcomes: Vec<Outcome>) -> Vec<Outcome> {
         for (command, outcome) in batch.commands.iter().zip(&mut outcomes) {
             let is_open = match (&command.action, &outcome) {
-                (Action::Reserve { .. } | Action::Amend { .. }, Outcome::Refused(_)) => {
+                (Action::Update { step, .. }, Outcome::Refused(refusal))
+                    if step.is_repeatable() =>
+                {
+                    matches!(refusal, Refusal::Insufficient { .. }) && !command.stores_refusal()
+                }
+                (Action::Reserve { .. } | Action::Update { .. }, Outcome::Refused(_)) => {
                     !command.stores_refusal()
                 }
                 (_, outcome) => matches!(outcome, Outcome::Stale | Outcome::Unexpanded(_)),

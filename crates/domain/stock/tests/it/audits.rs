@@ -1,7 +1,7 @@
 //! Audits of corrupted ledgers.
 
 use stanchion_stock::conformance::Subject;
-use stanchion_stock::{Breach, Finding, Strategy};
+use stanchion_stock::{Breach, Confirm, Finding, Fulfill, Release, Strategy};
 use stanchion_testkit::Database;
 
 use crate::databases::{self, receive, reserve};
@@ -29,7 +29,7 @@ const CORRUPTIONS: &[(&str, &str, &[Breach])] = &[
         &[Breach::Reserved, Breach::Bounds, Breach::Held],
     ),
     (
-        r#"UPDATE stock SET elsewhere = '{"rome": {"on_hand": 1, "reserved": 2}}' WHERE sku = 'A'"#,
+        r#"UPDATE stock SET elsewhere = '{"rome": {"on_hand": 1, "reserved": 2, "confirmed": 0}}' WHERE sku = 'A'"#,
         "A",
         &[
             Breach::OnHand,
@@ -41,9 +41,31 @@ const CORRUPTIONS: &[(&str, &str, &[Breach])] = &[
         ],
     ),
     (
-        "UPDATE moves SET location = 'rome' WHERE kind = 'committed'",
+        "UPDATE moves SET location = 'rome' WHERE kind = 'fulfilled'",
         "A",
-        &[Breach::OnHand, Breach::Reserved, Breach::Reservation],
+        &[
+            Breach::OnHand,
+            Breach::Reserved,
+            Breach::Confirmed,
+            Breach::Reservation,
+        ],
+    ),
+    (
+        "UPDATE stock SET confirmed = 1 WHERE sku = 'A'",
+        "A",
+        &[Breach::Confirmed, Breach::Held],
+    ),
+    // The sums are right, but the units came only after they were promised.
+    (
+        "UPDATE moves SET on_hand_delta = 10 - on_hand_delta WHERE sku = 'B' AND kind IN ('received', 'released')",
+        "B",
+        &[Breach::Oversold],
+    ),
+    // Only the confirmation lacks its unit, which was gone by then.
+    (
+        "UPDATE moves SET on_hand_delta = -on_hand_delta WHERE sku = 'C' AND version IN (3, 5)",
+        "C",
+        &[Breach::Oversold],
     ),
     (
         "UPDATE stock SET bundle_count = 1 WHERE sku = 'B'",
@@ -51,7 +73,7 @@ const CORRUPTIONS: &[(&str, &str, &[Breach])] = &[
         &[Breach::Bundle],
     ),
     (
-        "UPDATE moves SET version = 9 WHERE sku = 'A' AND version = 1",
+        "UPDATE moves SET version = 9 WHERE sku = 'A' AND version = 5",
         "A",
         &[Breach::Versions],
     ),
@@ -61,12 +83,12 @@ const CORRUPTIONS: &[(&str, &str, &[Breach])] = &[
         &[Breach::Reserved, Breach::Versions, Breach::Reservation],
     ),
     (
-        "UPDATE holds SET state = 'expired' WHERE state = 'released'",
+        "UPDATE holds SET lines = replace(CAST(lines AS text), '}', ', \"fulfilled\": 1}')CAST WHERE state = 'released'",
         "",
         &[Breach::Reservation],
     ),
     (
-        "UPDATE holds SET lines = replace(CAST(lines AS text), '2', '1')CAST WHERE state = 'committed'",
+        "UPDATE holds SET lines = replace(CAST(lines AS text), '2', '1')CAST WHERE state = 'fulfilled'",
         "",
         &[Breach::Reservation],
     ),
@@ -77,17 +99,30 @@ const CORRUPTIONS: &[(&str, &str, &[Breach])] = &[
     ),
 ];
 
-/// Sells two of ten units, reserves three, and releases four.
+/// Sells two of ten units of `A` and reserves three, releases four of `B`, and confirms one of `C` between a receipt and a loss.
 async fn fill(subject: &Subject) {
     let stock = &subject.stock;
     receive(stock, "A", 10).await;
     receive(stock, "B", 10).await;
     let hold = async |sku, units| stock.reserve(reserve(sku, units), None).await.unwrap().id;
     let sold = hold("A", 2).await;
-    subject.stock.commit(sold, None, None, None).await.unwrap();
+    subject
+        .stock
+        .fulfill(sold, Fulfill::default(), None)
+        .await
+        .unwrap();
     hold("A", 3).await;
     let returned = hold("B", 4).await;
-    subject.stock.release(returned, None, None).await.unwrap();
+    subject
+        .stock
+        .release(returned, Release::default(), None)
+        .await
+        .unwrap();
+    receive(stock, "C", 1).await;
+    let paid = hold("C", 1).await;
+    receive(stock, "C", 1).await;
+    stock.confirm(paid, Confirm::default(), None).await.unwrap();
+    receive(stock, "C", -1).await;
     assert_eq!(subject.stock.audit(100).await.unwrap(), []);
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use stanchion_stock::command::{Action, Batch, Command, End};
+use stanchion_stock::command::{Action, Batch, Command, Step};
 use stanchion_stock::decide::{Plan, View, decide};
 use stanchion_stock::{
     Adjust, Configure, Lines, MAX_ON_HAND, MovementKind, Outcome, Refusal, Reservation, State,
@@ -55,14 +55,21 @@ fn reserve() -> Action {
     }
 }
 
-fn settle(view: &View, end: End, if_version: Option<i64>) -> (Outcome, Plan) {
+fn settle(view: &View, step: Step) -> (Outcome, Plan) {
     let seen = view.reservations[0].clone();
-    let action = Action::Settle {
+    let action = Action::Update {
         seen,
-        end,
-        if_version,
+        step,
+        if_version: None,
     };
     run(view, action)
+}
+
+fn confirm(lines: Option<Lines>) -> Step {
+    Step::Confirm {
+        lines,
+        only_held: true,
+    }
 }
 
 fn adjust(delta: i64) -> (Outcome, Plan) {
@@ -81,35 +88,35 @@ fn set_low_stock(threshold: i64, version: i64) -> (Outcome, Plan) {
 
 #[test]
 fn a_reservation_expires_exactly_at_its_time() {
-    let state_after = |elapsed, end| {
+    let state_after = |elapsed, step| {
         let now = Timestamp::default().saturating_add(elapsed);
-        let (_, plan) = settle(&View { now, ..view() }, end, None);
+        let (_, plan) = settle(&View { now, ..view() }, step);
         plan.updated.first().map(|(_, updated)| updated.state)
     };
     let just_before = TTL.saturating_sub(Duration::from_micros(1));
-    assert_eq!(state_after(just_before, End::Expire), None);
-    assert_eq!(state_after(TTL, End::Expire), Some(State::Expired));
+    assert_eq!(state_after(just_before, Step::Expire), None);
+    assert_eq!(state_after(TTL, Step::Expire), Some(State::Expired));
     assert_eq!(
-        state_after(just_before, End::Commit(None)),
-        Some(State::Committed)
+        state_after(just_before, confirm(None)),
+        Some(State::Confirmed)
     );
-    assert_eq!(state_after(TTL, End::Commit(None)), Some(State::Expired));
+    assert_eq!(state_after(TTL, confirm(None)), Some(State::Expired));
 }
 
 #[test]
 fn an_expiry_is_not_counted_twice() {
     let mut view = view();
     view.reservations[0].state = State::Expired;
-    let (outcome, plan) = settle(&view, End::Expire, None);
+    let (outcome, plan) = settle(&view, Step::Expire);
     assert!(matches!(outcome, Outcome::Refused(Refusal::Settled { .. })));
     assert!(plan.is_empty());
 }
 
 #[test]
-fn a_commit_may_name_all_reserved_units() {
-    let all = End::Commit(Some(Lines::one("A", 3).unwrap()));
-    let (_, plan) = settle(&view(), all, None);
-    assert_eq!((plan.rows[0].1.on_hand, plan.rows[0].1.reserved), (7, 0));
+fn a_confirmation_may_name_all_reserved_units() {
+    let all = confirm(Some(Lines::one("A", 3).unwrap()));
+    let (_, plan) = settle(&view(), all);
+    assert_eq!((plan.rows[0].1.on_hand, plan.rows[0].1.confirmed), (10, 3));
 }
 
 #[test]
@@ -127,11 +134,14 @@ fn a_retried_reservation_gets_its_first_result() {
 fn an_amendment_is_refused_only_on_the_lines_that_its_caller_has_seen() {
     let view = view();
     let amend = |seen: Reservation| {
-        let action = Action::Amend {
+        let action = Action::Update {
             seen,
-            lines: Some(Lines::one("A", 11).unwrap()),
-            ttl: None,
-            longest: TTL,
+            step: Step::Amend {
+                lines: Some(Lines::one("A", 11).unwrap()),
+                locations: None,
+                ttl: None,
+                longest: TTL,
+            },
             if_version: None,
         };
         run(&view, action).0

@@ -4,75 +4,87 @@ use std::time::Duration;
 
 use stanchion_stock::conformance::Subject;
 use stanchion_stock::{
-    Adjust, Configure, IdempotencyKey, Line, Location, Locations, MIN_RETENTION, Removed,
-    Retention, State, StockError, Strategy,
+    Adjust, Configure, Confirm, Fulfill, IdempotencyKey, Line, Location, Locations, MIN_RETENTION,
+    Release, Removed, Retention, State, StockError, Strategy, Units,
 };
 use stanchion_store::query::Query;
 
 use crate::databases::{self, receive, reserve};
 
-/// Changes of a row, each with whether the database accepts it. `A` has 3 units in Berlin, of which 1 is reserved, and owes 4 with a
-/// limit of 2. `KIT` is a bundle.
+/// Changes of the table `stock` in their order, each with whether the database accepts it.
+///
+/// `A` has 3 units in Berlin, of which 1 is held, and 4 held backorders with a limit of 0, so it lacks 2. `B` has 2 units, and is not
+/// short. `KIT` is a bundle.
 const UPDATES: &[(&str, bool)] = &[
+    ("reserved = 3 WHERE sku = 'B'", false),
+    ("confirmed = 1 WHERE sku = 'B'", false),
+    ("reserved = 2, confirmed = 2 WHERE sku = 'B'", true),
+    // A loss has to declare its shortage, which then allows no further promise.
+    ("on_hand = 1 WHERE sku = 'B'", false),
     (
-        "UPDATE stanchion_stock.stock SET on_hand = on_hand - 1 WHERE sku = 'A'",
-        false,
-    ),
-    (
-        "UPDATE stanchion_stock.stock SET reserved = reserved + 1 WHERE sku = 'A'",
-        false,
-    ),
-    (
-        "UPDATE stanchion_stock.stock SET on_hand = on_hand + 1 WHERE sku = 'A'",
+        "on_hand = 1, confirmed = 0, shortage_version = 1 WHERE sku = 'B'",
         true,
     ),
-    // The shortfall was 4 a moment ago, but cannot return there.
+    ("reserved = 3 WHERE sku = 'B'", false),
+    ("confirmed = 2 WHERE sku = 'B'", false),
+    ("confirmed = 1 WHERE sku = 'B'", true),
+    ("shortage_version = 0 WHERE sku = 'B'", false),
+    // The limit is only for units without a location.
+    ("reserved = 3, backorder_limit = 9 WHERE sku = 'B'", false),
+    ("on_hand = -1, shortage_version = 2 WHERE sku = 'B'", false),
+    // Berlin has free units, but they are owed. A promise can only move there.
     (
-        "UPDATE stanchion_stock.stock SET on_hand = on_hand - 1 WHERE sku = 'A'",
+        r#"reserved = 6, elsewhere = '{"": [0, 4, 0], "berlin": [3, 2, 0]}' WHERE sku = 'A'"#,
         false,
     ),
     (
-        "UPDATE stanchion_stock.stock SET backorder_limit = 0 WHERE sku = 'A'",
+        r#"elsewhere = '{"": [0, 1, 0], "berlin": [3, 4, 0]}' WHERE sku = 'A'"#,
+        false,
+    ),
+    (
+        r#"elsewhere = '{"": [0, 3, 0], "berlin": [3, 2, 0]}' WHERE sku = 'A'"#,
         true,
     ),
     (
-        "UPDATE stanchion_stock.stock SET on_hand = on_hand + 4 WHERE sku = 'A'",
+        r#"confirmed = 4, elsewhere = '{"": [0, 3, 2], "berlin": [3, 2, 2]}' WHERE sku = 'A'"#,
+        false,
+    ),
+    (
+        r#"confirmed = 3, elsewhere = '{"": [0, 3, 1], "berlin": [3, 2, 2]}' WHERE sku = 'A'"#,
         true,
     ),
-    // The total has 3 available units, but 2 of them are in Berlin.
+    // The total has enough units, but Berlin does not.
     (
-        "UPDATE stanchion_stock.stock SET on_hand = on_hand - 2 WHERE sku = 'A'",
-        false,
+        r#"on_hand = 9, confirmed = 1, shortage_version = 99, elsewhere = '{"berlin": [1, 5, 1]}' WHERE sku = 'A'"#,
+        true,
     ),
     (
-        "UPDATE stanchion_stock.stock SET reserved = 0 WHERE sku = 'A'",
+        r#"confirmed = 2, elsewhere = '{"berlin": [1, 5, 2]}' WHERE sku = 'A'"#,
         false,
     ),
-    (
-        r#"UPDATE stanchion_stock.stock SET elsewhere = '{"berlin": {"on_hand": 0, "reserved": 1}}' WHERE sku = 'A'"#,
-        false,
-    ),
-    (
-        r#"UPDATE stanchion_stock.stock SET elsewhere = '{"berlin": {}}' WHERE sku = 'A'"#,
-        false,
-    ),
-    (
-        "UPDATE stanchion_stock.stock SET on_hand = 1 WHERE sku = 'KIT'",
-        false,
-    ),
-    (
-        "UPDATE stanchion_stock.stock SET on_hand = -1 WHERE sku = 'PART'",
-        false,
-    ),
-    (
-        "INSERT INTO stanchion_stock.stock (sku, on_hand, reserved, version, updated_at) VALUES ('NEW', 1, 2, 1, now())",
-        false,
-    ),
-    (
-        "DELETE FROM stanchion_stock.stock_movements WHERE sku = 'A'",
-        false,
-    ),
+    ("reserved = 4 WHERE sku = 'A'", false),
+    (r#"elsewhere = '{"berlin": {}}' WHERE sku = 'A'"#, false),
+    ("on_hand = 1 WHERE sku = 'KIT'", false),
 ];
+
+/// Replaces each `[on_hand, reserved, confirmed]` with the stored object.
+fn with_units(change: &str) -> String {
+    let mut pieces = change.split('[');
+    let mut sql = pieces.next().unwrap().to_owned();
+    for piece in pieces {
+        let (numbers, rest) = piece.split_once(']').unwrap();
+        let [on_hand, reserved, confirmed]: [i64; 3] =
+            serde_json::from_str(&format!("[{numbers}]")).unwrap();
+        sql += &serde_json::to_string(&Units {
+            on_hand,
+            reserved,
+            confirmed,
+        })
+        .unwrap();
+        sql += rest;
+    }
+    sql
+}
 
 async fn receive_in_berlin(subject: &Subject, delta: i64) {
     let code = "berlin".to_owned();
@@ -83,6 +95,7 @@ async fn receive_in_berlin(subject: &Subject, delta: i64) {
             code,
             name,
             priority: 1,
+            sellable: true,
         })
         .await
         .unwrap();
@@ -121,20 +134,37 @@ async fn other_writers_cannot_break_a_bound(subject: Subject) {
     limit(4).await;
     stock.reserve(reserve("A", 5), None).await.unwrap();
     receive_in_berlin(&subject, 2).await;
-    limit(2).await;
+    limit(0).await;
+    receive(stock, "B", 2).await;
     let part = Line {
         sku: "PART".to_owned(),
         quantity: 1,
     };
     stock.set_components("KIT", vec![part], None).await.unwrap();
-    for (sql, is_accepted) in UPDATES {
-        assert_eq!(execute(&subject, sql).await, *is_accepted, "{sql}");
+    for (change, is_accepted) in UPDATES {
+        let sql = format!("UPDATE stanchion_stock.stock SET {}", with_units(change));
+        assert_eq!(
+            execute(&subject, sql.leak()).await,
+            *is_accepted,
+            "{change}"
+        );
     }
+    let insert = "INSERT INTO stanchion_stock.stock (sku, on_hand, reserved, version, updated_at) VALUES ('NEW', 1, 2, 1, now())";
+    assert!(!execute(&subject, insert).await);
+    assert!(
+        !execute(
+            &subject,
+            "DELETE FROM stanchion_stock.stock_movements WHERE sku = 'A'"
+        )
+        .await
+    );
 }
 
 /// Makes everything in the ledger 30 days older.
 async fn let_a_month_pass(subject: &Subject) {
     let statements = [
+        // The keys that make shipments safe to retry have expired by then.
+        "DELETE FROM stanchion_stock.requests WHERE route = 'internal'",
         "ALTER TABLE stanchion_stock.stock_movements DISABLE TRIGGER append_only --? postgres
         DROP TRIGGER IF EXISTS stanchion_stock_no_update --? !postgres",
         "UPDATE stanchion_stock.stock_movements SET at = at - interval '30 days' --? postgres
@@ -175,18 +205,32 @@ async fn old_movements_become_opening_balances(subject: Subject) {
     let sold = hold(3).await;
     let keyed = hold(1).await;
     let late = hold(1).await;
-    let held = hold(1).await;
-    stock.commit(sold, None, None, None).await.unwrap();
+    let unshipped = hold(1).await;
+    stock
+        .confirm(unshipped, Confirm::default(), None)
+        .await
+        .unwrap();
+    stock.fulfill(sold, Fulfill::default(), None).await.unwrap();
     let key = IdempotencyKey {
         route: "release".to_owned(),
         ..stock.new_key()
     };
-    stock.release(keyed, Some(key), None).await.unwrap();
+    stock
+        .release(
+            keyed,
+            Release {
+                if_version: None,
+                key: Some(key),
+            },
+            None,
+        )
+        .await
+        .unwrap();
     let_a_month_pass(&subject).await;
-    stock.commit(late, None, None, None).await.unwrap();
+    stock.fulfill(late, Fulfill::default(), None).await.unwrap();
     assert_eq!(apply().await, (0, 0));
     let_a_month_pass(&subject).await;
-    assert_eq!(apply().await, (8, 1));
+    assert_eq!(apply().await, (10, 1));
     let state = async |id| {
         stock
             .reservation(id)
@@ -195,30 +239,37 @@ async fn old_movements_become_opening_balances(subject: Subject) {
             .map(|reservation| reservation.state)
     };
     assert_eq!(
-        [state(sold).await, state(keyed).await, state(held).await],
-        [None, Some(State::Released), Some(State::Held)]
+        [
+            state(sold).await,
+            state(keyed).await,
+            state(unshipped).await
+        ],
+        [None, Some(State::Released), Some(State::Confirmed)]
     );
     assert!(!execute(&subject, "DELETE FROM stanchion_stock.stock_movements").await);
 
     // The second run adds to the balances, and leaves a SKU without any movement.
     assert!(execute(&subject, "DELETE FROM stanchion_stock.requests").await);
     let_a_month_pass(&subject).await;
-    assert_eq!(apply().await, (1, 2));
+    assert_eq!(apply().await, (2, 2));
     let balances = retention.opening_balances("A").await.unwrap();
     let balances: Vec<_> = balances
         .iter()
         .map(|balance| {
             (
-                &*balance.location,
+                balance.location.as_deref().unwrap(),
                 balance.on_hand,
-                balance.reserved,
+                balance.confirmed,
                 balance.version,
             )
         })
         .collect();
-    assert_eq!(balances, [("berlin", 6, 1, 7), ("default", 1, 0, 9)]);
+    assert_eq!(balances, [("berlin", 6, 1, 9), ("default", 1, 0, 12)]);
     assert_eq!(stock.movements("A", None, 9).await.unwrap().items, []);
-    stock.commit(held, None, None, None).await.unwrap();
+    stock
+        .fulfill(unshipped, Fulfill::default(), None)
+        .await
+        .unwrap();
     assert_eq!(apply().await, (0, 0));
     assert!(
         execute(

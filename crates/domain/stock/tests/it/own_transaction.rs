@@ -1,7 +1,7 @@
 //! The builder, and changes in a transaction from the application's own sqlx pool.
 
 use sqlx::{PgConnection, PgPool};
-use stanchion_stock::{Refusal, Stock, StockError, StoreError, Strategy};
+use stanchion_stock::{Fulfill, Refusal, Stock, StockError, StoreError, Strategy};
 use stanchion_testkit::{Database, SqliteFile, assert_matches};
 
 use crate::databases::{self, receive, reserve};
@@ -42,7 +42,7 @@ async fn a_reservation_and_its_sale_commit_with_the_rows_of_the_application() {
     add_order(&mut tx).await;
     let sold = stock.reserve(reserve("A", 1), Some(&mut tx)).await.unwrap();
     stock
-        .commit(sold.id, None, None, Some(&mut tx))
+        .fulfill(sold.id, Fulfill::default(), Some(&mut tx))
         .await
         .unwrap();
     stock.reserve(reserve("A", 2), Some(&mut tx)).await.unwrap();

@@ -7,7 +7,10 @@ use futures_util::future::join_all;
 use sqlx::{Connection as _, Executor as _, PgConnection};
 use stanchion_kernel::Clock;
 use stanchion_stock::conformance::{config, over};
-use stanchion_stock::{Count, Counted, Line, Lines, Reserve, StockConfig, StockError, Strategy};
+use stanchion_stock::{
+    Count, Counted, Fulfill, Line, Lines, Location, Locations, Release, Reserve, StockConfig,
+    StockError, Strategy,
+};
 use stanchion_testkit::{Database, assert_matches, eventually};
 
 use crate::databases::{self, receive, reserve, reserve_briefly};
@@ -57,7 +60,7 @@ async fn buyers_of_a_thousand_other_skus_see_no_error_while_a_row_is_locked_for_
             while clock.monotonic() < until || bought < 20 {
                 let held = stock.reserve(reserve(skus.next().unwrap(), 1), None).await;
                 let id = held.unwrap().id;
-                stock.commit(id, None, None, None).await.unwrap();
+                stock.fulfill(id, Fulfill::default(), None).await.unwrap();
                 bought += 1;
             }
         })
@@ -101,7 +104,8 @@ async fn commands_on_a_locked_row_wait_for_its_lock_within_their_deadline() {
     let first = subject.stock.clone();
     let second = subject.stock.clone();
     let reserved = tokio::spawn(async move { first.reserve(both, None).await });
-    let released = tokio::spawn(async move { second.release(held.id, None, None).await });
+    let released =
+        tokio::spawn(async move { second.release(held.id, Release::default(), None).await });
     stanchion_testkit::hold("the lock of the row", Duration::from_millis(500)).await;
     assert!(!reserved.is_finished() && !released.is_finished());
     subject.stock.reserve(reserve("A", 1), None).await.unwrap();
@@ -210,6 +214,56 @@ async fn the_first_units_of_a_sku_wait_for_its_new_name() {
     rename.await.unwrap();
     tx.commit().await.unwrap();
     let new = subject.stock.row("NEW").await.unwrap().unwrap();
-    assert_eq!((new.on_hand, new.version), (5, 1));
+    assert_eq!((new.on_hand, new.version), (5, 2));
     assert_eq!(subject.stock.audit(10).await.unwrap(), []);
+}
+
+/// Otherwise the units would count as sellable at a location that is not.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_switch_of_sellable_and_a_delivery_wait_for_each_other() {
+    let (subject, database) = databases::postgres(Strategy::Batched).await;
+    let locations = Locations::new(&subject.store);
+    let location = |code: &str, sellable| Location {
+        code: code.to_owned(),
+        name: code.to_owned(),
+        priority: 1,
+        sellable,
+    };
+    let delivery = |code: &str| stanchion_stock::Adjust {
+        location: Some(code.to_owned()),
+        ..stanchion_stock::Adjust::new(code, 1)
+    };
+    let waits = "SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
+    let waiting = || async { database.psql(waits).await.trim() == "t" };
+    for code in ["berlin", "paris"] {
+        locations.put(&location(code, true)).await.unwrap();
+    }
+
+    let mut tx = subject.store.begin().await.unwrap();
+    subject
+        .stock
+        .adjust(delivery("berlin"), Some(&mut tx))
+        .await
+        .unwrap();
+    let commit = async {
+        eventually("the switch waits", Duration::from_secs(20), waiting).await;
+        tx.commit().await.unwrap();
+    };
+    let unsellable = location("berlin", false);
+    let (switched, ()) = tokio::join!(locations.put(&unsellable), commit);
+    assert_matches!(switched, Err(StockError::LocationInUse { .. }));
+
+    let mut session = PgConnection::connect(database.url()).await.unwrap();
+    let switch =
+        "BEGIN; UPDATE stanchion_stock.locations SET sellable = false WHERE code = 'paris'";
+    session.execute(switch).await.unwrap();
+    let commit = async {
+        eventually("the delivery waits", Duration::from_secs(20), waiting).await;
+        session.execute("COMMIT").await.unwrap();
+    };
+    let stock = subject.stock.with_strategy(Strategy::Pessimistic);
+    let (row, ()) = tokio::join!(stock.adjust(delivery("paris"), None), commit);
+    let row = row.unwrap();
+    assert_eq!((row.on_hand, row.on_hand_at("paris")), (0, 1));
 }

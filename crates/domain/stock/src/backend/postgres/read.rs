@@ -2,35 +2,64 @@ use sqlx::postgres::PgRow;
 use sqlx::{AssertSqlSafe, PgConnection, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
-use stanchion_store::query::Row;
+use stanchion_store::query::{Row, for_postgres};
 use stanchion_store::{Statement, StoreError, StoredTime};
 
+use super::write::all;
 use crate::backend::stored::{self, Stored};
 use crate::backend::{DueSearch, ReservationScan, RowLock, corrupt, movement_kind};
 use crate::command::Batch;
-use crate::decide::{Known, View};
+use crate::decide::{CountHistory, Known, View};
 use crate::model::{HeldLine, LedgerEntry, Reservation, StockRow};
-use crate::{locations, threshold};
+use crate::{former_skus, locations, threshold};
+
+/// Selects the columns that [`stock_row`] reads.
+macro_rules! select_rows {
+    ($rest:literal) => {
+        concat!(
+            "SELECT clock_timestamp(), sku, on_hand, reserved, version, low_stock, updated_at, backorder_limit, shortage_version,
+                default_stocked, bundle_count, elsewhere::text, components::text, has_own_low_stock, confirmed, has_backorder_limit,
+                unsellable::text, epoch, imported_reservation
+            FROM stanchion_stock.stock ",
+            $rest
+        )
+    };
+}
+
+/// Selects the columns that [`with_lines`] reads.
+macro_rules! select_reservations {
+    ($rest:literal) => {
+        concat!(
+            "SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference, locations,
+                confirmed_at, held_version, imported, confirmed_lines::text
+            FROM stanchion_stock.reservations ",
+            $rest
+        )
+    };
+}
 
 pub(super) static ROWS: Statement = Statement::new("stock_rows", include_str!("rows.sql"));
-pub(super) const ROW: &str = "SELECT clock_timestamp(), sku, on_hand, reserved, version, low_stock, updated_at,
-    backorder_limit, accepted_shortfall, default_stocked, bundle_count, elsewhere::text, components::text, has_own_low_stock FROM stanchion_stock.stock WHERE sku = $1";
+pub(super) const ROW: &str = select_rows!("WHERE sku = $1");
+pub(super) const ROWS_AFTER: &str = select_rows!("WHERE sku > $1 ORDER BY sku LIMIT $2");
 pub(super) static RESERVATIONS: Statement =
     Statement::new("stock_reservations", include_str!("reservations.sql"));
-pub(super) const REFERENCED: &str = "SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference, locations
-    FROM stanchion_stock.reservations
-    WHERE reference = $3 AND id < $1 ORDER BY id DESC LIMIT $2";
-pub(super) const ROWS_AFTER: &str = "SELECT clock_timestamp(), sku, on_hand, reserved, version, low_stock, updated_at,
-    backorder_limit, accepted_shortfall, default_stocked, bundle_count, elsewhere::text, components::text, has_own_low_stock FROM stanchion_stock.stock
-    WHERE sku > $1 ORDER BY sku LIMIT $2";
-pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at, location FROM stanchion_stock.stock_movements
-    WHERE sku = $1 AND version < $2 ORDER BY version DESC LIMIT $3";
-pub(super) const NEWEST: &str = "SELECT clock_timestamp(), id, state, lines::text, created_at, expires_at, settled_at, version, reference, locations
-    FROM stanchion_stock.reservations
-    WHERE id < $1 ORDER BY id DESC LIMIT $2";
+pub(super) const REFERENCED: &str =
+    select_reservations!("WHERE reference = $3 AND id < $1 ORDER BY id DESC LIMIT $2");
+pub(super) const NEWEST: &str = select_reservations!("WHERE id < $1 ORDER BY id DESC LIMIT $2");
+pub(super) const HELD: &str = select_reservations!(
+    "WHERE state = 'held' AND (expires_at, id) < ($3, $1) ORDER BY expires_at DESC, id DESC LIMIT $2"
+);
+pub(super) const OLDEST_CONFIRMED: &str = select_reservations!(
+    "WHERE state = 'confirmed' AND (confirmed_at, id) > ($3, $1) ORDER BY confirmed_at, id LIMIT $2"
+);
+pub(super) const NEWEST_CONFIRMED: &str = select_reservations!(
+    "WHERE state = 'confirmed' AND (confirmed_at, id) < ($3, $1) ORDER BY confirmed_at DESC, id DESC LIMIT $2"
+);
+pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at, location, confirmed_delta
+    FROM stanchion_stock.stock_movements WHERE sku = $1 AND version < $2 ORDER BY version DESC LIMIT $3";
+pub(super) const HISTORIES: &str = include_str!("histories.sql");
 pub(super) const BUNDLES_OF: &str = "SELECT sku FROM stanchion_stock.stock
     WHERE components IS NOT NULL AND components @> jsonb_build_array(jsonb_build_object('sku', $1::text)) ORDER BY sku";
-pub(super) const HELD: &str = include_str!("held.sql");
 pub(super) const DUE: &str = include_str!("due.sql");
 pub(super) const HELD_UNTIL: &str = include_str!("held_until.sql");
 pub(super) const LOCKED: &str = include_str!("locked.sql");
@@ -53,13 +82,14 @@ pub(super) async fn view(
         let stored = stored
             .iter()
             .map(|row| locations::location(&Row::Postgres(row)));
-        view.locations = locations::codes(stored.collect::<Result<_, _>>()?);
+        view.locations = stored.collect::<Result<_, _>>()?;
     }
     if batch.needs_default_low_stock(&view.rows) {
         let stored = sqlx::query_scalar(threshold::VALUE).fetch_optional(&mut *connection);
         view.default_low_stock = stored.await?.unwrap_or_default();
     }
-    let wanted = batch.reservations();
+    view.histories = histories(connection, batch, &view).await?;
+    let wanted = batch.reservations(&view.rows);
     if !wanted.is_empty() {
         let (later, found) = reservations(&mut *connection, wanted, lock).await?;
         view.reservations = found;
@@ -158,10 +188,11 @@ pub(super) async fn reservations(
 ) -> Result<(Option<Timestamp>, Vec<Reservation>), StoreError> {
     let features: &[&str] = if lock { &["locked"] } else { &[] };
     let query = sqlx::query(RESERVATIONS.postgres(features).sql).bind(ids);
-    let rows = query.fetch_all(connection).await?;
+    let rows = query.fetch_all(&mut *connection).await?;
     let now = rows.last().map(|row| row.try_get(0)).transpose()?;
     let found: Result<Vec<Reservation>, StoreError> = rows.iter().map(reservation).collect();
-    Ok((now.map(Timestamp::from_datetime), found?))
+    let found = follow_renames(connection, found?).await?;
+    Ok((now.map(Timestamp::from_datetime), found))
 }
 
 pub(super) async fn scan(
@@ -180,16 +211,76 @@ pub(super) async fn scan(
             Some(reference) => range(REFERENCED, after, limit).bind(reference),
             None => range(NEWEST, after, limit),
         },
-        ReservationScan::Held(after, limit) => {
-            range(HELD, after.id, limit).bind(after.expires_at.to_datetime())
+        ReservationScan::Held { after, limit } => {
+            range(HELD, after.1, limit).bind(after.0.to_datetime())
+        }
+        ReservationScan::Confirmed {
+            after,
+            is_newest_first,
+            limit,
+        } => {
+            let sql = if is_newest_first {
+                NEWEST_CONFIRMED
+            } else {
+                OLDEST_CONFIRMED
+            };
+            range(sql, after.1, limit).bind(after.0.to_datetime())
         }
     };
-    query
-        .fetch_all(connection)
-        .await?
-        .iter()
-        .map(listed)
-        .collect()
+    let rows = query.fetch_all(&mut *connection).await?;
+    follow_renames(
+        connection,
+        rows.iter().map(listed).collect::<Result<_, _>>()?,
+    )
+    .await
+}
+
+/// Gives orders the present SKUs of their products. It needs no statement for carts.
+async fn follow_renames(
+    connection: &mut PgConnection,
+    mut found: Vec<Reservation>,
+) -> Result<Vec<Reservation>, StoreError> {
+    let lines = found.iter().flat_map(Reservation::renamable);
+    let skus: Vec<_> = lines.map(|line| line.sku.clone()).collect();
+    if !skus.is_empty() {
+        let query = sqlx::query(AssertSqlSafe(for_postgres(former_skus::PRESENT))).bind(skus);
+        let rows = query.fetch_all(connection).await?;
+        let former = rows
+            .iter()
+            .map(|row| former_skus::former_sku(&Row::Postgres(row)));
+        let former: Vec<_> = former.collect::<Result<_, _>>()?;
+        found
+            .iter_mut()
+            .for_each(|order| order.follow_renames(&former));
+    }
+    Ok(found)
+}
+
+async fn histories(
+    connection: &mut PgConnection,
+    batch: &Batch,
+    view: &View,
+) -> Result<Vec<CountHistory>, StoreError> {
+    let counts: Vec<_> = batch.counts_with_history(view.now).collect();
+    if counts.is_empty() {
+        return Ok(Vec::new());
+    }
+    let times = all(&counts, |count| {
+        count.counted_at.map(Timestamp::to_datetime)
+    });
+    let query = sqlx::query_as(HISTORIES)
+        .bind(all(&counts, |count| count.sku.clone()))
+        .bind(all(&counts, |count| count.epoch_in(&view.rows)))
+        .bind(all(&counts, |count| count.location().to_owned()))
+        .bind(times);
+    let found: Vec<(Option<_>, i64)> = query.fetch_all(connection).await?;
+    let histories = counts
+        .into_iter()
+        .zip(found)
+        .map(|(count, (last_count, moved))| {
+            CountHistory::new(count, last_count.map(StoredTime::get), moved)
+        });
+    Ok(histories.collect())
 }
 
 pub(super) async fn movements(
@@ -207,6 +298,7 @@ pub(super) async fn movements(
             location: stored::parse_location(row.try_get(7)?),
             on_hand_delta: row.try_get(2)?,
             reserved_delta: row.try_get(3)?,
+            confirmed_delta: row.try_get(8)?,
             reservation_id: row.try_get(4)?,
             reason: row.try_get(5)?,
             at: StoredTime::get(row.try_get(6)?),
@@ -290,6 +382,7 @@ fn stock_row(row: &PgRow) -> Result<Option<StockRow>, StoreError> {
     let Some(sku) = row.try_get(1)? else {
         return Ok(None);
     };
+    let (elsewhere, backorders) = stored::parse_elsewhere(row.try_get(11)?)?;
     Ok(Some(StockRow {
         sku,
         on_hand: row.try_get(2)?,
@@ -298,12 +391,18 @@ fn stock_row(row: &PgRow) -> Result<Option<StockRow>, StoreError> {
         low_stock: row.try_get(5)?,
         updated_at: StoredTime::get(row.try_get(6)?),
         backorder_limit: row.try_get(7)?,
-        accepted_shortfall: row.try_get(8)?,
+        shortage_version: row.try_get(8)?,
         default_stocked: row.try_get(9)?,
         bundle_count: row.try_get(10)?,
-        elsewhere: stored::parse_json(row.try_get(11)?)?,
+        elsewhere,
+        backorders,
         components: stored::parse_json(row.try_get(12)?)?,
         has_own_low_stock: row.try_get(13)?,
+        confirmed: row.try_get(14)?,
+        has_backorder_limit: row.try_get(15)?,
+        unsellable: stored::parse_json(row.try_get(16)?)?,
+        epoch: row.try_get(17)?,
+        imported_reservation: row.try_get(18)?,
     }))
 }
 
@@ -321,6 +420,7 @@ fn listed(row: &PgRow) -> Result<Reservation, StoreError> {
 fn with_lines(row: &PgRow, lines: Vec<HeldLine>) -> Result<Reservation, StoreError> {
     let state: &str = row.try_get(2)?;
     let settled_at: Option<_> = row.try_get(6)?;
+    let confirmed_at: Option<_> = row.try_get(10)?;
     Ok(Reservation {
         id: row.try_get(1)?,
         state: state.parse().map_err(|()| corrupt(state))?,
@@ -330,6 +430,10 @@ fn with_lines(row: &PgRow, lines: Vec<HeldLine>) -> Result<Reservation, StoreErr
         lines,
         created_at: StoredTime::get(row.try_get(4)?),
         expires_at: StoredTime::get(row.try_get(5)?),
+        confirmed_at: confirmed_at.map(StoredTime::get),
         settled_at: settled_at.map(StoredTime::get),
+        held_version: row.try_get(11)?,
+        imported: row.try_get(12)?,
+        confirmed_lines: stored::parse_json(row.try_get(13)?)?,
     })
 }

@@ -2,8 +2,8 @@
 -- The lock timeout is set in the same statement, because a statement of its own would cost a round trip.
 WITH found AS (
     SELECT s.sku, s.on_hand, s.reserved, s.version, s.low_stock, s.updated_at,
-        s.backorder_limit, s.accepted_shortfall, s.default_stocked, s.bundle_count, s.elsewhere::text, s.components::text,
-        s.has_own_low_stock
+        s.backorder_limit, s.shortage_version, s.default_stocked, s.bundle_count, s.elsewhere::text, s.components::text,
+        s.has_own_low_stock, s.confirmed, s.has_backorder_limit, s.unsellable::text, s.epoch, s.imported_reservation
     FROM stanchion_stock.stock AS s
     WHERE s.sku = ANY ((SELECT :skus::text[])::text[])
         AND (SELECT set_config('lock_timeout', :lock_timeout_ms, true)) IS NOT NULL --? limited
@@ -15,6 +15,7 @@ FROM (VALUES (1)) AS always
 LEFT JOIN found AS f ON true
 -- An uncounted SKU is a row without figures.
 UNION ALL --? uncounted
-SELECT clock_timestamp(), u.sku, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL --? uncounted
+SELECT clock_timestamp(), u.sku, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, --? uncounted
+    NULL, NULL, NULL, NULL, NULL --? uncounted
 FROM unnest((SELECT :skus::text[])) AS wanted (sku), --? uncounted
     LATERAL (SELECT sku FROM ({uncounted}) AS u WHERE sku = ANY (ARRAY[wanted.sku]) ORDER BY sku LIMIT 1) AS u --? uncounted

@@ -2,8 +2,9 @@ use stanchion_store::query::for_postgres;
 use stanchion_testkit::Postgres as Server;
 
 use super::read::{
-    BUNDLES_OF, DUE, HELD, HELD_UNTIL, LOCKED, MOVEMENTS, NEWEST, REFERENCED, REQUESTS,
-    RESERVATIONS, ROW, ROWS as STOCK_ROWS, ROWS_AFTER, with_uncounted,
+    BUNDLES_OF, DUE, HELD, HELD_UNTIL, HISTORIES, LOCKED, MOVEMENTS, NEWEST, NEWEST_CONFIRMED,
+    OLDEST_CONFIRMED, REFERENCED, REQUESTS, RESERVATIONS, ROW, ROWS as STOCK_ROWS, ROWS_AFTER,
+    with_uncounted,
 };
 use super::take::TAKE;
 use super::write::WRITE;
@@ -19,12 +20,17 @@ SELECT ('00000000-0000-7000-8000-' || lpad(n::text, 12, '0'))::uuid, CASE WHEN n
 FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_stock.stock_movements SELECT 'S-' || n, 1, 'received', 100, 0, NULL, NULL, now() FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_stock.opening_balances SELECT 'B-' || n, 'default', 1, 0, 1, now() FROM generate_series(1, :rows) AS n;
+INSERT INTO stanchion_stock.former_skus SELECT 'F-' || n, 0, 1, 'S-' || n, 0, 0 FROM generate_series(1, :rows) AS n;
+INSERT INTO stanchion_stock.last_counts SELECT 'S-' || n, 0, 'default', now() FROM generate_series(1, :rows) AS n;
+UPDATE stanchion_stock.reservations SET state = 'confirmed', confirmed_at = expires_at, settled_at = NULL WHERE reference LIKE '%01';
 INSERT INTO stanchion_stock.requests
 SELECT 'c', 'r', 'k' || n, decode(repeat('00', 32), 'hex'), '', now() + n * interval '1 second' FROM generate_series(1, :rows) AS n;
 ";
 
 /// Tables and complete indexes, which no statement may read from end to end.
-const ALL: [&str; 7] = [
+const ALL: [&str; 9] = [
+    "former_skus",
+    "last_counts",
     "stock",
     "stock_pkey",
     "reservations",
@@ -37,7 +43,7 @@ const ALL: [&str; 7] = [
 /// The statements, each with the index that it has to use.
 fn statements() -> Vec<(&'static str, &'static str)> {
     let all = [
-        "rows", "new", "made", "changed", "moved", "kept", "detailed",
+        "rows", "new", "made", "changed", "moved", "kept", "detailed", "confirms",
     ];
     let uncounted = "SELECT reference AS sku FROM stanchion_stock.reservations";
     let switched = |sql| &*with_uncounted(sql, Some(uncounted)).0.leak();
@@ -68,6 +74,11 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (DUE, "(expires_at <= statement_timestamp())"),
         (HELD_UNTIL, "Backward using reservations_due"),
         (HELD, "Backward using reservations_due"),
+        (OLDEST_CONFIRMED, "reservations_unshipped"),
+        (NEWEST_CONFIRMED, "Backward using reservations_unshipped"),
+        (HISTORIES, "Backward using stock_movements_pkey"),
+        (HISTORIES, "last_counts_pkey"),
+        (HISTORIES, "former_skus_by_present"),
         (NEWEST, "Backward using reservations_pkey"),
         (MOVEMENTS, "Backward using stock_movements_pkey"),
         (PRUNE, "requests_by_expiry"),
@@ -92,7 +103,13 @@ async fn every_statement_uses_an_index() {
     database
         .assert_indexed(
             &shared,
-            &["stock", "reservations", "stock_movements", "requests"],
+            &[
+                "stock",
+                "reservations",
+                "stock_movements",
+                "requests",
+                "former_skus",
+            ],
         )
         .await;
 }
@@ -103,7 +120,7 @@ async fn plans_of_a_sale_for_tiny_tables_are_right_for_large_ones() {
     let database = Server::shared().await.empty_database().await;
     migrated(database.url()).await;
     database.disable_sequential_scans().await;
-    let write = WRITE.postgres(&["rows", "changed"]).sql;
+    let write = WRITE.postgres(&["rows", "changed", "confirms"]).sql;
     let sale = [
         (
             STOCK_ROWS.postgres(&["locked", "limited"]).sql,

@@ -1,3 +1,5 @@
+use std::collections::BTreeMap;
+
 use sqlx::postgres::PgArguments;
 use sqlx::{PgConnection, Row as _};
 use stanchion_kernel::Timestamp;
@@ -7,22 +9,24 @@ use stanchion_store::{Rendered, Statement, StoreError};
 use crate::backend::stored::{self, Stored};
 use crate::backend::{conflict, known_key};
 use crate::decide::{Known, Plan};
+use crate::former_skus;
 use crate::model::{Movement, Reservation, StockRow};
 
 pub(super) static WRITE: Statement = Statement::new("stock_write", include_str!("write.sql"));
 
-/// Keeps locations from being deleted until the commit.
-const LOCK_LOCATIONS: &str =
-    "SELECT FROM stanchion_stock.locations WHERE code = ANY ($1::text[]) FOR KEY SHARE";
+const RECORD_COUNTS: &str = include_str!("record_counts.sql");
+/// Keeps locations from being deleted and from changing `sellable` until the commit.
+const LOCK_LOCATIONS: &str = "SELECT code, sellable FROM stanchion_stock.locations WHERE code = ANY ($1::text[]) FOR KEY SHARE";
 
 type Query = sqlx::query::Query<'static, sqlx::Postgres, PgArguments>;
 
 /// Writes a plan in the open transaction of a connection.
 pub(super) async fn write(connection: &mut PgConnection, plan: &Plan) -> Result<(), StoreError> {
     if !plan.restocked.is_empty() {
-        let lock =
-            sqlx::query(LOCK_LOCATIONS).bind(plan.restocked.iter().cloned().collect::<Vec<_>>());
-        if lock.fetch_all(&mut *connection).await?.len() != plan.restocked.len() {
+        let codes: Vec<_> = plan.restocked.keys().cloned().collect();
+        let lock = sqlx::query_as(LOCK_LOCATIONS).bind(codes);
+        let found: Vec<(String, bool)> = lock.fetch_all(&mut *connection).await?;
+        if found.into_iter().collect::<BTreeMap<_, _>>() != plan.restocked {
             return Err(conflict());
         }
     }
@@ -37,10 +41,37 @@ pub(super) async fn write(connection: &mut PgConnection, plan: &Plan) -> Result<
     if done.try_get::<i64, _>(2)? != count(plan.outcomes.len()) {
         return Err(known_key());
     }
+    record_counts(connection, plan).await?;
+    for name in &plan.renamed {
+        let add = sqlx::query(former_skus::ADD)
+            .bind(&name.sku)
+            .bind(name.epoch)
+            .bind(name.last_version);
+        add.execute(&mut *connection).await?;
+        let redirect = sqlx::query(former_skus::REDIRECT)
+            .bind(&name.present_sku)
+            .bind(name.present_epoch)
+            .bind(&name.sku)
+            .bind(name.epoch);
+        redirect.execute(&mut *connection).await?;
+    }
     if plan.changes.is_empty() {
         return Ok(());
     }
     append_postgres(connection, &plan.changes).await
+}
+
+async fn record_counts(connection: &mut PgConnection, plan: &Plan) -> Result<(), StoreError> {
+    if !plan.counted.is_empty() {
+        let counts: Vec<_> = plan.counted.iter().collect();
+        let record = sqlx::query(RECORD_COUNTS)
+            .bind(all(&counts, |((sku, ..), _)| sku.clone()))
+            .bind(all(&counts, |((_, epoch, _), _)| *epoch))
+            .bind(all(&counts, |((.., location), _)| location.clone()))
+            .bind(all(&counts, |(_, at)| at.to_datetime()));
+        record.execute(connection).await?;
+    }
+    Ok(())
 }
 
 /// The parts of the statement that have rows to write.
@@ -53,6 +84,12 @@ fn features(plan: &Plan) -> Vec<&'static str> {
         ("changed", !plan.updated.is_empty()),
         ("moved", !plan.movements.is_empty()),
         ("detailed", plan.is_detailed),
+        (
+            "confirms",
+            plan.movements
+                .iter()
+                .any(|movement| movement.confirmed_delta != 0),
+        ),
         ("kept", !plan.outcomes.is_empty()),
     ];
     let wanted = wanted.into_iter().filter(|(_, wanted)| *wanted);
@@ -137,10 +174,15 @@ fn row_column(query: Query, rows: &[&(i64, StockRow)], column: &str) -> Result<Q
         "low_stock" => query.bind(all(rows, |(_, row)| row.low_stock)),
         "has_own_low_stock" => query.bind(all(rows, |(_, row)| row.has_own_low_stock)),
         "backorder_limit" => query.bind(all(rows, |(_, row)| row.backorder_limit)),
-        "accepted_shortfall" => query.bind(all(rows, |(_, row)| row.accepted_shortfall)),
+        "has_backorder_limit" => query.bind(all(rows, |(_, row)| row.has_backorder_limit)),
+        "shortage_version" => query.bind(all(rows, |(_, row)| row.shortage_version)),
+        "confirmed" => query.bind(all(rows, |(_, row)| row.confirmed)),
+        "epoch" => query.bind(all(rows, |(_, row)| row.epoch)),
+        "imported_reservation" => query.bind(all(rows, |(_, row)| row.imported_reservation)),
+        "unsellable" => query.bind(all(rows, |(_, row)| stored::json(&row.unsellable))),
         "default_stocked" => query.bind(all(rows, |(_, row)| row.default_stocked)),
         "bundle_count" => query.bind(all(rows, |(_, row)| row.bundle_count)),
-        "elsewhere" => query.bind(all(rows, |(_, row)| stored::json(&row.elsewhere))),
+        "elsewhere" => query.bind(all(rows, |(_, row)| stored::elsewhere(row))),
         "components" => query.bind(all(rows, |(_, row)| stored::json(&row.components))),
         _ => return Err(unbound(column)),
     })
@@ -165,6 +207,10 @@ fn reservation_column(
         "expires_at" => query.bind(all(rows, |r| r.expires_at.to_datetime())),
         "settled_at" => query.bind(all(rows, |r| r.settled_at.map(Timestamp::to_datetime))),
         "version" => query.bind(all(rows, |r| r.version)),
+        "confirmed_at" => query.bind(all(rows, |r| r.confirmed_at.map(Timestamp::to_datetime))),
+        "held_version" => query.bind(all(rows, |r| r.held_version)),
+        "confirmed_lines" => query.bind(all(rows, |r| stored::json(&r.confirmed_lines))),
+        "imported" => query.bind(all(rows, |r| r.imported)),
         "reference" => query.bind(all(rows, |r| r.reference.clone())),
         _ => return Err(unbound(column)),
     })
@@ -180,13 +226,17 @@ fn moved(query: Query, movements: &[Movement], column: &str) -> Result<Query, St
         })),
         "on_hand" => query.bind(all(movements, |m| m.on_hand_delta)),
         "reserved" => query.bind(all(movements, |m| m.reserved_delta)),
+        "confirmed" => query.bind(all(movements, |m| m.confirmed_delta)),
+        "limit" => query.bind(all(movements, |m| {
+            (m.limit_delta != 0).then_some(m.limit_delta)
+        })),
         "reservation" => query.bind(all(movements, |m| m.reservation)),
         "reason" => query.bind(all(movements, |m| m.reason.clone())),
         _ => return Err(unbound(column)),
     })
 }
 
-fn all<T, C>(rows: &[T], of: impl Fn(&T) -> C) -> Vec<C> {
+pub(super) fn all<T, C>(rows: &[T], of: impl Fn(&T) -> C) -> Vec<C> {
     rows.iter().map(of).collect()
 }
 

@@ -1,4 +1,5 @@
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use rusqlite::{Connection, OptionalExtension as _, Row, ToSql, params};
 use stanchion_kernel::{Timestamp, Uuid};
@@ -9,29 +10,56 @@ use stanchion_store::query;
 use crate::backend::stored::{self, Stored};
 use crate::backend::{DueSearch, ReservationScan, corrupt, movement_kind};
 use crate::command::Batch;
-use crate::decide::{Known, View};
+use crate::decide::{CountHistory, Known, View};
 use crate::model::{HeldLine, LedgerEntry, Reservation, StockRow};
-use crate::{locations, threshold};
+use crate::request::Count;
+use crate::{former_skus, locations, threshold};
 
-pub(super) const ROW: &str = "SELECT sku, on_hand, reserved, version, low_stock, updated_at_us,
-    backorder_limit, accepted_shortfall, default_stocked, bundle_count, elsewhere, components, has_own_low_stock FROM stanchion_stock_stock WHERE sku = ?1";
-pub(super) const RESERVATION: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations FROM stanchion_stock_reservations WHERE id = ?1";
+/// Selects the columns that [`stock_row`] reads.
+macro_rules! select_rows {
+    ($rest:literal) => {
+        concat!(
+            "SELECT sku, on_hand, reserved, version, low_stock, updated_at_us, backorder_limit, shortage_version, default_stocked,
+                bundle_count, elsewhere, components, has_own_low_stock, confirmed, has_backorder_limit, unsellable, epoch, imported_reservation
+            FROM stanchion_stock_stock ",
+            $rest
+        )
+    };
+}
+
+/// Selects the columns that [`with_lines`] reads.
+macro_rules! select_reservations {
+    ($rest:literal) => {
+        concat!(
+            "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations, confirmed_at_us,
+                held_version, imported, confirmed_lines
+            FROM stanchion_stock_reservations ",
+            $rest
+        )
+    };
+}
+
+pub(super) const ROW: &str = select_rows!("WHERE sku = ?1");
+pub(super) const ROWS_AFTER: &str = select_rows!("WHERE sku > ?1 ORDER BY sku LIMIT ?2");
+pub(super) const RESERVATION: &str = select_reservations!("WHERE id = ?1");
+pub(super) const NEWEST: &str = select_reservations!("WHERE id < ?1 ORDER BY id DESC LIMIT ?2");
+pub(super) const REFERENCED: &str =
+    select_reservations!("WHERE reference = ?3 AND id < ?1 ORDER BY id DESC LIMIT ?2");
+pub(super) const HELD: &str = select_reservations!(
+    "WHERE state = 'held' AND (expires_at_us, id) < (?3, ?1) ORDER BY expires_at_us DESC, id DESC LIMIT ?2"
+);
+pub(super) const OLDEST_CONFIRMED: &str = select_reservations!(
+    "WHERE state = 'confirmed' AND (confirmed_at_us, id) > (?3, ?1) ORDER BY confirmed_at_us, id LIMIT ?2"
+);
+pub(super) const NEWEST_CONFIRMED: &str = select_reservations!(
+    "WHERE state = 'confirmed' AND (confirmed_at_us, id) < (?3, ?1) ORDER BY confirmed_at_us DESC, id DESC LIMIT ?2"
+);
 pub(super) const REQUEST: &str = "SELECT fingerprint, outcome
     FROM stanchion_stock_requests
     WHERE caller = ?1 AND route = ?2 AND key = ?3 AND expires_at_us > ?4";
-pub(super) const ROWS_AFTER: &str =
-    "SELECT sku, on_hand, reserved, version, low_stock, updated_at_us,
-    backorder_limit, accepted_shortfall, default_stocked, bundle_count, elsewhere, components, has_own_low_stock FROM stanchion_stock_stock
-    WHERE sku > ?1 ORDER BY sku LIMIT ?2";
-pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us, location FROM stanchion_stock_stock_movements
-    WHERE sku = ?1 AND version < ?2 ORDER BY version DESC LIMIT ?3";
-pub(super) const NEWEST: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations FROM stanchion_stock_reservations
-    WHERE id < ?1 ORDER BY id DESC LIMIT ?2";
-pub(super) const HELD: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations FROM stanchion_stock_reservations
-    WHERE state = 'held' AND (expires_at_us, id) < (?3, ?1)
-    ORDER BY expires_at_us DESC, id DESC LIMIT ?2";
-pub(super) const REFERENCED: &str = "SELECT id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations FROM stanchion_stock_reservations
-    WHERE reference = ?3 AND id < ?1 ORDER BY id DESC LIMIT ?2";
+pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us, location, confirmed_delta
+    FROM stanchion_stock_stock_movements WHERE sku = ?1 AND version < ?2 ORDER BY version DESC LIMIT ?3";
+pub(super) const HISTORY: &str = include_str!("history.sql");
 pub(super) const BUNDLES_OF: &str = "SELECT sku FROM stanchion_stock_stock INDEXED BY stanchion_stock_bundles
     WHERE components IS NOT NULL AND EXISTS (SELECT 1 FROM json_each(components) WHERE value ->> '$.sku' = ?1) ORDER BY sku";
 const UNCOUNTED: &str = "SELECT 1 FROM ({uncounted}) WHERE sku = ?1";
@@ -54,15 +82,19 @@ pub(super) fn view(
         }
     }
     let known = batch.keys().map(|key| known(connection, now, key));
-    let reservations = batch.reservations().into_iter();
-    let reservations = reservations.map(|id| reservation(connection, id));
     let rows = rows(connection, &skus)?;
-    let mut codes = Vec::new();
+    let reservations = batch.reservations(&rows).into_iter();
+    let reservations = reservations.map(|id| reservation(connection, id));
+    let histories = batch
+        .counts_with_history(now)
+        .map(|count| history(connection, count, &rows));
+    let histories = histories.collect::<Result<_, _>>()?;
+    let mut all_locations = Vec::new();
     if batch.needs_locations(&rows) {
         let mut statement = connection.prepare_cached(&query::for_sqlite(locations::LIST))?;
         let stored =
             statement.query_and_then([], |row| locations::location(&query::Row::Sqlite(row)))?;
-        codes = locations::codes(stored.collect::<Result<_, _>>()?);
+        all_locations = stored.collect::<Result<_, _>>()?;
     }
     let mut default_low_stock = None;
     if batch.needs_default_low_stock(&rows) {
@@ -73,7 +105,8 @@ pub(super) fn view(
         default_low_stock: default_low_stock.unwrap_or_default(),
         now,
         rows,
-        locations: codes,
+        locations: all_locations,
+        histories,
         uncounted,
         reservations: reservations
             .filter_map(Result::transpose)
@@ -116,6 +149,7 @@ fn text<'a>(row: &'a Row<'_>, column: usize) -> Result<Option<&'a str>, StoreErr
 }
 
 fn stock_row(row: &Row<'_>) -> Result<StockRow, StoreError> {
+    let (elsewhere, backorders) = stored::parse_elsewhere(text(row, 10)?)?;
     Ok(StockRow {
         sku: row.get(0)?,
         on_hand: row.get(1)?,
@@ -124,12 +158,18 @@ fn stock_row(row: &Row<'_>) -> Result<StockRow, StoreError> {
         low_stock: row.get(4)?,
         updated_at: Timestamp::from_micros(row.get(5)?),
         backorder_limit: row.get(6)?,
-        accepted_shortfall: row.get(7)?,
+        shortage_version: row.get(7)?,
         default_stocked: row.get(8)?,
         bundle_count: row.get(9)?,
-        elsewhere: stored::parse_json(text(row, 10)?)?,
+        elsewhere,
+        backorders,
         components: stored::parse_json(text(row, 11)?)?,
         has_own_low_stock: row.get(12)?,
+        confirmed: row.get(13)?,
+        has_backorder_limit: row.get(14)?,
+        unsellable: stored::parse_json(text(row, 15)?)?,
+        epoch: row.get(16)?,
+        imported_reservation: row.get::<_, Option<_>>(17)?.map(Uuid::from_bytes),
     })
 }
 
@@ -139,7 +179,10 @@ pub(super) fn reservation(
 ) -> Result<Option<Reservation>, StoreError> {
     let mut statement = connection.prepare_cached(RESERVATION)?;
     let mut rows = statement.query([id.as_bytes()])?;
-    rows.next()?.map(read_reservation).transpose()
+    let found = rows.next()?.map(read_reservation).transpose()?;
+    found
+        .map(|found| follow_renames(connection, found))
+        .transpose()
 }
 
 pub(super) fn scan(
@@ -148,7 +191,8 @@ pub(super) fn scan(
 ) -> Result<Vec<Reservation>, StoreError> {
     let range = |sql, values: &[&dyn ToSql]| {
         let mut statement = connection.prepare_cached(sql)?;
-        let found = statement.query_and_then(values, listed)?;
+        let found =
+            statement.query_and_then(values, |row| follow_renames(connection, listed(row)?))?;
         found.collect()
     };
     match scan {
@@ -164,11 +208,63 @@ pub(super) fn scan(
             Some(reference) => range(REFERENCED, params![after.as_bytes(), limit, reference]),
             None => range(NEWEST, params![after.as_bytes(), limit]),
         },
-        ReservationScan::Held(after, limit) => range(
+        ReservationScan::Held { after, limit } => range(
             HELD,
-            params![after.id.as_bytes(), limit, after.expires_at.as_micros()],
+            params![after.1.as_bytes(), limit, after.0.as_micros()],
         ),
+        ReservationScan::Confirmed {
+            after,
+            is_newest_first,
+            limit,
+        } => {
+            let sql = if is_newest_first {
+                NEWEST_CONFIRMED
+            } else {
+                OLDEST_CONFIRMED
+            };
+            range(sql, params![after.1.as_bytes(), limit, after.0.as_micros()])
+        }
     }
+}
+
+/// Gives an order the present SKUs of its products. It needs no statement for a cart.
+fn follow_renames(
+    connection: &Connection,
+    mut found: Reservation,
+) -> Result<Reservation, StoreError> {
+    static PRESENT: LazyLock<String> = LazyLock::new(|| query::for_sqlite(former_skus::PRESENT));
+    let mut former = Vec::new();
+    for line in found.renamable() {
+        let mut statement = connection.prepare_cached(&PRESENT)?;
+        let names = statement.query_and_then([&line.sku], |row| {
+            former_skus::former_sku(&query::Row::Sqlite(row))
+        })?;
+        former.extend(names.collect::<Result<Vec<_>, _>>()?);
+    }
+    found.follow_renames(&former);
+    Ok(found)
+}
+
+fn history(
+    connection: &Connection,
+    count: &Count,
+    rows: &[StockRow],
+) -> Result<CountHistory, StoreError> {
+    let counted_at = count.counted_at.map(Timestamp::as_micros);
+    let values = (
+        &count.sku,
+        count.epoch_in(rows),
+        count.location(),
+        counted_at,
+    );
+    let mut statement = connection.prepare_cached(HISTORY)?;
+    let (last_count, moved): (Option<i64>, i64) =
+        statement.query_row(values, |row| row.try_into())?;
+    Ok(CountHistory::new(
+        count,
+        last_count.map(Timestamp::from_micros),
+        moved,
+    ))
 }
 
 pub(super) fn movements(
@@ -185,6 +281,7 @@ pub(super) fn movements(
             location: stored::parse_location(row.get(7)?),
             on_hand_delta: row.get(2)?,
             reserved_delta: row.get(3)?,
+            confirmed_delta: row.get(8)?,
             reservation_id: row.get::<_, Option<_>>(4)?.map(Uuid::from_bytes),
             reason: row.get(5)?,
             at: Timestamp::from_micros(row.get(6)?),
@@ -255,6 +352,7 @@ fn listed(row: &Row<'_>) -> Result<Reservation, StoreError> {
 fn with_lines(row: &Row<'_>, lines: Vec<HeldLine>) -> Result<Reservation, StoreError> {
     let state = row.get_ref(1)?.as_str().map_err(corrupt)?;
     let settled_at: Option<i64> = row.get(5)?;
+    let confirmed_at: Option<i64> = row.get(9)?;
     Ok(Reservation {
         id: Uuid::from_bytes(row.get(0)?),
         state: state.parse().map_err(|()| corrupt(state))?,
@@ -264,6 +362,10 @@ fn with_lines(row: &Row<'_>, lines: Vec<HeldLine>) -> Result<Reservation, StoreE
         lines,
         created_at: Timestamp::from_micros(row.get(3)?),
         expires_at: Timestamp::from_micros(row.get(4)?),
+        confirmed_at: confirmed_at.map(Timestamp::from_micros),
         settled_at: settled_at.map(Timestamp::from_micros),
+        held_version: row.get(10)?,
+        imported: row.get(11)?,
+        confirmed_lines: stored::parse_json(text(row, 12)?)?,
     })
 }

@@ -2,7 +2,8 @@ use stanchion_store::query::for_sqlite;
 use stanchion_testkit::SqliteFile;
 
 use super::read::{
-    DUE, HELD, MOVEMENTS, NEWEST, REFERENCED, REQUEST, RESERVATION, ROW, ROWS_AFTER,
+    DUE, HELD, HISTORY, MOVEMENTS, NEWEST, NEWEST_CONFIRMED, OLDEST_CONFIRMED, REFERENCED, REQUEST,
+    RESERVATION, ROW, ROWS_AFTER,
 };
 use super::write::{CHANGE, UPDATE, UPDATE_DETAILED};
 use super::{AUDIT, PRUNE};
@@ -29,6 +30,8 @@ async fn every_statement_uses_an_index() {
         DUE,
         HELD,
         NEWEST,
+        OLDEST_CONFIRMED,
+        NEWEST_CONFIRMED,
         REFERENCED,
         MOVEMENTS,
         PRUNE,
@@ -43,6 +46,16 @@ async fn every_statement_uses_an_index() {
         let sorts = plan.contains("FOR ORDER BY");
         assert!(!sorts, "{sql}\n{plan}");
     }
+    let plan = file.plan(HISTORY);
+    assert!(
+        !plan.contains("SCAN stanchion_stock_") && !plan.contains("FOR ORDER BY"),
+        "{plan}"
+    );
+    assert_eq!(
+        plan.matches("(sku=? AND version>? AND version<?)").count(),
+        2,
+        "{plan}"
+    );
     for (sql, _) in SHARED {
         let plan = file.plan(&for_sqlite(sql));
         assert!(

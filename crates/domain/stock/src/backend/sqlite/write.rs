@@ -1,40 +1,47 @@
 use rusqlite::{Connection, params};
-use stanchion_kernel::Timestamp;
+use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 use stanchion_store::feed::append_sqlite;
+use stanchion_store::query::for_sqlite;
 
 use crate::backend::stored::{self, Stored};
 use crate::backend::{conflict, known_key};
 use crate::decide::{Known, Plan};
+use crate::former_skus;
 use crate::model::{Movement, Reservation, StockRow};
 
 pub(super) const UPDATE: &str = "UPDATE stanchion_stock_stock
-    SET on_hand = ?3, reserved = ?4, version = ?5, low_stock = ?6, updated_at_us = ?7
+    SET on_hand = ?3, reserved = ?4, confirmed = ?5, version = ?6, low_stock = ?7, updated_at_us = ?8
     WHERE sku = ?1 AND version = ?2";
 pub(super) const UPDATE_DETAILED: &str = "UPDATE stanchion_stock_stock
-    SET on_hand = ?3, reserved = ?4, version = ?5, low_stock = ?6, updated_at_us = ?7,
-        backorder_limit = ?8, accepted_shortfall = ?9, default_stocked = ?10, bundle_count = ?11, elsewhere = ?12, components = ?13,
-        has_own_low_stock = ?14
+    SET on_hand = ?3, reserved = ?4, confirmed = ?5, version = ?6, low_stock = ?7, updated_at_us = ?8,
+        backorder_limit = ?9, shortage_version = ?10, default_stocked = ?11, bundle_count = ?12, elsewhere = ?13, components = ?14,
+        has_own_low_stock = ?15, has_backorder_limit = ?16, unsellable = ?17, epoch = ?18, imported_reservation = ?19
     WHERE sku = ?1 AND version = ?2";
-const ADD: &str =
-    "INSERT INTO stanchion_stock_stock (sku, on_hand, reserved, version, low_stock, updated_at_us,
-        backorder_limit, accepted_shortfall, default_stocked, bundle_count, elsewhere, components, has_own_low_stock)
-    VALUES (?1, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14)
+const ADD: &str = "INSERT INTO stanchion_stock_stock (sku, on_hand, reserved, confirmed, version, low_stock, updated_at_us,
+        backorder_limit, shortage_version, default_stocked, bundle_count, elsewhere, components,
+        has_own_low_stock, has_backorder_limit, unsellable, epoch, imported_reservation)
+    VALUES (?1, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19)
     ON CONFLICT (sku) DO NOTHING";
-const LOCATION: &str = "SELECT 1 FROM stanchion_stock_locations WHERE code = ?1";
-const MAKE: &str = "INSERT INTO stanchion_stock_reservations (id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations)
-    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)";
-pub(super) const CHANGE: &str = "UPDATE stanchion_stock_reservations SET state = ?3, lines = ?4, expires_at_us = ?5, settled_at_us = ?6, version = ?7
-    WHERE id = ?1 AND version = ?2 AND state = 'held'";
+const LOCATION: &str = "SELECT 1 FROM stanchion_stock_locations WHERE code = ?1 AND sellable = ?2";
+const MAKE: &str = "INSERT INTO stanchion_stock_reservations
+        (id, state, lines, created_at_us, expires_at_us, settled_at_us, version, reference, locations, confirmed_at_us, held_version, imported)
+    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)";
+pub(super) const CHANGE: &str = "UPDATE stanchion_stock_reservations
+    SET state = ?3, lines = ?4, expires_at_us = ?5, settled_at_us = ?6, version = ?7, locations = ?8, confirmed_at_us = ?9,
+        held_version = ?10, confirmed_lines = ?11
+    WHERE id = ?1 AND version = ?2";
 const MOVE: &str = "INSERT INTO stanchion_stock_stock_movements
-        (sku, version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us, location)
-    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)";
+        (sku, version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us, location, confirmed_delta, limit_delta)
+    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, nullif(?11, 0))";
+const RECORD_COUNT: &str = "INSERT INTO stanchion_stock_last_counts (sku, epoch, location, counted_at_us) VALUES (?1, ?2, ?3, ?4)
+    ON CONFLICT (sku, epoch, location) DO UPDATE SET counted_at_us = max(counted_at_us, excluded.counted_at_us)";
 const KEEP: &str = include_str!("keep.sql");
 
 /// Writes a plan. The caller rolls back after an error.
 pub(super) fn write(connection: &Connection, plan: &Plan) -> Result<(), StoreError> {
-    for code in &plan.restocked {
-        if !connection.prepare_cached(LOCATION)?.exists([code])? {
+    for location in &plan.restocked {
+        if !connection.prepare_cached(LOCATION)?.exists(location)? {
             return Err(conflict());
         }
     }
@@ -54,6 +61,16 @@ pub(super) fn write(connection: &Connection, plan: &Plan) -> Result<(), StoreErr
     }
     for known in &plan.outcomes {
         keep(connection, known, plan.keep_until, plan.now)?;
+    }
+    for ((sku, epoch, location), at) in &plan.counted {
+        let values = (sku, epoch, location, at.as_micros());
+        connection.prepare_cached(RECORD_COUNT)?.execute(values)?;
+    }
+    for name in &plan.renamed {
+        let added = (&name.sku, name.epoch, name.last_version);
+        connection.execute(&for_sqlite(former_skus::ADD), added)?;
+        let redirected = (&name.present_sku, name.present_epoch, &name.sku, name.epoch);
+        connection.execute(&for_sqlite(former_skus::REDIRECT), redirected)?;
     }
     append_sqlite(connection, plan.now, &plan.changes)
 }
@@ -75,16 +92,21 @@ fn write_row(
         expected,
         row.on_hand,
         row.reserved,
+        row.confirmed,
         row.version,
         row.low_stock,
         row.updated_at.as_micros(),
         row.backorder_limit,
-        row.accepted_shortfall,
+        row.shortage_version,
         row.default_stocked,
         row.bundle_count,
-        stored::json(&row.elsewhere),
+        stored::elsewhere(row),
         stored::json(&row.components),
         row.has_own_low_stock,
+        row.has_backorder_limit,
+        stored::json(&row.unsellable),
+        row.epoch,
+        row.imported_reservation.map(Uuid::into_bytes),
     ];
     let used = statement.parameter_count();
     Ok(statement.execute(&values[..used])? == 1)
@@ -101,6 +123,9 @@ fn make(connection: &Connection, made: &Reservation) -> Result<(), StoreError> {
         made.version,
         &made.reference,
         stored::locations(made),
+        made.confirmed_at.map(Timestamp::as_micros),
+        made.held_version,
+        made.imported,
     ))?;
     Ok(())
 }
@@ -114,6 +139,10 @@ fn change(connection: &Connection, expected: i64, changed: &Reservation) -> Resu
         changed.expires_at.as_micros(),
         changed.settled_at.map(Timestamp::as_micros),
         changed.version,
+        stored::locations(changed),
+        changed.confirmed_at.map(Timestamp::as_micros),
+        changed.held_version,
+        stored::json(&changed.confirmed_lines),
     ))?;
     if written == 1 {
         Ok(())
@@ -133,6 +162,8 @@ fn record(connection: &Connection, movement: &Movement, now: Timestamp) -> Resul
         &movement.reason,
         now.as_micros(),
         stored::location(&movement.location),
+        movement.confirmed_delta,
+        movement.limit_delta,
     ))?;
     Ok(())
 }

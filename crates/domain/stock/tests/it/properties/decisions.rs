@@ -3,17 +3,21 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_stock::command::{Action, Batch, Command, End};
+use stanchion_stock::command::{self, Action, Batch, Command};
 use stanchion_stock::decide::{Known, Plan, View, decide};
 use stanchion_stock::{
-    Adjust, Configure, Count, Line, Lines, Movement, Outcome, Reservation, State, StockRow, TOPIC,
+    Adjust, BACKORDER, Configure, Count, HeldLine, Line, Lines, Location, Movement, MovementKind,
+    Outcome, Reservation, State, StockRow, TOPIC, Transfer, Units,
 };
 use stanchion_store::idempotency::IdempotencyKey;
 
-const SKUS: [&str; 3] = ["A", "B", "C"];
+/// The last one is a bundle of the first two.
+const SKUS: [&str; 4] = ["A", "B", "C", "KIT"];
+/// The last one is not sellable.
+const LOCATIONS: [&str; 3] = ["default", "berlin", "damaged"];
 
 /// A database in memory that checks the expectations of plans.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct World {
     now: i64,
     rows: BTreeMap<String, StockRow>,
@@ -24,43 +28,98 @@ struct World {
 
 #[derive(Clone, Debug)]
 enum Step {
-    Reserve(Vec<(usize, i64)>, u64, Option<u8>),
-    Settle(usize, Option<i64>, u8),
-    Adjust(usize, i64, Option<u8>),
-    Amend(usize, Vec<(usize, i64)>),
-    Count(usize, i64),
-    LowStock(usize, i64),
+    Reserve(Lines, Vec<String>, u64, Option<u8>),
+    /// A step of one of the latest reservations.
+    Update(usize, command::Step),
+    Adjust(Adjust, Option<u8>),
+    Report(Action),
     /// Decides the steps since the last cut as one batch, and lets time pass.
     Cut(i64),
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let line = (0..SKUS.len(), 1..8_i64);
-    let key = proptest::option::weighted(0.3, 0..6_u8);
+    let key = proptest::option::weighted(0.2, 0..6_u8);
+    let listed = proptest::option::weighted(0.2, locations()).prop_map(Option::unwrap_or_default);
+    let adjust = (sku(), location(), -5..12_i64).prop_map(|(sku, location, delta)| Adjust {
+        location: Some(location),
+        ..Adjust::new(sku, delta)
+    });
     prop_oneof![
-        4 => (proptest::collection::vec(line.clone(), 1..4), 1..50_u64, key.clone())
-            .prop_map(|(lines, ttl, key)| Step::Reserve(lines, ttl, key)),
-        4 => (0..40_usize, proptest::option::of(1..9_i64), 0..4_u8)
-            .prop_map(|(which, part, how)| Step::Settle(which, part, how)),
-        2 => (0..SKUS.len(), -12..20_i64, key).prop_map(|(sku, delta, key)| Step::Adjust(sku, delta, key)),
-        3 => (0..40_usize, proptest::collection::vec(line, 1..4)).prop_map(|(which, lines)| Step::Amend(which, lines)),
-        1 => (0..SKUS.len(), 0..20_i64).prop_map(|(sku, on_hand)| Step::Count(sku, on_hand)),
-        1 => (0..SKUS.len(), 0..6_i64).prop_map(|(sku, low)| Step::LowStock(sku, low)),
-        3 => (0..40_i64).prop_map(Step::Cut),
+        4 => (lines(), listed, 1..80_u64, key.clone()).prop_map(|(lines, listed, ttl, key)| Step::Reserve(lines, listed, ttl, key)),
+        12 => (0..4_usize, update()).prop_map(|(which, step)| Step::Update(which, step)),
+        2 => (adjust, key).prop_map(|(adjust, key)| Step::Adjust(adjust, key)),
+        3 => report().prop_map(Step::Report),
+        4 => (0..20_i64).prop_map(Step::Cut),
     ]
 }
 
-fn lines(parts: &[(usize, i64)]) -> Lines {
-    let mut all: Vec<Line> = Vec::new();
-    for (sku, quantity) in parts {
-        if !all.iter().any(|line| line.sku == SKUS[*sku]) {
-            all.push(Line {
-                sku: SKUS[*sku].to_owned(),
-                quantity: *quantity,
-            });
-        }
+fn update() -> impl Strategy<Value = command::Step> {
+    use command::Step::{Amend, Confirm, Expire, Fulfill, Release, Return};
+    let rarely = |lines| proptest::option::weighted(0.3, lines);
+    let place = || proptest::option::weighted(0.4, location());
+    let one = || {
+        (proptest::sample::select(&SKUS[..]), 1..3_i64)
+            .prop_map(|(sku, quantity)| Lines::one(sku, quantity).unwrap())
+    };
+    prop_oneof![
+        3 => (proptest::option::of(lines()), proptest::option::of(locations()))
+            .prop_map(|(lines, locations)| Amend { lines, locations, ttl: None, longest: Duration::MAX }),
+        4 => rarely(one()).prop_map(|lines| Confirm { lines, only_held: false }),
+        4 => (proptest::option::of(one()), place()).prop_map(|(lines, location)| Fulfill { lines, location, only_held: false }),
+        2 => (one(), place()).prop_map(|(lines, location)| Return { lines, location }),
+        1 => Just(Release),
+        1 => Just(Expire),
+    ]
+}
+
+/// Facts and settings, which may cause a shortage.
+fn report() -> impl Strategy<Value = Action> {
+    prop_oneof![
+        2 => (sku(), location(), 0..6_i64).prop_map(|(sku, location, on_hand)| Action::Count {
+            count: Count { sku, location: Some(location), on_hand, ..Count::default() },
+            reason: None,
+            id: Uuid::nil(),
+        }),
+        1 => (sku(), 0..3_usize, 1..3_usize, 1..4_i64).prop_map(|(sku, from, distance, quantity)| {
+            let [from, to] = [from, (from + distance) % 3].map(|index| LOCATIONS[index].to_owned());
+            Action::Transfer(Transfer { sku, from, to, quantity, ..Transfer::default() })
+        }),
+        1 => (sku(), 0..6_i64, 0..8_i64).prop_map(|(sku, low_stock, limit)| {
+            Action::Configure(Configure { sku, low_stock: Some(low_stock), backorder_limit: Some(limit), ..Configure::default() })
+        }),
+    ]
+}
+
+fn sku() -> impl Strategy<Value = String> {
+    proptest::sample::select(&SKUS[..3]).prop_map(str::to_owned)
+}
+
+fn location() -> impl Strategy<Value = String> {
+    proptest::sample::select(&LOCATIONS[..]).prop_map(str::to_owned)
+}
+
+fn locations() -> impl Strategy<Value = Vec<String>> {
+    proptest::sample::subsequence(
+        LOCATIONS[..2]
+            .iter()
+            .map(|code| (*code).to_owned())
+            .collect::<Vec<_>>(),
+        0..=2,
+    )
+}
+
+fn lines() -> impl Strategy<Value = Lines> {
+    let quantities =
+        proptest::collection::btree_map(proptest::sample::select(&SKUS[..]), 1..4_i64, 1..4);
+    quantities
+        .prop_map(|quantities| Lines::new(quantities.into_iter().map(line).collect()).unwrap())
+}
+
+fn line((sku, quantity): (&str, i64)) -> Line {
+    Line {
+        sku: sku.to_owned(),
+        quantity,
     }
-    Lines::new(all).unwrap()
 }
 
 /// A key with the hash of a request as its fingerprint.
@@ -78,106 +137,130 @@ fn key(number: u8, body: &impl std::fmt::Debug) -> IdempotencyKey {
     }
 }
 
-/// A reservation as its request would create it. It is stale if the reservation was amended since.
-fn seen(which: usize, asked: &[(Uuid, Lines)]) -> Option<Reservation> {
-    let (id, lines) = asked.get(which % asked.len().max(1))?;
-    let at = Timestamp::default();
-    let seen = serde_json::json!({"id": id, "state": "held", "version": 1, "lines": lines, "created_at": at, "expires_at": at});
-    Some(serde_json::from_value(seen).unwrap())
-}
-
-fn end(how: u8, part: Option<i64>, sku: &str) -> End {
-    match how {
-        0 => End::Release,
-        1 => End::Expire,
-        _ => End::Commit(part.map(|part| Lines::one(sku, part).unwrap())),
-    }
-}
-
 /// The command of a step. `asked` has the requested reservations.
 fn command(step: &Step, asked: &mut Vec<(Uuid, Lines)>) -> Option<Command> {
-    let (action, key) = match step {
-        Step::Reserve(parts, ttl, number) => {
+    let (action, number) = match step.clone() {
+        Step::Reserve(lines, locations, ttl, number) => {
             let id = Uuid::from_u128(1 + asked.len() as u128);
-            let lines = lines(parts);
             asked.push((id, lines.clone()));
-            let key = number.map(|number| key(number, &(parts, ttl)));
-            let ttl = Duration::from_micros(*ttl);
-            let action = Action::Reserve {
-                id,
-                lines,
-                locations: Vec::new(),
-                ttl,
-                reference: None,
-            };
-            (action, key)
-        }
-        Step::Settle(which, part, how) => {
-            let seen = seen(*which, asked)?;
-            let end = end(*how, *part, &seen.lines[0].sku);
+            let ttl = Duration::from_micros(ttl);
             (
-                Action::Settle {
-                    seen,
-                    end,
+                Action::Reserve {
+                    id,
+                    lines,
+                    locations,
+                    ttl,
+                    reference: None,
+                },
+                number,
+            )
+        }
+        Step::Update(which, step) => {
+            let (id, lines) = asked.iter().rev().nth(which % asked.len().max(1))?;
+            (
+                Action::Update {
+                    seen: seen(*id, lines),
+                    step,
                     if_version: None,
                 },
                 None,
             )
         }
-        Step::Amend(which, parts) => {
-            let seen = seen(*which, asked)?;
-            let lines = Some(lines(parts));
-            let longest = Duration::MAX;
-            let action = Action::Amend {
-                seen,
-                lines,
-                ttl: None,
-                longest,
-                if_version: None,
-            };
-            (action, None)
-        }
-        Step::Count(sku, on_hand) => {
-            let count = Count {
-                sku: SKUS[*sku].to_owned(),
-                on_hand: *on_hand,
-                ..Count::default()
-            };
-            let action = Action::Count {
-                count,
-                reason: None,
-            };
-            (action, None)
-        }
-        Step::Adjust(sku, delta, number) => {
-            let key = number.map(|number| key(number, &(sku, delta)));
-            (Action::Adjust(Adjust::new(SKUS[*sku], *delta)), key)
-        }
-        Step::LowStock(sku, threshold) => {
-            let configure = Configure {
-                sku: SKUS[*sku].to_owned(),
-                low_stock: Some(*threshold),
-                ..Configure::default()
-            };
-            (Action::Configure(configure), None)
-        }
+        Step::Adjust(adjust, number) => (Action::Adjust(adjust), number),
+        Step::Report(action) => (action, None),
         Step::Cut(_) => return None,
     };
-    Some(Command::new(action, key))
+    Some(Command {
+        components: SKUS.map(str::to_owned).into(),
+        ..Command::new(action, number.map(|number| key(number, step)))
+    })
+}
+
+/// A reservation as its request would create it. It is stale if the reservation has got other SKUs since.
+fn seen(id: Uuid, lines: &Lines) -> Reservation {
+    let at = Timestamp::default();
+    let seen = serde_json::json!({"id": id, "state": "held", "version": 1, "imported": false, "lines": lines, "created_at": at, "expires_at": at});
+    let mut seen: Reservation = serde_json::from_value(seen).unwrap();
+    if let Some(kit) = seen.lines.iter_mut().find(|line| line.sku == "KIT") {
+        kit.components = ["A", "B"]
+            .map(|sku| HeldLine::new(&line((sku, 1)), true))
+            .into();
+    }
+    seen
+}
+
+/// The units of a row at each place with a bound, with the backorder limit counted as on hand. The whole SKU has the place [`BACKORDER`].
+fn bounded(row: &StockRow) -> [(&str, Units); 3] {
+    let total = Units {
+        on_hand: row.on_hand + row.backorder_limit,
+        ..row.total()
+    };
+    [
+        (BACKORDER, total),
+        ("default", row.at("default")),
+        ("berlin", row.at("berlin")),
+    ]
+}
+
+/// Checks the guarantee for a step of a reservation: it promises and confirms only units that exist, and worsens no shortage.
+fn assert_covered(before: &StockRow, after: &StockRow) {
+    for ((place, old), (_, new)) in bounded(before).into_iter().zip(bounded(after)) {
+        assert!(
+            new.available() >= old.available().min(0),
+            "{place}: {before:?} {after:?}"
+        );
+        assert!(
+            new.on_hand - new.confirmed >= (old.on_hand - old.confirmed).min(0),
+            "{place}: {before:?} {after:?}"
+        );
+    }
 }
 
 impl World {
+    /// Creates a world with a few units of each SKU at each location.
+    fn stocked() -> Self {
+        let components = vec![line(("A", 2)), line(("B", 1))];
+        let mut actions = vec![Action::SetComponents {
+            sku: "KIT".to_owned(),
+            components,
+        }];
+        for location in LOCATIONS {
+            let receipt = |sku| Adjust {
+                location: Some(location.to_owned()),
+                ..Adjust::new(sku, 6)
+            };
+            actions.extend(["A", "B", "C"].map(receipt).map(Action::Adjust));
+        }
+        let commands: Vec<_> = actions
+            .into_iter()
+            .map(|action| Command::new(action, None))
+            .collect();
+        let mut world = Self::default();
+        world.decide(&commands, false);
+        world
+    }
+
     fn view(&self, batch: &Batch) -> View {
         let rows = batch
             .skus()
             .into_iter()
             .filter_map(|sku| self.rows.get(&sku));
-        let held = batch.reservations().into_iter();
+        let rows: Vec<_> = rows.cloned().collect();
+        let held = batch.reservations(&rows).into_iter();
+        let location = |code: &str| Location {
+            code: code.to_owned(),
+            name: code.to_owned(),
+            priority: 0,
+            sellable: code != "damaged",
+        };
+        let locations = batch
+            .needs_locations(&rows)
+            .then(|| LOCATIONS.map(location));
         let known = batch.keys().filter_map(|key| self.outcomes.get(&key.key));
         View {
             default_low_stock: 0,
             now: Timestamp::from_micros(self.now),
-            rows: rows.cloned().collect(),
+            rows,
             // The switch of one SKU changes as time passes.
             uncounted: (self.now % 2 == 0)
                 .then(|| "C".to_owned())
@@ -187,7 +270,8 @@ impl World {
                 .filter_map(|id| self.reservations.get(&id))
                 .cloned()
                 .collect(),
-            locations: Vec::new(),
+            locations: locations.into_iter().flatten().collect(),
+            histories: Vec::new(),
             known: known.cloned().collect(),
         }
     }
@@ -196,7 +280,7 @@ impl World {
         for (expected, row) in plan.rows {
             let version = self.rows.get(&row.sku).map_or(0, |row| row.version);
             assert_eq!(version, expected);
-            assert!(0 <= row.reserved && row.reserved <= row.on_hand, "{row:?}");
+            assert_eq!(row.shortage() > 0, row.shortage_version > 0, "{row:?}");
             self.rows.insert(row.sku.clone(), row);
         }
         for made in plan.made {
@@ -204,7 +288,7 @@ impl World {
         }
         for (expected, updated) in plan.updated {
             let before = self.reservations.insert(updated.id, updated).unwrap();
-            assert_eq!((before.state, before.version), (State::Held, expected));
+            assert_eq!(before.version, expected);
         }
         for known in plan.outcomes {
             assert!(self.outcomes.insert(known.key.key.clone(), known).is_none());
@@ -218,28 +302,46 @@ impl World {
             let moves = self.movements.iter().filter(|one| one.sku == row.sku);
             let versions: Vec<i64> = moves.clone().map(|one| one.version).collect();
             assert_eq!(versions, (1..=row.version).collect::<Vec<_>>());
-            let sum = |delta: fn(&Movement) -> i64| moves.clone().map(delta).sum::<i64>();
-            assert_eq!(sum(|one| one.on_hand_delta), row.on_hand);
-            assert_eq!(sum(|one| one.reserved_delta), row.reserved);
-            let mut held = 0;
-            let mut sold = 0;
-            for reservation in self.reservations.values() {
-                for line in reservation
-                    .lines
-                    .iter()
-                    .filter(|line| line.counted && line.sku == row.sku)
-                {
-                    if reservation.state == State::Held {
-                        held += line.quantity;
-                    }
-                    sold += line.committed.unwrap_or(0);
-                }
+            for place in LOCATIONS.into_iter().chain([BACKORDER]) {
+                let moves = moves.clone().filter(|one| one.location == place);
+                let sum = |delta: fn(&Movement) -> i64| moves.clone().map(delta).sum::<i64>();
+                let units = row.at(place);
+                assert!(
+                    row.on_hand_at(place) >= 0 && (0..=units.reserved).contains(&units.confirmed),
+                    "{row:?}"
+                );
+                assert_eq!(sum(|one| one.on_hand_delta), row.on_hand_at(place));
+                assert_eq!(sum(|one| one.reserved_delta), units.reserved);
+                assert_eq!(sum(|one| one.confirmed_delta), units.confirmed);
+                assert_eq!(self.unshipped(State::Held, &row.sku, place), units.held());
+                assert_eq!(
+                    self.unshipped(State::Confirmed, &row.sku, place),
+                    units.confirmed
+                );
             }
-            assert_eq!(held, row.reserved);
-            let received = moves.filter(|one| one.reservation.is_none());
-            let received: i64 = received.map(|one| one.on_hand_delta).sum();
-            assert_eq!(received, row.on_hand + sold);
+            let shipments = moves.filter(|one| one.kind == MovementKind::Fulfilled);
+            let parts = self.reservations.values().flat_map(Reservation::parts);
+            let parts = parts.filter(|part| part.counted && part.sku == row.sku);
+            assert_eq!(
+                shipments.map(|one| -one.confirmed_delta).sum::<i64>(),
+                parts.map(|part| part.fulfilled).sum::<i64>()
+            );
         }
+    }
+
+    /// The unshipped units of a SKU at a place, in all reservations with a state.
+    fn unshipped(&self, state: State, sku: &str, place: &str) -> i64 {
+        let reservations = self
+            .reservations
+            .values()
+            .filter(|found| found.state == state);
+        let parts = reservations
+            .flat_map(Reservation::parts)
+            .filter(|part| part.sku == sku);
+        let places = parts
+            .flat_map(HeldLine::unshipped)
+            .filter(|(own, _)| *own == place);
+        places.map(|(_, quantity)| quantity).sum()
     }
 
     fn decide(&mut self, commands: &[Command], is_retry: bool) -> Vec<Outcome> {
@@ -261,7 +363,7 @@ impl World {
 proptest! {
     #[test]
     fn balances_match_the_movements_after_any_commands(steps in proptest::collection::vec(step(), 1..80)) {
-        let mut world = World::default();
+        let mut world = World::stocked();
         let mut asked = Vec::new();
         let mut batch = Vec::new();
         for step in steps.iter().chain([&Step::Cut(0)]) {
@@ -277,8 +379,36 @@ proptest! {
     }
 
     #[test]
+    fn only_reported_facts_cause_a_shortage_and_a_refusal_changes_nothing(steps in proptest::collection::vec(step(), 1..80)) {
+        let mut world = World::stocked();
+        let mut asked = Vec::new();
+        for step in &steps {
+            let before = world.clone();
+            let Some(command) = command(step, &mut asked) else {
+                world.now += 9;
+                continue;
+            };
+            let outcome = world.decide(&[command], true).remove(0);
+            for (old, new) in before.rows.values().zip(world.rows.values()) {
+                if matches!(step, Step::Reserve(..) | Step::Update(..)) {
+                    assert_covered(old, new);
+                }
+                // A new cart leaves the units that are owed to backorders.
+                if matches!(step, Step::Reserve(..)) {
+                    let taken = (new.reserved - new.backorders.reserved) - (old.reserved - old.backorders.reserved);
+                    prop_assert!(taken <= old.available().max(0), "{old:?} {new:?}");
+                }
+            }
+            if matches!(outcome, Outcome::Refused(_) | Outcome::Stale) {
+                let mut added = world.movements[before.movements.len()..].iter();
+                prop_assert!(added.all(|movement| movement.kind == MovementKind::Expired));
+            }
+        }
+    }
+
+    #[test]
     fn a_repeated_batch_changes_nothing(steps in proptest::collection::vec(step(), 1..40)) {
-        let mut world = World::default();
+        let mut world = World::stocked();
         let mut asked = Vec::new();
         let commands = steps.iter().filter_map(|step| command(step, &mut asked));
         // Counts have no keys.
@@ -302,8 +432,8 @@ proptest! {
     fn a_batch_has_the_same_outcomes_as_its_commands_one_by_one(steps in proptest::collection::vec(step(), 1..40)) {
         let mut asked = Vec::new();
         let commands: Vec<Command> = steps.iter().filter_map(|step| command(step, &mut asked)).collect();
-        let mut together = World::default();
-        let mut apart = World::default();
+        let mut together = World::stocked();
+        let mut apart = World::stocked();
         let at_once = together.decide(&commands, true);
         let one_by_one: Vec<Outcome> = commands
             .iter()

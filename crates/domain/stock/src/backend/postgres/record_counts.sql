@@ -1,0 +1,3 @@
+INSERT INTO stanchion_stock.last_counts AS c (sku, epoch, location, counted_at)
+SELECT * FROM unnest($1::text[], $2::bigint[], $3::text[], $4::timestamptz[])
+ON CONFLICT (sku, epoch, location) DO UPDATE SET counted_at = greatest(c.counted_at, excluded.counted_at)
