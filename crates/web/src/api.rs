@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
+use utoipa::openapi::extensions::ExtensionsBuilder;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::describe;
@@ -50,15 +51,23 @@ impl Api {
     /// Returns the OpenAPI 3.1 document as JSON.
     pub fn openapi(self) -> String {
         let mut router = OpenApiRouter::with_openapi(describe::document());
+        let mut repeatable = BTreeSet::new();
         for mut route in self.routes {
             for (_, operation) in route.paths.paths.values_mut().flat_map(operations) {
                 describe::operation(operation, route.info.access, route.info.kind);
+                if route.info.is_repeatable {
+                    repeatable.extend(operation.operation_id.clone());
+                }
             }
             if !route.paths.paths.is_empty() {
                 router = router.routes((route.schemas, route.paths, route.handler));
             }
         }
         let mut document = router.into_openapi();
+        // An operation cannot have a second extension, because `utoipa` would write the two in a random order.
+        let repeatable: Vec<_> = repeatable.into_iter().collect();
+        let extensions = ExtensionsBuilder::new().add("x-repeatable", repeatable);
+        document.extensions = Some(extensions.build());
         describe::adapt_to_generators(&mut document);
         document.to_pretty_json().unwrap_or_default() + "\n"
     }

@@ -21,7 +21,8 @@ pub use problems::{ContentProblems, Responses, add_problem};
 const SCHEME: &str = "bearer";
 const DESCRIPTION: &str = "A product catalog. Errors have the media type `application/problem+json` (RFC 9457); their `type` is the URL of \
      an explanation. All responses have the header `X-Request-Id`. Every `GET` evaluates `If-Match` and `If-None-Match`. Other \
-     operations reject a precondition that they do not list with 400.";
+     operations reject a precondition that they do not list with 400. They also reject an `Idempotency-Key` that they do not list, \
+     unless `x-repeatable` lists them as safe to repeat.";
 
 #[derive(utoipa::OpenApi)]
 #[openapi(components(schemas(ProblemSchema, FieldProblem)))]

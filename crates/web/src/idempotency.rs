@@ -15,6 +15,7 @@ use crate::auth::Caller;
 use crate::body::collect;
 use crate::host::Host;
 use crate::problem::{Problem, ProblemKind};
+use crate::route::RouteInfo;
 
 pub use fingerprint::fingerprint;
 pub use once::{KeyedResponse, OnceError, run_once};
@@ -23,6 +24,24 @@ const FIELD: HeaderName = HeaderName::from_static("idempotency-key");
 /// Header of a response that was stored by an earlier request.
 pub(crate) const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
 const MAX_LENGTH: usize = 255;
+
+/// Returns whether a request has an idempotency key, valid or not.
+pub fn has_key(headers: &HeaderMap) -> bool {
+    headers.contains_key(FIELD)
+}
+
+/// Rejects an idempotency key that the route would ignore, because its sender believes that a retry is safe.
+pub(crate) fn check_supported(route: &RouteInfo, headers: &HeaderMap) -> Result<(), Problem> {
+    let is_write = matches!(route.method, "POST" | "PUT" | "PATCH" | "DELETE");
+    if !is_write || route.has_idempotency_key || route.is_repeatable || !has_key(headers) {
+        return Ok(());
+    }
+    Err(Problem::new(ProblemKind::BAD_REQUEST).detail(format!(
+        "`{}` cannot recognize a retry, so nothing was done; send the request without `Idempotency-Key`, and check its result \
+         before you repeat it",
+        route.name()
+    )))
+}
 
 /// Reads the idempotency key of a request, if it has one.
 ///

@@ -2,7 +2,7 @@
 //!
 //! 1. [`handle`]: admission, then the request id, trace, metrics and log line.
 //! 2. [`within_deadline`]: the timeout, and panics.
-//! 3. [`for_caller`]: authentication, rate limits and preconditions.
+//! 3. [`for_caller`]: authentication, rate limits, preconditions, and idempotency keys that the route would ignore.
 //! 4. [`under_load`]: mitigations, the memory for the body and the adaptive concurrency limit, then the handler.
 
 mod admission;
@@ -35,7 +35,7 @@ use crate::limits::LimitResult;
 use crate::problem::{Problem, ProblemKind};
 use crate::response_body::GuardedBody;
 use crate::route::RouteKind;
-use crate::{body, guard};
+use crate::{body, guard, idempotency};
 use admission::Client;
 use bodies::BodyPermit;
 use preconditions::Preconditions;
@@ -111,7 +111,9 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
         LimitResult::Allowed(quota) => (refusal, quota),
         LimitResult::Denied(problem, quota) => (Some(problem), quota),
     };
-    let preconditions = Preconditions::read(&route.route.info, request.headers());
+    let info = &route.route.info;
+    let preconditions = idempotency::check_supported(info, request.headers())
+        .and_then(|()| Preconditions::read(info, request.headers()));
     let mut response = match (refusal, preconditions) {
         (Some(problem), _) | (None, Err(problem)) => problem.into_response(),
         (None, Ok(preconditions)) => {

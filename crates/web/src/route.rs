@@ -53,6 +53,10 @@ pub struct RouteInfo {
     pub kind: RouteKind,
     /// Whether the OpenAPI operation declares `If-Match`, which obliges the handler to evaluate it. Other writes refuse the header.
     pub has_if_match: bool,
+    /// Whether the OpenAPI operation declares `Idempotency-Key`, which obliges the handler to honor it.
+    pub has_idempotency_key: bool,
+    /// Whether the route is a write that is [safe to repeat](Route::repeatable) without an idempotency key.
+    pub is_repeatable: bool,
 }
 
 /// Kind of a route, which determines its limits on concurrency and time.
@@ -92,7 +96,9 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
     /// Unless `operation` has exactly one handler.
     pub fn new(operation: UtoipaMethodRouter<S>, access: Access, class: Class) -> Self {
         let (schemas, mut paths, handler) = operation;
-        let (method, path, has_if_match) = only_operation(&mut paths);
+        let (method, path, operation) = only_operation(&mut paths);
+        let has_if_match = has_parameter(operation, "If-Match");
+        let has_idempotency_key = has_parameter(operation, "Idempotency-Key");
         Self {
             info: RouteInfo {
                 method,
@@ -101,6 +107,8 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
                 class,
                 kind: RouteKind::Ordinary,
                 has_if_match,
+                has_idempotency_key,
+                is_repeatable: false,
             },
             is_compressed: false,
             schemas,
@@ -131,6 +139,16 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
     #[must_use]
     pub fn kind(mut self, kind: RouteKind) -> Self {
         self.info.kind = kind;
+        self
+    }
+
+    /// Marks a write as safe to repeat, so that it accepts an `Idempotency-Key` without needing it, and the clients retry it.
+    ///
+    /// A repeat must get an equivalent response and do no harm, even if other requests came in between. Completing a job is safe, because
+    /// its lease is never used again. A `PUT` is not, because a late repeat overwrites a newer value.
+    #[must_use]
+    pub fn repeatable(mut self) -> Self {
+        self.info.is_repeatable = true;
         self
     }
 
@@ -171,6 +189,8 @@ impl RouteInfo {
             class,
             kind: RouteKind::Light,
             has_if_match: false,
+            has_idempotency_key: false,
+            is_repeatable: false,
         }
     }
 
@@ -180,20 +200,21 @@ impl RouteInfo {
     }
 }
 
-/// Returns the method and the path, and whether the operation declares `If-Match`.
-fn only_operation(paths: &mut Paths) -> (&'static str, String, bool) {
+/// Returns the method, the path and the operation.
+fn only_operation(paths: &mut Paths) -> (&'static str, String, &Operation) {
     let mut found = Vec::new();
     for (path, item) in &mut paths.paths {
         for (method, operation) in operations(item) {
-            let mut parameters = operation.parameters.iter().flatten();
-            let has_if_match = parameters.any(
-                |parameter| matches!(parameter, RefOr::T(inline) if inline.name == "If-Match"),
-            );
-            found.push((method, path.clone(), has_if_match));
+            found.push((method, path.clone(), &*operation));
         }
     }
     assert_eq!(found.len(), 1, "each handler needs its own route");
     found.remove(0)
+}
+
+fn has_parameter(operation: &Operation, name: &str) -> bool {
+    let mut parameters = operation.parameters.iter().flatten();
+    parameters.any(|parameter| matches!(parameter, RefOr::T(inline) if inline.name == name))
 }
 
 /// Operations of a path with their methods.

@@ -17,7 +17,7 @@ pub enum Scope {
     CatalogWrite,
     /// Read stock levels and reservations.
     StockRead,
-    /// Change stock levels, and create, commit and release reservations.
+    /// Change stock levels, and create, confirm, fulfill and release reservations.
     StockWrite,
     /// Read the state of the queues.
     JobsRead,

@@ -26,9 +26,9 @@ pub(crate) fn all() -> Vec<Route<Arc<JobsApi>>> {
         Route::new(routes!(jobs::enqueue_many::enqueue_jobs), ENQUEUE, Bulk),
         Route::new(routes!(queues::claim::claim_jobs), WORK, Writes).kind(RouteKind::LongPoll),
         // Reports are as important as sales, because a rejected report wastes finished work.
-        Route::new(routes!(jobs::heartbeat::extend_job_lease), WORK, Sales),
-        Route::new(routes!(jobs::complete::complete_job), WORK, Sales),
-        Route::new(routes!(jobs::complete_many::complete_jobs), WORK, Sales),
+        Route::new(routes!(jobs::heartbeat::extend_job_lease), WORK, Sales).repeatable(),
+        Route::new(routes!(jobs::complete::complete_job), WORK, Sales).repeatable(),
+        Route::new(routes!(jobs::complete_many::complete_jobs), WORK, Sales).repeatable(),
         Route::new(routes!(jobs::fail::fail_job), WORK, Sales),
         Route::new(routes!(queues::list::list_queues), Key(JobsRead), Reads)
             .kind(RouteKind::Light)
@@ -38,9 +38,9 @@ pub(crate) fn all() -> Vec<Route<Arc<JobsApi>>> {
         Route::new(routes!(schedules::put_schedule), ENQUEUE, Writes),
         Route::new(routes!(schedules::delete_schedule), OWN, Writes),
         Route::new(routes!(jobs::list::list_jobs), ADMIN, Bulk).compressed(),
-        Route::new(routes!(jobs::cancel::cancel_job), OWN, Writes),
+        Route::new(routes!(jobs::cancel::cancel_job), OWN, Writes).repeatable(),
         Route::new(routes!(jobs::retry::requeue_job), ADMIN, Bulk),
-        Route::new(routes!(jobs::discard::discard_job), ADMIN, Bulk),
+        Route::new(routes!(jobs::discard::discard_job), ADMIN, Bulk).repeatable(),
         Route::new(routes!(jobs::cleanup::retry_jobs), ADMIN, Bulk),
         Route::new(routes!(jobs::cleanup::cancel_jobs), ADMIN, Bulk),
         Route::new(routes!(jobs::cleanup::discard_jobs), ADMIN, Bulk),

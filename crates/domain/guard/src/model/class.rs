@@ -3,7 +3,7 @@
 pub enum Class {
     /// Probes, and requests with which an operator ends an overload.
     Control,
-    /// Reservations and their commits.
+    /// Reservations, from the cart to the shipment.
     Sales,
     /// Reads by id.
     Reads,

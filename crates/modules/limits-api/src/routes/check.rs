@@ -125,8 +125,8 @@ impl QueryParameters for CheckQuery {
 /// Takes tokens for all checks in the request, or for none. The status is 200 whether the request is allowed or denied. With `?enforce`, a
 /// denied request gets 429 instead, and every decision comes with the headers `RateLimit` and `RateLimit-Policy`.
 ///
-/// If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other costs are
-/// charged each time.
+/// If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other costs would
+/// be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`.
 #[utoipa::path(post, path = "/v1/limits/check", tag = "limits", request_body = CheckInput,
     params(IdempotencyKey, CheckQuery),
     responses(
@@ -142,6 +142,12 @@ pub(crate) async fn check_limits(
 ) -> Result<Response, Problem> {
     let enforce = query.enforce.is_some();
     let (mut owned_checks, is_single) = owned_checks(&api, input.value)?;
+    let is_charged_again = |check: &OwnedCheck| !check.is_postpaid && check.cost > 0;
+    if idempotency::has_key(&headers) && owned_checks.iter().any(is_charged_again) {
+        return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(
+            "`Idempotency-Key` protects only postpaid costs, so nothing was done; send other costs in a request without this header",
+        ));
+    }
     let postpaid = owned_checks.iter_mut().filter(|check| check.is_postpaid);
     for (n, check) in postpaid.enumerate() {
         check.id = cost_id(&caller, &format!("check {n}"), &headers, &input.bytes)?;
