@@ -156,7 +156,8 @@ pub trait CatalogStore:
         max_bytes: usize,
     ) -> Result<Vec<Option<Product>>, CatalogError>;
 
-    /// Reads the status of the product with each SKU, in the order of `skus`; `None` if there is no such product.
+    /// Reads the status that decides whether each SKU can be sold, in the order of `skus`; `None` if there is no such product. An active
+    /// bundle counts as archived while one of its components is.
     async fn statuses(&self, skus: &[&str]) -> Result<Vec<Option<Status>>, CatalogError>;
 
     /// Reads the state of a product's row, also if the product is deleted.

@@ -32,7 +32,7 @@ pub use preview::{FieldChange, Preview, ProductChange};
 pub(crate) use seen::MAX_SKUS;
 use seen::SeenSkus;
 use variants::FileImport;
-pub use variants::{BACKORDER_LIMIT, ImportTarget, StatedStock};
+pub use variants::{BACKORDER_LIMIT, ImportTarget, StatedQuantity, StatedStock};
 use writer::{Content, Writer};
 
 use crate::shop_file::{Reader, Report, Sheet, ShopFileError, Warning, Warnings};

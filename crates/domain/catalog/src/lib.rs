@@ -31,7 +31,7 @@ pub use groups::{GroupPage, GroupSummary, MAX_VARIANTS, group_revision};
 pub use import::{
     BACKORDER_LIMIT, BadLine, EarlierLine, FieldChange, ImportError, ImportEvent, ImportFailure,
     ImportOptions, ImportReport, ImportSummary, ImportTarget, ImportedStock, Line, Lines, Preview,
-    ProductChange, Reason, StatedStock, parse_line,
+    ProductChange, Reason, StatedQuantity, StatedStock, parse_line,
 };
 pub use migrations::MIGRATIONS;
 pub use model::{

@@ -25,7 +25,7 @@ use self::identity::Identity;
 pub(crate) use self::identity::{Claim, OptionValues, Role, have_same_values};
 pub(crate) use self::index::Claims;
 use self::index::{Entry, Index};
-pub use self::inventory::{Inventory, InventoryRow};
+pub use self::inventory::{Inventory, InventoryLevel, InventoryRow};
 pub(crate) use self::product::SHOP_ID;
 use self::product::{Mapper, Product};
 pub(crate) use self::sheet::SheetRow;
@@ -102,8 +102,8 @@ pub struct Variant {
     pub line: u64,
     /// Valid and normalized SKU. Several rows can have the same one, until an import has compared them with the stored products.
     pub sku: String,
-    /// Units in stock, which are negative only with backorders; `None` if the file does not say.
-    pub on_hand: Option<i64>,
+    /// Available units, which are negative if more were sold than there are; `None` if the file does not say.
+    pub quantity: Option<i64>,
     /// Whether the variant is sold on backorder; `None` if the file does not say.
     pub backorders: Option<bool>,
     /// The stock of its parent, if the variant shares that and has none of its own.
@@ -181,6 +181,21 @@ pub struct Warning {
     pub example: String,
 }
 
+impl Warning {
+    /// Creates one occurrence of a kind, with the message from the `warnings.txt` files.
+    pub fn new(kind: &str, line: u64, example: &str) -> Self {
+        let mut messages = MESSAGES.into_iter().flat_map(str::lines);
+        let message = messages.find_map(|line| line.strip_prefix(kind)?.strip_prefix(": "));
+        Self {
+            kind: kind.to_owned(),
+            message: message.unwrap_or(kind).to_owned(),
+            count: 1,
+            line,
+            example: values::one_line(example),
+        }
+    }
+}
+
 /// Recognizes a file by its first [`DETECT_BYTES`]. Returns `None` if it is not CSV, so that it can be read as NDJSON.
 ///
 /// # Errors
@@ -199,18 +214,10 @@ impl Warnings {
     }
 
     pub(crate) fn add_line(&mut self, line: u64, kind: &'static str, example: &str) {
-        let warning = self.0.entry(kind).or_insert_with(|| {
-            let mut messages = MESSAGES.into_iter().flat_map(str::lines);
-            let message = messages.find_map(|line| line.strip_prefix(kind)?.strip_prefix(": "));
-            Warning {
-                kind: kind.to_owned(),
-                message: message.unwrap_or(kind).to_owned(),
-                count: 0,
-                line,
-                example: values::one_line(example),
-            }
-        });
-        warning.count += 1;
+        self.0
+            .entry(kind)
+            .and_modify(|warning| warning.count += 1)
+            .or_insert_with(|| Warning::new(kind, line, example));
     }
 
     pub(crate) fn add_all(&mut self, line: u64, found: Vec<(&'static str, String)>) {

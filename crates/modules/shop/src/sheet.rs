@@ -1,24 +1,26 @@
 //! The export of products with their stock as CSV.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use stanchion_catalog::shop_file::SheetColumns;
 use stanchion_catalog::{Catalog, CatalogError, Product, Status};
-use stanchion_stock::{DEFAULT_LOCATION, Stock, StockRow};
+use stanchion_stock::{DEFAULT_LOCATION, Locations, Stock, StockRow};
+
+use crate::products::import::to_catalog;
 
 /// Without it, Excel reads the file in the legacy encoding of the computer.
 const BYTE_ORDER_MARK: &str = "\u{FEFF}";
 
-/// Exports the products with these statuses as CSV, by SKU. With `stock` it has the column `quantity`.
+/// Exports the products with these statuses as CSV, by SKU. With `stock` it has the two columns of quantities.
 ///
 /// It reads the catalog twice, because the header names the attributes. The first chunk comes as soon as the database has responded.
 pub fn export_sheet(
     catalog: &Catalog,
     statuses: &[Status],
     has_private: bool,
-    stock: Option<Stock>,
+    stock: Option<(Stock, Locations)>,
 ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + use<> {
     let probe = catalog.export_pages(statuses);
     let pages = catalog.export_pages(statuses);
@@ -45,24 +47,25 @@ pub fn export_sheet(
 
 async fn lines(
     columns: SheetColumns,
-    stock: Option<Stock>,
+    stock: Option<(Stock, Locations)>,
     products: Vec<Product>,
 ) -> Result<Bytes, CatalogError> {
-    let rows = match stock {
-        Some(stock) => {
-            stock
-                .rows(products.iter().map(|product| product.sku.clone()).collect())
-                .await?
-        }
-        None => Vec::new(),
-    };
+    let mut rows = Vec::new();
+    let mut sellable = HashSet::new();
+    if let Some((stock, locations)) = stock {
+        let skus = products.iter().map(|product| product.sku.clone());
+        rows = stock.rows(skus.collect()).await?;
+        let all = locations.list().await.map_err(to_catalog)?.into_iter();
+        sellable.extend(all.filter_map(|location| location.sellable.then_some(location.code)));
+    }
     let rows: HashMap<&str, &StockRow> = rows.iter().map(|row| (&*row.sku, row)).collect();
-    // An import sets the quantity of the default location, so a SKU that has been at another one has none.
+    // An import sets the quantity of the default location, so a SKU that has been at another one has none, until that one is deleted.
     let quantity = |product: &Product| match rows.get(&*product.sku) {
         _ if !product.track_stock || !product.components.is_empty() => None,
         Some(row) => row
             .elsewhere
-            .is_empty()
+            .keys()
+            .all(|code| !sellable.contains(code))
             .then(|| row.at(DEFAULT_LOCATION).on_hand),
         None => Some(0),
     };

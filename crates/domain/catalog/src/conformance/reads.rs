@@ -65,4 +65,24 @@ pub(super) async fn statuses_are_read_by_sku(subject: Subject) {
     let statuses = subject.catalog.statuses(&["B", "C", "A", "D"]).await;
     let expected = [Some(Status::Draft), None, Some(Status::Active), None];
     assert_eq!(statuses.expect("a result"), expected);
+
+    let archived = |input: &mut crate::ProductInput| input.status = Status::Archived;
+    subject.create(product_with("E", "Thing", archived)).await;
+    for (sku, status, part, expected) in [
+        ("KIT-1", Status::Active, "B", Status::Active),
+        ("KIT-2", Status::Active, "E", Status::Archived),
+        ("KIT-3", Status::Draft, "E", Status::Draft),
+    ] {
+        let component = |sku: &str| crate::Component {
+            sku: sku.to_owned(),
+            quantity: 1,
+        };
+        let bundle = |input: &mut crate::ProductInput| {
+            input.status = status;
+            input.components = vec![component("A"), component(part)];
+        };
+        subject.create(product_with(sku, "Kit", bundle)).await;
+        let statuses = subject.catalog.statuses(&[sku]).await;
+        assert_eq!(statuses.expect("a result"), [Some(expected)], "{sku}");
+    }
 }

@@ -53,7 +53,7 @@ pub(super) async fn apply(
         let members: Vec<_> = products.iter().map(Stored::new).collect();
         if is_stray_parent(&rows[0], &owners, &namesakes) {
             warnings.add_line(rows[0].line, "no_variants", &rows[0].sku);
-            rows[0].on_hand = None;
+            rows[0].quantity = None;
             rows[0].backorders = None;
             rows[0].images = Vec::new();
             outcomes[0] = Some(Ok(Upserted::Unchanged));
@@ -251,7 +251,7 @@ fn accept(row: &mut Variant, stored: Option<&Stored>, is_whole: bool, warnings: 
         warn("high_sale_price");
     }
     // Without a quantity, a variation follows the column of its parent, which the file does not describe.
-    if is_detached && !identity.is_shopify() && row.on_hand.is_none() {
+    if is_detached && !identity.is_shopify() && row.quantity.is_none() {
         row.backorders = None;
     }
     row.matched.is_new = stored.is_none();

@@ -34,7 +34,8 @@ pub struct ProductChange {
 /// A field that an import would change. A value of more than 160 characters is shortened to the text around its first difference.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct FieldChange {
-    /// A field of the product, `attributes/NAME`, `private_attributes/NAME`, `quantity` or `quantity/LOCATION`.
+    /// A field of the product, `attributes/NAME`, `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the
+    /// units in unshipped orders.
     #[schema(example = "price")]
     pub field: String,
     /// Current value; `null` if there is none. `compare_at_amount` has the form of a `Price`.
@@ -78,13 +79,17 @@ impl Preview {
         }
     }
 
-    /// Records a change of the units on hand. It does not set the name of the product.
-    pub fn add_quantity(&self, sku: &str, location: Option<&str>, old: i64, new: i64) {
-        let field = location.map_or("quantity".to_owned(), |code| format!("quantity/{code}"));
-        let old = old.into();
-        let new = new.into();
+    /// Records a change of a number of units. A second change of a field continues the first. It does not set the name of the product.
+    pub fn add_units(&self, sku: &str, field: &str, old: i64, new: i64) {
         self.change(sku, |change| {
-            change.fields.push(FieldChange { field, old, new });
+            match change.fields.iter_mut().find(|known| known.field == field) {
+                Some(known) => known.new = new.into(),
+                None => change.fields.push(FieldChange {
+                    field: field.to_owned(),
+                    old: old.into(),
+                    new: new.into(),
+                }),
+            }
         });
     }
 

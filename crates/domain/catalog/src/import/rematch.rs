@@ -90,7 +90,7 @@ async fn rename(
     let patch = variant.edit(Some(product), options.change_currency)?;
     let new = patch::apply(Some(product), &patch)?;
     let mut found = surprises::find(Some(product), &new);
-    file.target.rename(product, patch, variant.on_hand).await?;
+    file.target.rename(product, patch, variant.quantity).await?;
     if options.dry_run {
         file.target.preview().add(Some(product), &new);
     }

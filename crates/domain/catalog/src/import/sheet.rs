@@ -10,7 +10,7 @@ use super::batch::Batch;
 use super::line::SkuLine;
 use super::lines::MAX_LINE;
 use super::seen::SeenSkus;
-use super::variants::{FirstCounts, ImportTarget, StatedStock};
+use super::variants::{FirstCounts, ImportTarget, StatedQuantity, StatedStock};
 use super::writer::Written;
 use super::{BadLine, ImportOptions, Parsed, Reason};
 use crate::backend::{Edit, Upserted};
@@ -130,18 +130,16 @@ async fn write_rows(
     options: ImportOptions,
     written: &mut Written,
 ) -> Result<(), CatalogError> {
-    let stated = |(line, row): &(SkuLine, SheetRow)| {
-        let on_hand = Some(row.quantity().ok()??);
+    let stated = |(line, row): &(SkuLine, SheetRow), is_new| {
         Some(StatedStock {
             sku: line.sku.clone(),
-            on_hand,
+            quantity: Some(row.quantity(is_new).ok()??),
             backorders: None,
         })
     };
-    let stocks: Vec<_> = rows.iter().map(stated).collect();
-    let by_sku = stocks
+    let first: Vec<_> = rows.iter().filter_map(|row| stated(row, true)).collect();
+    let by_sku = first
         .iter()
-        .flatten()
         .map(|stock| (stock.sku.as_str(), stock))
         .collect();
     let counts = FirstCounts { target, by_sku };
@@ -158,6 +156,11 @@ async fn write_rows(
             .map(Edit::Patch)
     };
     let mut edited = catalog.edit_by_sku(&skus, edit, mode).await;
+    let stocks: Vec<_> = rows
+        .iter()
+        .zip(&edited.outcomes)
+        .map(|(row, outcome)| stated(row, matches!(outcome, Some(Ok(Upserted::Created)))))
+        .collect();
     let existed =
         |at: &usize| matches!(edited.outcomes[*at], Some(Ok(how)) if how != Upserted::Created);
     let later =
@@ -167,15 +170,16 @@ async fn write_rows(
         .unzip();
     let mut is_set = false;
     if !later.is_empty() {
-        let refusals = target.later_stock(&later).await.map(|results| {
-            let refused = indexes
-                .into_iter()
-                .zip(results)
-                .filter_map(|(at, result)| Some((at, result.err()?)));
-            refused.for_each(|(at, error)| edited.outcomes[at] = Some(Err(error)));
+        let stored = target.later_stock(&later).await.map(|results| {
+            for (at, result) in indexes.into_iter().zip(results) {
+                match result {
+                    Ok(false) => {}
+                    changed => edited.outcomes[at] = Some(changed.map(|_| Upserted::Updated)),
+                }
+            }
         });
-        is_set = refusals.is_ok();
-        edited.result = refusals;
+        is_set = stored.is_ok();
+        edited.result = stored;
     }
     let results = edited.outcomes.into_iter().zip(edited.surprises);
     for (((line, _), stock), (outcome, found)) in rows.iter().zip(&stocks).zip(results) {
@@ -183,6 +187,12 @@ async fn write_rows(
         let is_applied = matches!(outcome, Ok(how) if is_set || how == Upserted::Created);
         written.counts_applied += u64::from(stock.is_some() && is_applied);
         written.counts_skipped += u64::from(stock.is_some() && !is_applied);
+        let quantity = stock.as_ref().and_then(|stock| stock.quantity);
+        if is_applied && matches!(quantity, Some(StatedQuantity::OnHand { units: ..0, .. })) {
+            written
+                .warnings
+                .add_line(line.number, "negative_quantity", &line.sku);
+        }
         written.warnings.add_all(line.number, found);
         written
             .outcomes

@@ -25,10 +25,24 @@ pub const BACKORDER_LIMIT: i64 = 1_000_000;
 pub struct StatedStock {
     /// The SKU.
     pub sku: String,
-    /// The quantity to set, if any. It is negative only with backorders.
-    pub on_hand: Option<i64>,
+    /// The quantity to set, if any.
+    pub quantity: Option<StatedQuantity>,
     /// Whether backorders are allowed, if the file says so.
     pub backorders: Option<bool>,
+}
+
+/// The quantity of a SKU in a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StatedQuantity {
+    /// The units that another shop can still sell. A negative number stands for units that it has sold and not shipped.
+    Available(i64),
+    /// A count in our own CSV.
+    OnHand {
+        /// The units on the shelf, including sold ones that have not shipped.
+        units: i64,
+        /// The units on hand at the time of the export, if the row has them.
+        exported: Option<i64>,
+    },
 }
 
 /// Stock and images of imported products, which other crates own. In a dry run, no method may write.
@@ -40,12 +54,12 @@ pub trait ImportTarget: Send + Sync {
     /// Returns the collector for the changes that a dry run finds.
     fn preview(&self) -> &Preview;
 
-    /// Applies a patch with another SKU to a product, and moves its stock along. `on_hand` is the quantity of its row.
+    /// Applies a patch with another SKU to a product, and moves its stock along. `available` is the quantity in its row.
     async fn rename(
         &self,
         product: &Product,
         patch: Value,
-        on_hand: Option<i64>,
+        available: Option<i64>,
     ) -> Result<(), CatalogError>;
 
     /// Creates or changes the product with a SKU, together with the components in its stock. A dry run only checks that its
@@ -55,7 +69,7 @@ pub trait ImportTarget: Send + Sync {
     /// Sets the backorder limits and the quantities of new products, in the transaction that creates them.
     async fn first_stock(&self, tx: &mut Tx, stocks: &[&StatedStock]) -> Result<(), CatalogError>;
 
-    /// Like [`ImportTarget::first_stock`] for products that existed before. Returns for each whether its backorder limit has changed.
+    /// Like [`ImportTarget::first_stock`] for products that existed before. Returns for each whether its stock has changed.
     async fn later_stock(
         &self,
         stocks: &[StatedStock],
@@ -98,7 +112,7 @@ impl OnCreate for FirstCounts<'_> {
 fn stated(variant: &Variant) -> StatedStock {
     StatedStock {
         sku: variant.sku.clone(),
-        on_hand: variant.on_hand,
+        quantity: variant.quantity.map(StatedQuantity::Available),
         backorders: variant.backorders,
     }
 }
@@ -166,11 +180,11 @@ fn tally(
         written.counts_applied += u64::from(is_applied);
         written.counts_skipped += u64::from(!is_applied);
     }
-    for (Variant { line, on_hand, .. }, outcome) in variants.into_iter().zip(outcomes) {
+    for (Variant { line, quantity, .. }, outcome) in variants.into_iter().zip(outcomes) {
         let Some(outcome) = outcome else { continue };
         let is_applied = matches!(outcome, Ok(how) if is_set || how == Upserted::Created);
-        written.counts_applied += u64::from(on_hand.is_some() && is_applied);
-        written.counts_skipped += u64::from(on_hand.is_some() && !is_applied);
+        written.counts_applied += u64::from(quantity.is_some() && is_applied);
+        written.counts_skipped += u64::from(quantity.is_some() && !is_applied);
         written.outcomes.push(outcome.map_err(|error| BadLine {
             line,
             reason: error.into(),
@@ -195,7 +209,7 @@ async fn write_products(
     let (open, slots): (Vec<&Variant>, Vec<_>) = open.unzip();
     let stocked = open
         .iter()
-        .filter(|variant| variant.on_hand.is_some() || variant.backorders == Some(true));
+        .filter(|variant| variant.quantity.is_some() || variant.backorders == Some(true));
     let stocks: Vec<_> = stocked.copied().map(stated).collect();
     let by_sku = stocks
         .iter()
@@ -244,14 +258,14 @@ async fn later_stock(
     let all = own.chain(shared).map(|(stock, at)| {
         (
             StatedStock {
-                on_hand: stock.on_hand.filter(|_| options.set_stock),
+                quantity: stock.quantity.filter(|_| options.set_stock),
                 ..stock
             },
             at,
         )
     });
     let (stocks, indexes): (Vec<_>, Vec<_>) = all
-        .filter(|(stock, _)| stock.on_hand.is_some() || stock.backorders.is_some())
+        .filter(|(stock, _)| stock.quantity.is_some() || stock.backorders.is_some())
         .unzip();
     for (at, result) in indexes.into_iter().zip(target.later_stock(&stocks).await?) {
         match (result, &outcomes[at]) {

@@ -1,7 +1,8 @@
 //! The inventory export of Shopify, which has the quantities of a shop with several locations.
 //!
 //! It comes in three layouts. Two have a row for each variant and `Location`, with either `On hand`, or `On hand (current)` and
-//! `On hand (new)`. The third has a row for each variant, and a column for each location after the fixed ones.
+//! `On hand (new)`. The third has a row for each variant, and a column with the available units of each location after the
+//! fixed ones.
 
 use std::collections::{BTreeSet, HashMap};
 use std::io::{Read, Seek};
@@ -19,6 +20,8 @@ use crate::{BadLine, Catalog, CatalogError, Product, check_sku};
 
 /// Largest number of locations in a file, which is more than a shop can have.
 const MAX_LOCATIONS: usize = 100;
+/// Largest number in a cell. It is more than the stock accepts, and small enough for sums.
+const MAX_UNITS: i64 = 1 << 50;
 /// The columns of quantities in a file with `Location`, as [`letters`] without `(not editable)`.
 const STATES: [&str; 6] = [
     "onhandnew",
@@ -34,15 +37,51 @@ const STATES: [&str; 6] = [
 pub struct InventoryRow {
     /// Row as a spreadsheet numbers it: the header is row 1.
     pub line: u64,
-    /// The units that can be sold, by the name of each location. They are negative after backorders, and `None` for `not stocked`.
-    pub levels: Vec<(String, Option<i64>)>,
-    /// Further units on hand that are committed to orders or unavailable.
-    pub unsellable: i64,
+    /// The stock by the name of each location; `None` for `not stocked`.
+    pub levels: Vec<(String, Option<InventoryLevel>)>,
     handle: String,
     title: String,
     sku: String,
     /// The name and the value of each option. The name is empty if the row has none.
     options: Vec<(String, String)>,
+}
+
+/// The stock of a variant at one location. Shopify's `On hand` is the sum of the three numbers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct InventoryLevel {
+    /// The units that are not known to be committed or unavailable; negative if more were sold than there are.
+    pub units: i64,
+    /// Whether `units` comes from `On hand`, and so includes the kinds that are `None`. Otherwise it is the available quantity.
+    pub is_on_hand: bool,
+    /// Units that are sold and not shipped, if the file says so.
+    pub committed: Option<i64>,
+    /// Units that are damaged or set aside, if the file says so.
+    pub unavailable: Option<i64>,
+}
+
+impl InventoryLevel {
+    /// Reads the cells of the [`STATES`]; `None` if they have no quantity.
+    fn new(cells: [Option<i64>; 6]) -> Option<Self> {
+        let [new, current, on_hand, available, committed, unavailable] = cells;
+        let current = current.or(on_hand);
+        let not_available = current.zip(available).map(|(all, free)| all - free);
+        let rest = |known: Option<i64>| Some(not_available? - known?);
+        // A negative number of either kind would add units that are not on hand.
+        let committed = committed.or(rest(unavailable)).map(|units| units.max(0));
+        let unavailable = unavailable.or(rest(committed)).map(|units| units.max(0));
+        let stated = committed.unwrap_or(0) + unavailable.unwrap_or(0);
+        let taken = match (committed, unavailable) {
+            (None, None) => not_available.unwrap_or(0).max(0),
+            _ => stated,
+        };
+        let all = new.or(current);
+        Some(Self {
+            units: all.map(|all| all - taken).or(available)?,
+            is_on_hand: all.is_some() && not_available.is_none(),
+            committed,
+            unavailable,
+        })
+    }
 }
 
 impl InventoryRow {
@@ -203,31 +242,28 @@ impl Layout {
             return Err(bad_row(row.place.0, "it has more cells than the header"));
         }
         let mut levels = Vec::new();
-        let mut unsellable = 0;
         match self {
             Self::Columns(columns) => {
                 for at in columns {
                     let units = quantity(row, *at)?;
                     if units.is_some() || is_not_stocked(row.cell(*at)) {
-                        levels.push((text(&row.columns.headers[*at], MAX_NAME), units));
+                        let level = units.map(|units| InventoryLevel {
+                            units,
+                            ..InventoryLevel::default()
+                        });
+                        levels.push((text(&row.columns.headers[*at], MAX_NAME), level));
                     }
                 }
             }
             Self::Rows(location, states) => {
-                let state = |at: usize| states[at].map_or(Ok(None), |column| quantity(row, column));
-                let on_hand = state(1)?.or(state(2)?);
-                let available = state(3)?;
-                unsellable = match (state(4)?, state(5)?) {
-                    (None, None) => on_hand.zip(available).map_or(0, |(all, free)| all - free),
-                    (committed, unavailable) => committed.unwrap_or(0) + unavailable.unwrap_or(0),
-                };
-                let units = state(0)?
-                    .or(on_hand)
-                    .map(|all| all - unsellable)
-                    .or(available);
+                let mut numbers = [None; 6];
+                for (number, column) in numbers.iter_mut().zip(states) {
+                    *number = column.map_or(Ok(None), |column| quantity(row, column))?;
+                }
+                let level = InventoryLevel::new(numbers);
                 let mut cells = states.iter().flatten().map(|column| row.cell(*column));
-                if units.is_some() || cells.any(is_not_stocked) {
-                    levels.push((text(row.cell(*location), MAX_NAME), units));
+                if level.is_some() || cells.any(is_not_stocked) {
+                    levels.push((text(row.cell(*location), MAX_NAME), level));
                 }
             }
         }
@@ -246,7 +282,6 @@ impl Layout {
         Ok(InventoryRow {
             line: row.place.0.into(),
             levels,
-            unsellable,
             handle: clip(row.text("handle"), 1_000).to_owned(),
             title: text(row.text("name"), MAX_NAME),
             sku: Some(sku(row))
@@ -286,6 +321,7 @@ fn quantity(row: &Row, column: usize) -> Result<Option<i64>, BadLine> {
     };
     units
         .and_then(|units| i64::try_from(units / ONE).ok())
+        .filter(|units| (-MAX_UNITS..=MAX_UNITS).contains(units))
         .map(Some)
         .ok_or_else(invalid)
 }

@@ -19,7 +19,7 @@ use crate::model::currency;
 use crate::{BadLine, Product};
 
 /// The columns in the order of an export. Those of the attributes follow.
-const FIXED: [&str; 21] = [
+const FIXED: [&str; 22] = [
     "id",
     "version",
     "sku",
@@ -28,6 +28,7 @@ const FIXED: [&str; 21] = [
     "price",
     "compare_at_price",
     "currency",
+    "exported_quantity",
     "quantity",
     "track_stock",
     "category",
@@ -148,30 +149,33 @@ impl SheetColumns {
     fn names(&self) -> impl Iterator<Item = &str> {
         let fixed = FIXED
             .into_iter()
-            .filter(|name| self.has_quantity || *name != "quantity");
+            .filter(|name| self.has_quantity || !name.ends_with("quantity"));
         fixed.chain(self.attributes.keys().map(String::as_str))
     }
 
-    /// Returns the line of a product. `quantity` is `None` if one number cannot describe its stock.
-    pub fn line(&self, product: &Product, quantity: Option<i64>) -> Vec<u8> {
+    /// Returns the line of a product. `on_hand` is `None` if one number cannot describe its stock.
+    ///
+    /// The column `quantity` stays empty, so that an import sets only the quantities that the merchant has entered.
+    pub fn line(&self, product: &Product, on_hand: Option<i64>) -> Vec<u8> {
         let document = json!(product.with_private_fields());
-        line(self.names().map(|column| {
-            match (column, value(&document, column)) {
-                ("quantity", _) => quantity
-                    .map(|quantity| quantity.to_string())
-                    .unwrap_or_default(),
-                ("id", _) => product.id.to_string(),
-                ("price" | "compare_at_price", amount) => {
-                    let decimals = currency::decimals(&product.price.currency);
-                    amount
-                        .as_i64()
-                        .map(|amount| cells::write_amount(amount, decimals))
-                        .unwrap_or_default()
-                }
-                ("track_stock", _) => if product.track_stock { "yes" } else { "no" }.to_owned(),
-                (_, value) => cells::protect(cells::text(value)),
-            }
-        }))
+        line(
+            self.names()
+                .map(|column| match (column, value(&document, column)) {
+                    ("exported_quantity", _) => {
+                        on_hand.map(|units| units.to_string()).unwrap_or_default()
+                    }
+                    ("id", _) => product.id.to_string(),
+                    ("price" | "compare_at_price", amount) => {
+                        let decimals = currency::decimals(&product.price.currency);
+                        amount
+                            .as_i64()
+                            .map(|amount| cells::write_amount(amount, decimals))
+                            .unwrap_or_default()
+                    }
+                    ("track_stock", _) => if product.track_stock { "yes" } else { "no" }.to_owned(),
+                    (_, value) => cells::protect(cells::text(value)),
+                }),
+        )
     }
 }
 

@@ -13,7 +13,7 @@ use super::values::{ONE, clip, last_mark, number, round};
 use super::{ImageColumns, ImageLink, Variant};
 use crate::model::input::{MAX_ATTRIBUTE_TEXT, MAX_NAME, MAX_OPTIONS, MAX_SKU, MAX_WEIGHT};
 use crate::model::{barcode, currency};
-use crate::{BACKORDER_LIMIT, BadLine, MAX_VARIANTS, StatedStock, normalize_sku};
+use crate::{BACKORDER_LIMIT, BadLine, MAX_VARIANTS, StatedQuantity, StatedStock, normalize_sku};
 
 /// Largest quantity that the stock accepts. A larger one would cost the product, which is created together with its stock.
 const MAX_QUANTITY: i64 = 1_000_000_000_000;
@@ -29,11 +29,11 @@ fn backorders(row: &Row) -> Option<bool> {
 }
 
 /// Whether a variation has a valid quantity of its own, or neither it nor its parent has one.
-fn has_own_stock(row: &Row, parent: Option<&Row>, on_hand: Option<i64>) -> bool {
+fn has_own_stock(row: &Row, parent: Option<&Row>, quantity: Option<i64>) -> bool {
     match row.get("quantity") {
         None | Some("parent") => false,
         Some("") => parent.is_some_and(|parent| parent.get("quantity") == Some("")),
-        Some(_) => on_hand.is_some(),
+        Some(_) => quantity.is_some(),
     }
 }
 
@@ -61,8 +61,8 @@ impl Mapper {
         if cost != Cell::Unknown {
             patch["private_attributes"]["cost"] = json!(cost.or(None));
         }
-        let (on_hand, backorders) = self.stock(product, row, &mut cells.stock);
-        cells.stock.is_own = is_variation && has_own_stock(row, parent, on_hand);
+        let (quantity, backorders) = self.stock(product, row, &mut cells.stock);
+        cells.stock.is_own = is_variation && has_own_stock(row, parent, quantity);
         cells.stock.mark(&mut patch);
         let identity = self.identity(product, row, is_variation);
         let sku = match identity.claim {
@@ -83,7 +83,7 @@ impl Mapper {
         Ok(Variant {
             line: row.place.0.into(),
             sku,
-            on_hand,
+            quantity,
             backorders,
             pool: product.pool.clone().filter(|_| cells.stock.is_shared),
             images: self.variant_images(product, row),
@@ -223,26 +223,24 @@ impl Mapper {
         }
     }
 
-    /// Reads the quantity. It stays negative only if the row allows backorders.
+    /// Reads the available quantity.
     fn quantity(&mut self, row: &Row) -> Option<i64> {
         let text = row.get("quantity").filter(|text| *text != "parent")?;
-        let mut units = self.plain_number(row, text, false)? / ONE;
-        if units < 0 && backorders(row) != Some(true) {
-            self.warnings.add(row, "negative_quantity", text);
-            units = 0;
-        }
+        let units = self.plain_number(row, text, false)? / ONE;
         let units = i64::try_from(units)
             .ok()
             .filter(|units| (-BACKORDER_LIMIT..=MAX_QUANTITY).contains(units));
-        if units.is_none() {
-            self.warnings.add(row, "invalid_value", text);
+        match units {
+            None => self.warnings.add(row, "invalid_value", text),
+            Some(..0) => self.warnings.add(row, "unshipped_orders", text),
+            Some(_) => {}
         }
         units
     }
 
     /// Reads the stock of a parent that its variations share. Its SKU is not the parent's, which a later price list could publish.
     pub(super) fn pool(&mut self, head: &Row, slug: &str) -> Option<StatedStock> {
-        let on_hand = Some(self.quantity(head)?);
+        let quantity = Some(StatedQuantity::Available(self.quantity(head)?));
         let name = Some(sku(head))
             .filter(|sku| !sku.is_empty())
             .unwrap_or_else(|| slug.to_owned());
@@ -250,12 +248,12 @@ impl Mapper {
         self.index.skus.insert(hash(&sku), (head.place.0, false));
         Some(StatedStock {
             sku,
-            on_hand,
+            quantity,
             backorders: backorders(head),
         })
     }
 
-    /// Reads the columns that decide on `track_stock`, and returns the units on hand and whether backorders are allowed.
+    /// Reads the columns that decide on `track_stock`, and returns the available units and whether backorders are allowed.
     fn stock(
         &mut self,
         product: &Product,
@@ -294,15 +292,15 @@ impl Mapper {
             // The limit has no effect now, but a later file may switch on tracking alone.
             return (None, backorders(row));
         }
-        let on_hand = self.quantity(row);
+        let quantity = self.quantity(row);
         let backorders = backorders(row);
         if backorders == Some(true) {
             self.warnings.add(row, "backorders", label);
         }
-        if on_hand.is_none() && !cells.starts_untracked && row.columns.has(&["name", "quantity"]) {
+        if quantity.is_none() && !cells.starts_untracked && row.columns.has(&["name", "quantity"]) {
             self.warnings.add(row, "no_quantity", label);
         }
-        (on_hand, backorders)
+        (quantity, backorders)
     }
 
     /// Reads the option columns. Those of a simple product of WooCommerce hold attributes, so they count as empty.

@@ -7,7 +7,8 @@ use std::fs;
 use std::iter::repeat;
 
 use serde_json::{Value, json};
-use stanchion_catalog::shop_file::{Variant, detect};
+use stanchion_catalog::StatedQuantity;
+use stanchion_catalog::shop_file::{Inventory, Variant, detect};
 
 use self::checked::read;
 
@@ -23,17 +24,20 @@ fn created(variant: &Variant) -> Value {
 fn describe(variant: &Variant) -> Value {
     let Variant {
         line,
-        on_hand,
+        quantity,
         images,
         ..
     } = variant;
     let mut described =
-        json!({"line": line, "product": created(variant), "on_hand": on_hand, "images": images});
+        json!({"line": line, "product": created(variant), "quantity": quantity, "images": images});
     if variant.backorders == Some(true) {
         described["backorders"] = true.into();
     }
     if let Some(pool) = &variant.pool {
-        described["pool"] = json!([pool.sku, pool.on_hand, pool.backorders]);
+        let Some(StatedQuantity::Available(units)) = pool.quantity else {
+            panic!("{pool:?}")
+        };
+        described["pool"] = json!([pool.sku, units, pool.backorders]);
     }
     described
 }
@@ -82,6 +86,48 @@ fn each_file_has_the_expected_result() {
     for line in include_str!("../../src/import/warnings.txt").lines() {
         let (kind, _) = line.split_once(": ").unwrap();
         assert!(GUIDE.contains(&format!("`{kind}`")), "{kind}");
+    }
+}
+
+#[test]
+fn each_layout_of_an_inventory_export_states_only_what_it_knows() {
+    // The available, committed and unavailable units, and whether the first ones may include the others.
+    for (columns, cells, expected) in [
+        ("Shop", "7", (7, None, None, false)),
+        ("Location,On hand", "Shop,10", (10, None, None, true)),
+        ("Location,Available", "Shop,-2", (-2, None, None, false)),
+        (
+            "Location,Available,On hand",
+            "Shop,7,10",
+            (7, None, None, false),
+        ),
+        (
+            "Location,Committed,Available,On hand",
+            "Shop,2,7,10",
+            (7, Some(2), Some(1), false),
+        ),
+        (
+            "Location,Unavailable,Available,On hand",
+            "Shop,1,7,10",
+            (7, Some(2), Some(1), false),
+        ),
+        (
+            "Location,Unavailable,Committed,Available,On hand (current),On hand (new)",
+            "Shop,1,2,7,10,20",
+            (17, Some(2), Some(1), false),
+        ),
+    ] {
+        let file = format!("Handle,Title,SKU,HS Code,COO,{columns}\nmug,Mug,,,,{cells}");
+        let mut rows = Inventory::open(std::io::Cursor::new(file)).unwrap();
+        let row = rows.next().unwrap().unwrap().unwrap();
+        let level = row.levels[0].1.unwrap();
+        let found = (
+            level.units,
+            level.committed,
+            level.unavailable,
+            level.is_on_hand,
+        );
+        assert_eq!(found, expected, "{columns}");
     }
 }
 

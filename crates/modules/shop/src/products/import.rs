@@ -20,12 +20,12 @@ use stanchion_catalog::shop_file::{
 use stanchion_catalog::{
     BACKORDER_LIMIT, CatalogError, Edit, FieldError, ImportError, ImportEvent, ImportFailure,
     ImportOptions, ImportReport, ImportSummary, ImportTarget, ImportedImages, NewProduct,
-    Precondition, Preview, Product, StatedStock, Upserted,
+    Precondition, Preview, Product, StatedQuantity, StatedStock, Upserted,
 };
 use stanchion_guard::Switch;
 use stanchion_jobs::JobsError;
 use stanchion_kernel::Timestamp;
-use stanchion_stock::{COUNT_CHUNK, Configure, Count, Counted, Refusal, StockError};
+use stanchion_stock::{COUNT_CHUNK, Configure, Count, Counted, Refusal, StockError, StockRow};
 use stanchion_store::{StoreError, Tx};
 use stanchion_web::guard::SwitchedOff;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
@@ -59,6 +59,8 @@ pub struct ImportInput {
     pub currency: Option<String>,
     /// Name of the location in an inventory export that is `default` here.
     pub default_location: Option<String>,
+    /// Whether the caller may change the stock of existing products. Otherwise a row fails if it would do so as a side effect.
+    pub can_write_stock: bool,
     /// Further options.
     pub options: ImportOptions,
 }
@@ -66,6 +68,7 @@ pub struct ImportInput {
 /// An input whose options fit its format.
 pub struct Import {
     source: Source,
+    can_write_stock: bool,
     options: ImportOptions,
 }
 
@@ -107,6 +110,7 @@ impl Import {
         let start = read_start(&mut input.stream).await?;
         let format = shop_file::detect(&start).map_err(io::Error::from)?;
         let options = input.options;
+        let can_write_stock = input.can_write_stock;
         let stream = Cursor::new(start).chain(input.stream);
         let refuse = |reason: &str| Err(ImportFailure::Options(reason.to_owned()));
         let currency = match (format, input.currency) {
@@ -119,7 +123,11 @@ impl Import {
             }
             (None, None) if !options.set_stock && !options.change_currency => {
                 let source = Source::Lines(Box::new(stream));
-                return Ok(Self { source, options });
+                return Ok(Self {
+                    source,
+                    can_write_stock,
+                    options,
+                });
             }
             (None, _) => {
                 return refuse(
@@ -160,7 +168,11 @@ impl Import {
             Err(error @ ShopFileError::Currency(_)) => return refuse(&error.to_string()),
             source => source.map_err(io::Error::from)?,
         };
-        Ok(Self { source, options })
+        Ok(Self {
+            source,
+            can_write_stock,
+            options,
+        })
     }
 
     /// Whether the import can change the quantities of existing products.
@@ -221,13 +233,18 @@ impl Products {
     /// [`SwitchedOff`]; batches that were read before are still written.
     pub fn import(
         &self,
-        Import { source, options }: Import,
+        Import {
+            source,
+            can_write_stock,
+            options,
+        }: Import,
         events: mpsc::Sender<ImportEvent>,
     ) -> Result<BoxFuture<'static, Result<ImportReport, ImportError>>, SwitchedOff> {
         self.check_imports()?;
         let target = Arc::new(Target {
             products: self.clone(),
             dry_run: options.dry_run,
+            can_write_stock,
             warnings: Mutex::default(),
             images: Mutex::default(),
             preview: Preview::default(),
@@ -288,6 +305,7 @@ impl Products {
 struct Target {
     products: Products,
     dry_run: bool,
+    can_write_stock: bool,
     warnings: Mutex<Vec<Warning>>,
     images: Mutex<ImportedImages>,
     preview: Preview,
@@ -333,6 +351,16 @@ impl Target {
         Ok(results)
     }
 
+    /// Refuses a change of an existing product's stock unless the caller has the scope for it.
+    fn check_stock_scope(&self, pointer: &str) -> Result<(), CatalogError> {
+        if self.can_write_stock {
+            return Ok(());
+        }
+        let message =
+            "would change the stock of an existing product, which requires the scope `stock:write`";
+        Err(invalid(pointer, message.to_owned()))
+    }
+
     fn warn(&self, new: Warning) {
         let mut warnings = self.warnings();
         match warnings.iter_mut().find(|warning| warning.kind == new.kind) {
@@ -361,38 +389,43 @@ impl ImportTarget for Target {
         &self,
         product: &Product,
         patch: Value,
-        on_hand: Option<i64>,
+        available: Option<i64>,
     ) -> Result<(), CatalogError> {
         let products = &self.products;
         let old = &product.sku;
         let row = products.stock().rows(vec![old.clone()]).await?.pop();
-        if let Some(current) = row.clone().filter(|row| row.reserved > 0) {
+        if let Some(current) = row.clone().filter(|row| row.held() > 0) {
             let until = None;
             return Err(to_catalog(StockError::Reserved { current, until }));
         }
-        if !self.dry_run {
-            // A new option divides the units among several variants, so this one keeps only its part.
-            let options = patch["options"].as_array().map_or(0, Vec::len);
-            if let Some((row, on_hand)) = row.zip(on_hand.map(|units| units.max(0)))
-                && options > product.options.len()
-                && on_hand < row.on_hand
-            {
-                let count = Count {
-                    sku: row.sku,
-                    on_hand,
-                    expected: Some(row.on_hand),
-                    ..Count::default()
-                };
-                let counted = Sales::new(products.clone()).count(&[count]).await;
-                let counted = counted.map_err(to_catalog)?;
-                counted.into_iter().flatten().try_for_each(applied)?;
-            }
-            let unchanged = Precondition::same_stock(product);
-            let edit = Edit::Patch(patch);
-            let changed = products.change_product(product.id, &unchanged, Some(edit));
-            changed.await.map_err(to_catalog)?;
+        // A new option divides the units among several variants, so this one keeps only its part.
+        let options = patch["options"].as_array().map_or(0, Vec::len);
+        let count = row
+            .zip(available.map(|units| units.max(0)))
+            .filter(|(row, units)| options > product.options.len() && *units < row.available())
+            .map(|(row, units)| Count {
+                sku: row.sku,
+                on_hand: units,
+                expected: Some(row.on_hand),
+                excludes_confirmed: true,
+                ..Count::default()
+            });
+        if count.is_some() {
+            self.check_stock_scope("/options")?;
         }
-        Ok(())
+        if self.dry_run {
+            let counted = self.count(count.as_slice()).await?;
+            return counted.into_iter().try_for_each(applied);
+        }
+        let unchanged = Precondition::same_stock(product);
+        let changed = products.change_and_count(
+            product.id,
+            &unchanged,
+            Some(Edit::Patch(patch)),
+            crate::WriteOff::Forbidden,
+            count.as_ref(),
+        );
+        changed.await.map(drop).map_err(to_catalog)
     }
 
     async fn write_bundle(&self, sku: &str, edit: Edit) -> Result<Upserted, CatalogError> {
@@ -409,9 +442,7 @@ impl ImportTarget for Target {
                     sku: current.sku,
                     bundles: current.bundle_count,
                 },
-                Some(current) if current.locations().next().is_some() => {
-                    Refusal::HasUnits { current }
-                }
+                Some(current) if current.has_units() => Refusal::HasUnits { current },
                 _ => {
                     self.preview.add_edit(stored.as_ref(), &edit);
                     return Ok(stored.map_or(Upserted::Created, |_| Upserted::Updated));
@@ -422,7 +453,12 @@ impl ImportTarget for Target {
         let written = match (stored, edit) {
             (Some(stored), edit) => {
                 let changed = products
-                    .change_product(stored.id, &Precondition::same_stock(&stored), Some(edit))
+                    .change_product(
+                        stored.id,
+                        &Precondition::same_stock(&stored),
+                        Some(edit),
+                        crate::WriteOff::Forbidden,
+                    )
                     .await;
                 changed.map(|_| Upserted::Updated)
             }
@@ -439,7 +475,7 @@ impl ImportTarget for Target {
         let stock = self.products.stock();
         let limits: Vec<_> = stocks
             .iter()
-            .filter_map(|stock| new_limit(stock, 0))
+            .filter_map(|stock| new_limit(stock, None))
             .collect();
         if !limits.is_empty() {
             let results = stock.configure_all(limits, tx).await.map_err(to_catalog)?;
@@ -469,11 +505,14 @@ impl ImportTarget for Target {
         let sales = Sales::new(self.products.clone());
         let mut results = Vec::new();
         for stock in stocks {
-            let row = rows.get(&stock.sku);
+            let row = rows.get(&stock.sku).copied();
             // The components of a bundle have limits of their own.
-            let limit = new_limit(stock, row.map_or(0, |row| row.backorder_limit))
-                .filter(|_| row.is_none_or(|row| row.components.is_empty()));
+            let limit =
+                new_limit(stock, row).filter(|_| row.is_none_or(|row| row.components.is_empty()));
             results.push(match limit {
+                Some(_) if !self.can_write_stock => {
+                    self.check_stock_scope("/backorder_limit").map(|()| false)
+                }
                 Some(limit) if !self.dry_run => {
                     match sales.configure(limit).await.map_err(to_catalog) {
                         Err(error @ CatalogError::Store(_)) => return Err(error),
@@ -495,11 +534,24 @@ impl ImportTarget for Target {
             .zip(&counts)
             .zip(slots)
         {
-            // A dry run has not raised the limit that a negative quantity needs.
-            let lacks_limit = self.dry_run
-                && count.may_owe
-                && matches!((&counted, &*slot), (Counted::BelowReserved(_), Ok(true)));
-            if let (Err(error), false) = (applied(counted), lacks_limit) {
+            let result = match counted {
+                Counted::Changed(_) => {
+                    if let Ok(is_changed) = slot {
+                        *is_changed = true;
+                    }
+                    Ok(())
+                }
+                // The same sheet was imported before.
+                Counted::Conflict(row) if row.on_hand == count.on_hand => Ok(()),
+                Counted::Conflict(StockRow { on_hand, .. }) => Err(invalid(
+                    "/quantity",
+                    format!(
+                        "is not applied, because the stock has changed since the export and is now {on_hand}: export it again"
+                    ),
+                )),
+                other => applied(other),
+            };
+            if let Err(error) = result {
                 *slot = Err(error);
             }
         }
@@ -519,50 +571,61 @@ impl ImportTarget for Target {
             variants.iter().max_by_key(|variant| variant.images.len()),
         ) {
             self.warn(Warning {
-                kind: "skipped_images".to_owned(),
-                message: "The variant has more images than media.max_per_product. The last ones were dropped.".to_owned(),
                 count: skipped,
-                line: byte_limit.line,
-                example: byte_limit.sku.clone(),
+                ..Warning::new("skipped_images", byte_limit.line, &byte_limit.sku)
             });
         }
         Ok(())
     }
 }
 
-/// Returns the change of a backorder limit that a file asks for. A limit that the merchant has chosen stays.
-fn new_limit(stock: &StatedStock, present: i64) -> Option<Configure> {
-    let limit = match (stock.backorders?, present) {
-        (true, 0) => BACKORDER_LIMIT,
-        (false, BACKORDER_LIMIT) => 0,
+/// Returns the change of a backorder limit that a file asks for. A limit that the merchant has chosen stays, even if it is 0.
+fn new_limit(stock: &StatedStock, row: Option<&StockRow>) -> Option<Configure> {
+    let present = row.and_then(|row| row.has_backorder_limit.then_some(row.backorder_limit));
+    let backorder_limit = match (stock.backorders?, present) {
+        (true, None) => Some(BACKORDER_LIMIT),
+        (false, Some(BACKORDER_LIMIT)) => None,
         _ => return None,
     };
     Some(Configure {
         sku: stock.sku.clone(),
-        backorder_limit: Some(limit),
+        backorder_limit,
+        resets_backorder_limit: backorder_limit.is_none(),
         ..Configure::default()
     })
 }
 
 fn new_count(stock: &StatedStock) -> Option<Count> {
-    stock.on_hand.map(|on_hand| Count {
-        sku: stock.sku.clone(),
-        on_hand,
-        may_owe: on_hand < 0,
-        ..Count::default()
+    let sku = stock.sku.clone();
+    Some(match stock.quantity? {
+        StatedQuantity::Available(units) => Count {
+            sku,
+            on_hand: units.max(0),
+            excludes_confirmed: true,
+            unshipped: Some((-units).max(0)),
+            ..Count::default()
+        },
+        StatedQuantity::OnHand { units, exported } => Count {
+            sku,
+            on_hand: units.max(0),
+            expected: exported,
+            ..Count::default()
+        },
     })
 }
 
-fn applied(counted: Counted) -> Result<(), CatalogError> {
+/// Turns the refusal of a count into the error of its row.
+pub(super) fn applied(counted: Counted) -> Result<(), CatalogError> {
     let reason = match counted {
         Counted::Changed(_) | Counted::Unchanged(_) => return Ok(()),
-        Counted::BelowReserved(row) => format!("{} units are reserved", row.reserved),
         Counted::Refused(refusal) => refusal.to_string(),
         Counted::Invalid(invalid) => invalid.to_string(),
-        Counted::Conflict(_) | Counted::Locked => "another client is changing the stock".to_owned(),
+        Counted::Conflict(_) | Counted::Superseded | Counted::Locked => {
+            "another client is changing the stock".to_owned()
+        }
     };
     Err(invalid(
-        "/on_hand",
+        "/quantity",
         format!("is not applied, because {reason}"),
     ))
 }
@@ -573,7 +636,7 @@ fn invalid(pointer: &str, message: String) -> CatalogError {
 }
 
 /// Converts an error for the writer of the import, which continues after any but [`CatalogError::Store`].
-fn to_catalog(error: impl Into<ShopError>) -> CatalogError {
+pub(crate) fn to_catalog(error: impl Into<ShopError>) -> CatalogError {
     match error.into() {
         ShopError::Catalog(error) => error,
         ShopError::Store(error)
@@ -585,7 +648,9 @@ fn to_catalog(error: impl Into<ShopError>) -> CatalogError {
         ShopError::Stock(StockError::Refused(refusal)) => {
             invalid("/components", format!("cannot be set, because {refusal}"))
         }
-        error @ (ShopError::UnknownSkus(_) | ShopError::Stock(StockError::TooManyLocations)) => {
+        error @ (ShopError::UnknownSkus(_)
+        | ShopError::WriteOffForbidden(_)
+        | ShopError::Stock(StockError::TooManyLocations)) => {
             invalid("/sku", format!("is rejected, because {error}"))
         }
         other => StoreError::Unavailable(other.to_string()).into(),

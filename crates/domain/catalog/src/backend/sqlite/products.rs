@@ -31,8 +31,7 @@ static EXPORT: LazyLock<Statement> =
     LazyLock::new(|| statement("product_export", include_str!("export.sql")));
 static ALL: LazyLock<Statement> =
     LazyLock::new(|| statement("product_check", include_str!("all.sql")));
-const STATUS: &str =
-    "SELECT status FROM stanchion_catalog_products WHERE sku = ?1 AND deleted_at_us IS NULL";
+const STATUS: &str = include_str!("status.sql");
 const ROW_STATE: &str = "SELECT version, updated_at_us, deleted_at_us IS NOT NULL FROM stanchion_catalog_products WHERE id = :id";
 const BY_SKU: &str =
     "SELECT id, version FROM stanchion_catalog_products WHERE sku = ?1 AND deleted_at_us IS NULL";

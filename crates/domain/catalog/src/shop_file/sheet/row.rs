@@ -9,7 +9,7 @@ use stanchion_kernel::Uuid;
 use super::{attribute, cells, value};
 use crate::model::{FieldError, currency, normalize_sku};
 use crate::shop_file::product::UNCATEGORIZED;
-use crate::{CatalogError, ImportOptions, Product};
+use crate::{CatalogError, ImportOptions, Product, StatedQuantity};
 
 /// The cells of a row by their columns.
 #[derive(Serialize, Deserialize)]
@@ -55,9 +55,17 @@ impl SheetRow {
         id.or_else(|_| invalid("id", "must be the id from an export, or empty"))
     }
 
-    pub(crate) fn quantity(&self) -> Result<Option<i64>, CatalogError> {
-        let quantity = self.filled("quantity").map(str::parse).transpose();
-        quantity.or_else(|_| invalid("quantity", "must be an integer"))
+    /// Returns the quantity to set. One that equals the exported quantity is not an edit, unless the product `is_new`.
+    pub(crate) fn quantity(&self, is_new: bool) -> Result<Option<StatedQuantity>, CatalogError> {
+        let integer = |column| {
+            let number = self.filled(column).map(str::parse::<i64>).transpose();
+            number.or_else(|_| invalid(column, "must be an integer"))
+        };
+        let Some(units) = integer("quantity")? else {
+            return Ok(None);
+        };
+        let exported = integer("exported_quantity")?.filter(|_| !is_new);
+        Ok((exported != Some(units)).then_some(StatedQuantity::OnHand { units, exported }))
     }
 
     /// Returns the JSON Merge Patch with the cells that differ from the product with this SKU, or that creates the product.
@@ -79,7 +87,7 @@ impl SheetRow {
                 "is not the SKU of the product with this `id`: restore the SKU, or clear `id` and `version` to create a new product",
             );
         }
-        let sets_stock = self.quantity()?.is_some() && options.set_stock;
+        let sets_stock = self.quantity(current.is_none())?.is_some() && options.set_stock;
         let stored = json!(current.map(Product::with_private_fields));
         let mut patch = json!({});
         let mut errors = Vec::new();
@@ -218,6 +226,7 @@ fn set(patch: &mut Value, column: &str, cell: &str, stored: &Value) -> Result<()
         "id",
         "version",
         "sku",
+        "exported_quantity",
         "quantity",
         "price",
         "compare_at_price",

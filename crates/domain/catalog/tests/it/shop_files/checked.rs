@@ -33,11 +33,6 @@ pub(crate) fn read(
         .collect();
     let mut taken = HashSet::new();
     for variant in products.iter().flat_map(|product| &product.variants) {
-        assert!(
-            variant
-                .on_hand
-                .is_none_or(|units| units >= 0 || variant.backorders == Some(true))
-        );
         let document = variant
             .edit(None, false)
             .expect("a new product has no other currency");

@@ -1,12 +1,14 @@
 //! Import of Shopify's inventory export.
 //!
-//! The file is a snapshot, and merchants import it more than once, before and after their product file. Three rules keep that harmless:
+//! The file is a snapshot, and merchants import it more than once, before and after their product file. Two rules keep that harmless:
 //!
-//! * A location gets a quantity only if it never had units of the SKU, so an old file cannot undo sales.
+//! * Without `--set-stock`, a SKU that has a history keeps all of its stock. So an old file cannot undo sales, and two snapshots are never
+//!   mixed: if the store got 9 mugs, and a later file has 5 in the store and 4 in the depot, then filling only the depot would make 13.
 //! * Units at `default`, which may have come from the product file, must be identified as one of the file's locations, or they would be
 //!   counted twice.
-//! * Two snapshots are mixed only if they agree. If the store got 9 mugs, and a later file has 5 in the store and 4 in the depot, then
-//!   skipping the store and filling the depot would make 13.
+//!
+//! Committed units stay on hand, and the SKU's imported reservation claims them. Unavailable units go to a location that is not sellable.
+//! Each of the file's locations has its own, because a file may list only some of them.
 
 mod places;
 
@@ -15,34 +17,41 @@ use std::io;
 use std::iter::Peekable;
 
 use stanchion_catalog::shop_file::{
-    Format, Inventory, InventoryRow, Report, ShopFileError, Warning,
+    Format, Inventory, InventoryLevel, InventoryRow, Report, ShopFileError, Warning,
 };
 use stanchion_catalog::{
     BadLine, ImportError, ImportEvent, ImportFailure, ImportReport, ImportSummary,
     ImportTarget as _, Reason,
 };
 use stanchion_stock::{
-    Count, Counted, DEFAULT_LOCATION, MAX_LOCATIONS, MovementKind, Refusal, StockRow,
+    COUNT_CHUNK, Count, Counted, DEFAULT_LOCATION, MAX_LOCATIONS, Refusal, StockRow,
 };
 use stanchion_web::conditional::body_hash;
 use tokio::sync::mpsc;
 
-use self::places::Places;
+use self::places::{Places, unavailable_code};
 use super::{Target, applied, invalid, to_catalog};
 use crate::products::shop_files::AdmittedFile;
 
 /// Number of rows that are read at once.
 const ROWS: usize = 500;
-/// Longest ledger of a SKU that is compared with the file.
-const MAX_MOVEMENTS: u32 = 1_000;
+
+const NOT_STOCKED: InventoryLevel = InventoryLevel {
+    units: 0,
+    is_on_hand: true,
+    committed: Some(0),
+    unavailable: Some(0),
+};
 
 /// A running import.
 pub(super) struct InventoryImport<'a> {
     target: &'a Target,
     set_stock: bool,
     places: Places,
-    /// The file's quantities so far, by the [`key`] of SKU and location. It is `i64::MAX` for the first units of a location.
-    stated: HashMap<u64, i64>,
+    /// The hashes of the SKUs that get the file's quantities. Their rows in later batches apply too, although they have a history by then.
+    accepted: HashSet<u64>,
+    /// The hashes of SKU and location of the file's quantities so far.
+    stated: HashSet<u64>,
     summary: ImportSummary,
 }
 
@@ -64,7 +73,8 @@ impl<'a> InventoryImport<'a> {
                 committed: ImportSummary::default(),
                 cause,
             })?,
-            stated: HashMap::new(),
+            accepted: HashSet::new(),
+            stated: HashSet::new(),
             summary: ImportSummary::default(),
         };
         let result = import.write_all(file, events).await;
@@ -137,11 +147,13 @@ impl<'a> InventoryImport<'a> {
             let outcome = match counted {
                 Counted::Refused(Refusal::AlreadyStocked { .. }) => {
                     totals.skipped += 1;
+                    self.target
+                        .warn(Warning::new("kept_stock", line, &count.sku));
                     continue;
                 }
                 // A dry run has not created the location.
                 Counted::Refused(Refusal::UnknownLocations { .. }) if self.target.dry_run => {
-                    Ok(count.on_hand != 0)
+                    Ok(has_units(count))
                 }
                 Counted::Changed(_) => Ok(true),
                 other => applied(other).map(|()| false),
@@ -149,6 +161,10 @@ impl<'a> InventoryImport<'a> {
             match outcome {
                 Ok(is_changed) => {
                     totals.applied += 1;
+                    if count.unshipped > Some(0) {
+                        self.target
+                            .warn(Warning::new("unshipped_orders", line, &count.sku));
+                    }
                     updated.extend(is_changed.then_some(line));
                 }
                 Err(error) => {
@@ -193,12 +209,25 @@ impl<'a> InventoryImport<'a> {
         let stored = products.stock().rows(indexes.into_keys().collect()).await;
         let stored = stored.map_err(to_catalog)?.into_iter();
         let mut stored: HashMap<_, _> = stored.map(|row| (row.sku.clone(), row)).collect();
-        let mut planned = Vec::new();
-        for (sku, rows) in variants {
+        let variants = variants.into_iter().map(|(sku, rows)| {
             let stock = stored.remove(&sku).unwrap_or(StockRow {
                 sku,
                 ..StockRow::default()
             });
+            (stock, rows)
+        });
+        let variants: Vec<_> = variants.collect();
+        let kept = self.find_kept(&variants).await?;
+        let mut planned = Vec::new();
+        for (stock, rows) in variants {
+            if kept.contains(&stock.sku) {
+                let levels = rows.iter().flat_map(|row| &row.levels);
+                let skipped = levels.filter(|(_, level)| level.is_some()).count();
+                self.summary.stock.get_or_insert_default().skipped += skipped as u64;
+                self.warn("kept_stock", rows[0].line, &stock.sku);
+                continue;
+            }
+            self.accepted.insert(body_hash(stock.sku.as_bytes()));
             let mut counts = Vec::new();
             for row in rows {
                 match self.plan_row(row, &stock).await? {
@@ -209,11 +238,48 @@ impl<'a> InventoryImport<'a> {
                     }),
                 }
             }
-            self.move_debts(&mut counts, &stock);
-            self.check_new_locations(&mut counts, &stock).await?;
+            self.check_unlisted(&counts, &stock);
             planned.extend(counts);
         }
         Ok(planned)
+    }
+
+    /// Returns the SKUs that keep their stock: those that have had units or orders, or were counted at one of the file's locations.
+    async fn find_kept(
+        &self,
+        variants: &[(StockRow, Vec<&InventoryRow>)],
+    ) -> Result<HashSet<String>, ImportFailure> {
+        let mut kept = HashSet::new();
+        let mut probes = Vec::new();
+        for (stock, _) in variants {
+            if self.set_stock || self.accepted.contains(&body_hash(stock.sku.as_bytes())) {
+                continue;
+            }
+            if stock.default_stocked
+                || stock.has_units()
+                || !stock.elsewhere.is_empty()
+                || stock.imported_reservation.is_some()
+            {
+                kept.insert(stock.sku.clone());
+            } else if stock.version > 0 {
+                // The row does not show where a count was 0.
+                probes.extend(self.places.listed(stock).into_iter().map(|code| Count {
+                    sku: stock.sku.clone(),
+                    location: Some(code.to_owned()),
+                    only_first: true,
+                    ..Count::default()
+                }));
+            }
+        }
+        for probes in probes.chunks(COUNT_CHUNK) {
+            let results = self.target.products.stock().preview_counts(probes).await;
+            for (probe, result) in probes.iter().zip(results.map_err(to_catalog)?) {
+                if matches!(result, Counted::Refused(Refusal::AlreadyStocked { .. })) {
+                    kept.insert(probe.sku.clone());
+                }
+            }
+        }
+        Ok(kept)
     }
 
     /// Returns the counts of a row, and creates their locations.
@@ -223,27 +289,23 @@ impl<'a> InventoryImport<'a> {
         stock: &StockRow,
     ) -> Result<Result<Vec<Count>, Reason>, ImportFailure> {
         let reject = |pointer, message: &str| Ok(Err(invalid(pointer, message.to_owned()).into()));
-        let may_add = |(name, units): &(String, Option<i64>)| {
-            let code = self.places.find(name, stock);
-            *units > Some(0) && (self.set_stock || code.is_none_or(|code| !stock.was_stocked(code)))
-        };
-        let had_units = if self.set_stock {
-            stock.at(DEFAULT_LOCATION).on_hand > 0
-        } else {
-            stock.was_stocked(DEFAULT_LOCATION)
-        };
-        if had_units && !self.places.knows_default && row.levels.iter().any(may_add) {
+        let mut levels = row.levels.iter().filter_map(|(_, level)| *level);
+        if stock.at(DEFAULT_LOCATION).on_hand > 0
+            && !self.places.knows_default
+            && levels.any(|level| on_shelf(level) > 0)
+        {
             return reject(
-                "/on_hand",
+                "/quantity",
                 "could count the SKU's existing units at `default` twice: say which location that is with \
-                 `--default-location` or `default_location`",
+                 `--default-location` or `default_location`, even if this file does not list it",
             );
         }
         let mut counts = Vec::new();
-        for (name, units) in &row.levels {
+        for (name, level) in &row.levels {
             let code = self.places.find(name, stock);
             // `not stocked` matters only where the SKU has been.
-            if units.is_none() && code.is_none_or(|code| !stock.was_stocked(code)) {
+            let has_been_at = |code| stock.was_stocked(code) || stock.on_hand_at(code) > 0;
+            if level.is_none() && !code.is_some_and(has_been_at) {
                 continue;
             }
             let is_new = code.is_none();
@@ -254,150 +316,103 @@ impl<'a> InventoryImport<'a> {
                 );
             };
             if is_new {
-                let message = "A location was created. Check its priority.";
-                self.warn("new_location", message, row.line, &code);
+                self.warn("new_location", row.line, &code);
             }
-            let on_hand = units.unwrap_or(0);
-            let stated = if stock.was_stocked(&code) {
-                on_hand
-            } else {
-                i64::MAX
-            };
-            if self.stated.insert(key(stock, &code), stated).is_some() {
+            let key = body_hash(format!("{code} {}", stock.sku).as_bytes());
+            if !self.stated.insert(key) {
                 return reject(
                     "/location",
                     "already has a quantity for this variant in an earlier row",
                 );
             }
-            counts.push(Count {
-                sku: stock.sku.clone(),
-                location: Some(code),
-                on_hand,
-                only_first: !self.set_stock,
-                ..Count::default()
-            });
-        }
-        if row.unsellable != 0 {
-            let message = "Units that are committed to orders or unavailable cannot be sold, so only the available ones were imported.";
-            self.warn("unavailable_units", message, row.line, &stock.sku);
+            let level = level.unwrap_or(NOT_STOCKED);
+            counts.push(self.count_of(level, &code, stock));
+            counts.extend(
+                self.count_unavailable(level, &code, stock, row.line)
+                    .await?,
+            );
         }
         Ok(Ok(counts))
     }
 
-    /// Moves the negative quantities of a SKU to `default`, the only location that can owe units. Without backorders they become 0.
-    fn move_debts(&self, counts: &mut Vec<Planned>, stock: &StockRow) {
-        let Some((first, line)) = counts.iter().find(|(count, _)| count.on_hand < 0).cloned()
-        else {
-            return;
-        };
-        let debt: i64 = counts
-            .iter()
-            .map(|(count, _)| count.on_hand.min(0))
-            .fold(0, i64::saturating_add);
-        for (count, _) in counts.iter_mut() {
-            count.on_hand = count.on_hand.max(0);
+    /// Returns the count of a location's sellable and committed units.
+    fn count_of(&self, level: InventoryLevel, code: &str, stock: &StockRow) -> Count {
+        let mut on_hand = on_shelf(level);
+        // A negative shelf stands for further orders.
+        let unshipped = level.committed.unwrap_or(0) - on_hand.min(0);
+        // `On hand` alone includes the units that an earlier file has set aside.
+        if level.is_on_hand && level.unavailable.is_none() {
+            on_hand -= stock.on_hand_at(&unavailable_code(code));
         }
-        if stock.backorder_limit == 0 {
-            let message = "The quantity is negative and was read as 0.";
-            return self.warn("negative_quantity", message, line, &stock.sku);
+        let is_available_only = !level.is_on_hand && level.committed.is_none();
+        let states_orders = is_available_only || level.committed.is_some() || unshipped > 0;
+        Count {
+            sku: stock.sku.clone(),
+            location: Some(code.to_owned()),
+            on_hand: on_hand.max(0),
+            only_first: !self.set_stock,
+            excludes_confirmed: is_available_only,
+            unshipped: states_orders.then_some(unshipped),
+            ..Count::default()
         }
-        let location = Some(DEFAULT_LOCATION.to_owned());
-        let at = counts
-            .iter()
-            .position(|(count, _)| count.location == location);
-        if at.is_none() {
-            counts.push((
-                Count {
-                    location,
-                    on_hand: 0,
-                    ..first
-                },
-                line,
-            ));
-        }
-        let at = at.unwrap_or(counts.len() - 1);
-        let count = &mut counts[at].0;
-        count.on_hand += debt;
-        count.may_owe = count.on_hand < 0;
     }
 
-    /// Looks at the first units of a location if the SKU has a history at other ones, and skips them if they may have come from there.
-    async fn check_new_locations(
+    /// Returns the count of a location's unavailable units, if it needs one, and creates the location for them.
+    async fn count_unavailable(
         &mut self,
-        counts: &mut Vec<Planned>,
+        level: InventoryLevel,
+        code: &str,
         stock: &StockRow,
-    ) -> Result<(), ImportFailure> {
-        let is_first = |(count, _): &Planned| {
-            count.on_hand != 0 && !count.location.iter().any(|code| stock.was_stocked(code))
+        line: u64,
+    ) -> Result<Option<Count>, ImportFailure> {
+        let own_code = unavailable_code(code);
+        let is_needed = |units: &i64| *units > 0 || stock.on_hand_at(&own_code) > 0;
+        let Some(on_hand) = level.unavailable.filter(is_needed) else {
+            return Ok(None);
         };
-        let Some(&(_, line)) = counts
-            .iter()
-            .find(|planned| stock.version > 0 && is_first(planned))
-        else {
-            return Ok(());
-        };
+        if !self.places.open_unavailable(code, stock).await? {
+            self.warn("skipped_unavailable_units", line, &own_code);
+            return Ok(None);
+        }
+        if on_hand > 0 {
+            self.warn("unavailable_units", line, &own_code);
+        }
+        Ok(Some(Count {
+            sku: stock.sku.clone(),
+            location: Some(own_code),
+            on_hand,
+            only_first: !self.set_stock,
+            ..Count::default()
+        }))
+    }
+
+    /// Warns about the first units of a location if the SKU has units at one that the file does not list, which may be the same place.
+    fn check_unlisted(&self, counts: &[Planned], stock: &StockRow) {
         let listed = self.places.listed(stock);
-        if !self.set_stock && !self.agrees(&listed, stock).await? {
-            let before = counts.len();
-            counts.retain(|planned| !is_first(planned));
-            self.summary.stock.get_or_insert_default().skipped += (before - counts.len()) as u64;
-            let message = "The file shows fewer units at one location than the SKU had there, so its units at new locations were \
-                skipped: they may be the same units. Add --set-stock to apply all quantities.";
-            self.warn("moved_units", message, line, &stock.sku);
-        } else if stock
+        let has_unlisted = stock
             .locations()
-            .any(|(code, units)| units.on_hand > 0 && !listed.contains(&code))
-        {
-            let message = "The SKU also has units at a location that the file does not list. If that location was \
-                only renamed, the units are counted twice: rename it here before you import.";
-            self.warn("unlisted_location", message, line, &stock.sku);
-        }
-        Ok(())
-    }
-
-    /// Whether the file has at least as many units as the SKU has had, sold ones included, at each of these locations.
-    async fn agrees(&self, listed: &[&str], stock: &StockRow) -> Result<bool, ImportFailure> {
-        let stated = |code: &str| self.stated.get(&key(stock, code)).copied();
-        let stocked = listed.iter().filter(|code| stock.was_stocked(code));
-        let earlier: Vec<_> = stocked
-            .filter(|code| stated(code) != Some(i64::MAX))
-            .collect();
-        if earlier.is_empty() {
-            return Ok(true);
-        }
-        let ledger = self
-            .target
-            .products
-            .stock()
-            .movements(&stock.sku, None, MAX_MOVEMENTS);
-        let ledger = ledger.await.map_err(to_catalog)?.items;
-        let has_had = |code: &str| {
-            let sales = ledger.iter().filter(|movement| {
-                movement.kind == MovementKind::Committed && movement.location == code
-            });
-            stock.at(code).on_hand - sales.map(|movement| movement.on_hand_delta).sum::<i64>()
+            .any(|(code, units)| units.on_hand > 0 && !listed.contains(&code));
+        let is_first = |count: &Count| {
+            let code = count.location();
+            has_units(count) && listed.contains(&code) && !stock.was_stocked(code)
         };
-        let is_complete = ledger.len() as i64 == stock.version;
-        Ok(is_complete
-            && earlier
-                .iter()
-                .all(|code| stated(code) >= Some(has_had(code))))
+        if has_unlisted && let Some((_, line)) = counts.iter().find(|(count, _)| is_first(count)) {
+            self.warn("unlisted_location", *line, &stock.sku);
+        }
     }
 
-    fn warn(&self, kind: &str, message: &str, line: u64, example: &str) {
-        let [kind, message, example] = [kind, message, example].map(str::to_owned);
-        self.target.warn(Warning {
-            kind,
-            message,
-            count: 1,
-            line,
-            example,
-        });
+    fn warn(&self, kind: &str, line: u64, example: &str) {
+        self.target.warn(Warning::new(kind, line, example));
     }
 }
 
-fn key(stock: &StockRow, location: &str) -> u64 {
-    body_hash(format!("{location} {}", stock.sku).as_bytes())
+/// Returns the units of a level that are sellable or committed.
+fn on_shelf(level: InventoryLevel) -> i64 {
+    level.units + level.committed.unwrap_or(0)
+}
+
+fn has_units(count: &Count) -> bool {
+    count.on_hand > 0 || count.unshipped > Some(0)
 }
 
 /// Reads about [`ROWS`] rows, and ends between two variants.

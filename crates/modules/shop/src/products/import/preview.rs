@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use stanchion_catalog::{CatalogError, ImportError, ImportReport, ProductChange};
-use stanchion_stock::{Count, Counted, DEFAULT_LOCATION};
+use stanchion_stock::{Count, Counted, DEFAULT_LOCATION, StockRow};
 
 use super::Target;
 
@@ -16,16 +16,30 @@ impl Target {
     ) -> Result<(), CatalogError> {
         let skus = counts.iter().map(|count| count.sku.clone()).collect();
         let rows = self.products.stock().rows(skus).await?;
-        let rows: HashMap<_, _> = rows.iter().map(|row| (&row.sku, row)).collect();
+        let mut rows: HashMap<_, _> = rows.iter().map(|row| (&row.sku, row)).collect();
+        let empty = StockRow::default();
         for (count, result) in counts.iter().zip(results) {
-            let location = count.location.as_deref().unwrap_or(DEFAULT_LOCATION);
-            let old = rows
-                .get(&count.sku)
-                .map_or(0, |row| row.at(location).on_hand);
-            if matches!(result, Counted::Changed(_)) && old != count.on_hand {
-                let location = Some(location).filter(|code| *code != DEFAULT_LOCATION);
-                self.preview
-                    .add_quantity(&count.sku, location, old, count.on_hand);
+            let Counted::Changed(new) = result else {
+                continue;
+            };
+            let old = rows.insert(&count.sku, new).unwrap_or(&empty);
+            let location = count.location();
+            let quantity = match location {
+                DEFAULT_LOCATION => "quantity".to_owned(),
+                code => format!("quantity/{code}"),
+            };
+            let fields = [
+                (
+                    &*quantity,
+                    old.on_hand_at(location),
+                    new.on_hand_at(location),
+                ),
+                ("confirmed", old.confirmed, new.confirmed),
+            ];
+            for (field, old, new) in fields {
+                if old != new {
+                    self.preview.add_units(&count.sku, field, old, new);
+                }
             }
         }
         Ok(())

@@ -67,6 +67,14 @@ impl Places {
                     )
                 };
                 let name = listed(&wanted).ok_or_else(|| ImportFailure::Options(unknown()))?;
+                // In a file for one location, the only name need not be that of `default`.
+                let known = &places.locations[at].name;
+                let is_other = |location| places.is_named(location, name);
+                if !is_same(known, DEFAULT_LOCATION) && places.locations.iter().any(is_other) {
+                    return Err(ImportFailure::Options(format!(
+                        "{name:?} is another location: name {known:?} as the default location, or rename that one first"
+                    )));
+                }
                 places.locations[at].name.clone_from(name);
                 places.save(&places.locations[at]).await?;
             }
@@ -113,7 +121,13 @@ impl Places {
         let code = match self.find(name, stock) {
             Some(code) => code.to_owned(),
             None if self.locations.len() >= MAX_LOCATIONS => return Ok(None),
-            None => self.create(name).await?,
+            None => {
+                let is_free = |code: &String| self.get(code).is_none();
+                let code = plain_code(name).filter(is_free);
+                let code = code.unwrap_or_else(|| hashed_code(name));
+                self.create(&code, name, true).await?;
+                code
+            }
         };
         // `default` cannot be deleted, so a rename must be able to take a wrong name from it.
         if code != DEFAULT_LOCATION && !self.imported.contains_key(&code) {
@@ -126,24 +140,52 @@ impl Places {
         Ok(Some(code))
     }
 
-    async fn create(&mut self, name: &str) -> Result<String, ImportFailure> {
-        let is_free = |code: &String| self.locations.iter().all(|location| location.code != *code);
-        let code = plain_code(name)
-            .filter(is_free)
-            .unwrap_or_else(|| hashed_code(name));
+    /// Finds or creates the location for the unavailable units of the one with `code`. Returns `false` if it has been made sellable, or
+    /// would take the room of one of the file's locations.
+    pub(super) async fn open_unavailable(
+        &mut self,
+        code: &str,
+        stock: &StockRow,
+    ) -> Result<bool, ImportFailure> {
+        let own_code = unavailable_code(code);
+        if let Some(known) = self.get(&own_code) {
+            return Ok(!known.sellable);
+        }
+        let missing = self.names.len() - self.listed(stock).len();
+        if self.locations.len() + missing >= MAX_LOCATIONS {
+            return Ok(false);
+        }
+        let name = self.get(code).map_or(code, |location| &location.name);
+        let name: String = name.chars().take(180).collect();
+        self.create(&own_code, &format!("{name} (unavailable)"), false)
+            .await?;
+        Ok(true)
+    }
+
+    fn get(&self, code: &str) -> Option<&Location> {
+        self.locations.iter().find(|location| location.code == code)
+    }
+
+    async fn create(
+        &mut self,
+        code: &str,
+        name: &str,
+        sellable: bool,
+    ) -> Result<(), ImportFailure> {
         let last = self
             .locations
             .iter()
             .map(|location| location.priority)
             .max();
         let new = Location {
-            code: code.clone(),
+            code: code.to_owned(),
             name: name.to_owned(),
             priority: last.unwrap_or_default().saturating_add(1),
+            sellable,
         };
         self.save(&new).await?;
         self.locations.push(new);
-        Ok(code)
+        Ok(())
     }
 
     async fn save(&self, location: &Location) -> Result<(), ImportFailure> {
@@ -163,6 +205,16 @@ impl Places {
                     && !imported.is_some_and(|imported| is_listed(imported))
             }
         }
+    }
+}
+
+/// Returns the code of the location that keeps the unavailable units of another one. Unlike a name, it survives a rename.
+pub(super) fn unavailable_code(code: &str) -> String {
+    let own = format!("{code}-unavailable");
+    if Location::is_code(&own) {
+        own
+    } else {
+        hashed_code(&own)
     }
 }
 
