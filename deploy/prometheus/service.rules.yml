@@ -143,6 +143,14 @@ groups:
           summary: The database of {{ $labels.job }} has no complete backup
           runbook_url: https://stanchion.example/handbook/operations.html#the-backup-is-overdue
 
+      - alert: StanchionOrdersNotShipped
+        expr: max by (job) (stanchion_stock_oldest_unshipped_seconds) / 86400 > 14
+        for: 10m
+        labels: {severity: ticket, owner: backend}
+        annotations:
+          summary: An order was confirmed {{ $value | printf "%.0f" }} days ago and has not shipped
+          runbook_url: https://stanchion.example/handbook/operations.html#orders-are-not-shipped
+
       - alert: TasksPanic
         expr: sum by (instance) (increase(stanchion_panics_total[15m])) > 0
         labels: {severity: ticket, owner: backend}

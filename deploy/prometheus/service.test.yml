@@ -337,6 +337,22 @@ tests:
               runbook_url: https://stanchion.example/handbook/operations.html#the-error-budget-burns
       - {eval_time: 104m, alertname: ErrorBudgetBurnsFast}
 
+  - name: an order of 15 days raises StanchionOrdersNotShipped once for all servers, until it ships
+    interval: 1m
+    input_series:
+      - {series: 'stanchion_stock_oldest_unshipped_seconds{job="stanchion", instance="a"}', values: '1123200x19 1296000x19 3600x19'}
+      - {series: 'stanchion_stock_oldest_unshipped_seconds{job="stanchion", instance="b"}', values: '1123200x19 1296000x19 3600x19'}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: StanchionOrdersNotShipped}
+      - eval_time: 35m
+        alertname: StanchionOrdersNotShipped
+        exp_alerts:
+          - exp_labels: {severity: ticket, owner: backend, job: stanchion}
+            exp_annotations:
+              summary: An order was confirmed 15 days ago and has not shipped
+              runbook_url: https://stanchion.example/handbook/operations.html#orders-are-not-shipped
+      - {eval_time: 45m, alertname: StanchionOrdersNotShipped}
+
   - name: a burn rate of 8 raises ErrorBudgetBurns until the short window is healthy
     interval: 1m
     input_series:

@@ -26,7 +26,7 @@ enum When {
 }
 
 /// Event types with their topics in the change feed.
-const TYPES: [(&str, &str, When); 19] = [
+const TYPES: [(&str, &str, When); 20] = [
     ("product.created", PRODUCT_TOPIC, When::Kind(Kind::Created)),
     ("product.updated", PRODUCT_TOPIC, When::Kind(Kind::Updated)),
     ("product.deleted", PRODUCT_TOPIC, When::Kind(Kind::Deleted)),
@@ -57,6 +57,7 @@ const TYPES: [(&str, &str, When); 19] = [
         When::State("backorder"),
     ),
     ("stock.out", stanchion_stock::TOPIC, When::State("out")),
+    ("stock.short", stanchion_stock::SHORTAGE_TOPIC, When::Always),
     ("image.ready", IMAGE_TOPIC, When::State("ready")),
     ("image.failed", IMAGE_TOPIC, When::State("failed")),
     ("image.deleted", IMAGE_TOPIC, When::Kind(Kind::Deleted)),

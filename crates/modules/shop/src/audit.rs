@@ -49,10 +49,11 @@ pub async fn audit(
 }
 
 fn mismatch(row: &StockRow, product: Option<&Product>) -> Option<(Breach, String)> {
-    if product.is_none() && row.locations().next().is_some() {
+    if product.is_none() && row.has_units() {
+        let on_hand = row.on_hand + row.unsellable.values().sum::<i64>();
         return Some((
             Breach::MissingProduct,
-            format!("{} on hand, but no product has this SKU", row.on_hand),
+            format!("{on_hand} on hand, but no product has this SKU"),
         ));
     }
     let mut listed: Vec<_> = product

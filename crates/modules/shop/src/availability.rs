@@ -13,7 +13,7 @@ use crate::Products;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Availability {
-    /// No unit is available.
+    /// No unit is available, or the product is a bundle with an archived component.
     SoldOut,
     /// No unit is available, but the product can be ordered for later delivery.
     Backorder,
@@ -110,15 +110,21 @@ impl Supply {
 
     /// Returns whether one unit of a product can be ordered now.
     pub(crate) fn exact(&self, product: &Product) -> Availability {
-        self.worst(
-            &product.sku,
-            product.track_stock,
-            |row, quantity| match row {
-                Some(row) if row.available() >= quantity => row.level().into(),
-                Some(row) if row.orderable() >= quantity => Availability::Backorder,
-                _ => Availability::SoldOut,
-            },
-        )
+        self.for_quantity(product, 1)
+    }
+
+    /// Returns whether a new cart could reserve this quantity of a product, which is at most [`MAX_QUANTITY`](stanchion_stock::MAX_QUANTITY).
+    pub(crate) fn can_order(&self, product: &Product, quantity: i64) -> bool {
+        product.status == Status::Active
+            && self.for_quantity(product, quantity) != Availability::SoldOut
+    }
+
+    fn for_quantity(&self, product: &Product, quantity: i64) -> Availability {
+        self.worst(&product.sku, product.track_stock, |row, each| match row {
+            Some(row) if row.available() >= each * quantity => row.level().into(),
+            Some(row) if row.orderable() >= each * quantity => Availability::Backorder,
+            _ => Availability::SoldOut,
+        })
     }
 
     /// Like [`Supply::exact`], but as if a bundle needed one unit of each component. It changes only when the feed announces a level, so
@@ -127,8 +133,12 @@ impl Supply {
         self.worst(sku, track_stock, |row, _| Availability::of(row))
     }
 
-    /// Returns the number of complete bundles that the available units make up; `None` if no component is counted.
+    /// Returns the number of complete bundles that the available units make up: 0 if a component is archived, and otherwise `None` if no
+    /// component is counted.
     pub(crate) fn available_bundles(&self, sku: &str) -> Option<i64> {
+        if self.has_archived_component(sku) {
+            return Some(0);
+        }
         let bundles = |component: &Line| {
             self.row(&component.sku)
                 .map_or(0, StockRow::available)
@@ -142,8 +152,11 @@ impl Supply {
         &self,
         sku: &str,
         track_stock: bool,
-        level: fn(Option<&StockRow>, i64) -> Availability,
+        level: impl Fn(Option<&StockRow>, i64) -> Availability,
     ) -> Availability {
+        if self.has_archived_component(sku) {
+            return Availability::SoldOut;
+        }
         if track_stock && self.components(sku).next().is_none() {
             return level(self.row(sku), 1);
         }
@@ -151,6 +164,11 @@ impl Supply {
             .counted_components(sku)
             .map(|component| level(self.row(&component.sku), component.quantity));
         levels.min().unwrap_or(Availability::InStock)
+    }
+
+    fn has_archived_component(&self, sku: &str) -> bool {
+        self.components(sku)
+            .any(|(_, status)| status == Some(Status::Archived))
     }
 
     fn counted_components(&self, sku: &str) -> impl Iterator<Item = &Line> {

@@ -12,7 +12,7 @@ use stanchion_web::idempotency::OnceError;
 pub struct UnservedLine {
     /// The quantities. Without an active product, only the quantity that the reservation has already is available.
     pub short: Short,
-    /// The status of the product; `None` if no product has the SKU.
+    /// The status of the product, or `Archived` for a bundle with an archived component; `None` if no product has the SKU.
     pub status: Option<Status>,
 }
 
@@ -45,6 +45,14 @@ pub enum ShopError {
         "the stock has changed since it was read: check the quantities, and send the current ones as `expected`"
     )]
     StockChanged(Vec<(String, i64)>),
+    /// The change would write off units of this SKU, which the caller may not do.
+    #[error("the change would write off the units of {0}, which requires the scope `stock:write`")]
+    WriteOffForbidden(String),
+    /// Confirmed reservations contain this bundle or untracked product, so it cannot be deleted.
+    #[error(
+        "units of {0} are paid for and not shipped: fulfill or release their reservations first"
+    )]
+    Unshipped(String),
     /// An operator has stopped this kind of write, for example with `read-only`.
     #[error(transparent)]
     SwitchedOff(#[from] SwitchedOff),

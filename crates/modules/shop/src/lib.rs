@@ -26,9 +26,9 @@ pub use catalog_cache::{
 pub use error::{ShopError, UnservedLine};
 pub use images::{ImageSettings, Images, job_kinds};
 pub use problems::ShopProblem;
-pub use products::Products;
 pub use products::import::{Import, ImportInput};
 pub use products::shop_files::ShopFileQueue;
+pub use products::{Products, WriteOff};
 pub use sales::{KeyLookup, Sales};
 pub use search::Search;
 pub use settings::{

@@ -7,6 +7,7 @@ use stanchion_catalog::{CatalogError, FieldError, Status};
 use stanchion_media::{ErrorClass, MediaError};
 use stanchion_stock::{Invalid, Refusal, Short, StockError, StockRow};
 use stanchion_store::objects::ObjectsError;
+use stanchion_web::auth::{Scope, forbidden};
 use stanchion_web::{Problem, ProblemKind, problem_kinds, problem_sets};
 
 use crate::error::ShopError;
@@ -27,17 +28,21 @@ problem_kinds! {
     PRODUCT_UNREADABLE = "product-unreadable", CONFLICT, "Stored product is unreadable";
     /// Lines of a reservation cannot be served; `lines` lists all of them, each with its `reason`.
     INSUFFICIENT_STOCK = "insufficient-stock", CONFLICT, "Insufficient stock";
-    /// The reservation is already committed, released or expired.
+    /// The state of the `reservation` does not allow the request.
     RESERVATION_SETTLED = "reservation-settled", CONFLICT, "Reservation already settled";
-    /// The stock level would be lower than the reserved units, or higher than the maximum.
+    /// A transfer takes more units than are on hand, or the stock level would be higher than the maximum.
     STOCK_OUT_OF_BOUNDS = "stock-out-of-bounds", CONFLICT, "Stock level out of bounds";
-    /// Units are reserved, so the product cannot be deleted or get another SKU; `reserved_until` is the end of the last reservation.
+    /// Carts hold units, so the product cannot be deleted or get another SKU; `reserved_until` is the end of the last reservation.
     STOCK_RESERVED = "stock-reserved", CONFLICT, "Units are reserved";
-    /// Units of `sku` were sold on backorder and have not arrived, so the product cannot be deleted; `shortfall` is their number.
-    STOCK_OWED = "stock-owed", CONFLICT, "Units are owed";
+    /// Units of `sku` are paid for and not shipped, so the product cannot be deleted.
+    STOCK_UNSHIPPED = "stock-unshipped", CONFLICT, "Orders are not shipped";
+    /// The change of an order would remove shipped units; `skus` lists their lines.
+    ALREADY_SHIPPED = "already-shipped", CONFLICT, "Units already shipped";
+    /// Returned units cannot be restocked, because the product that had `sku` was deleted or has become a bundle.
+    NOT_RESTOCKABLE = "not-restockable", CONFLICT, "Return cannot be restocked";
     /// The request breaks a rule of bundles for the product `sku`; `reason` says which.
     BUNDLE_CONFLICT = "bundle-conflict", CONFLICT, "Conflict with a bundle";
-    /// The location has units, for example of `sku`, or is `default`.
+    /// The location has units or reservations, for example of `sku`, or is `default`.
     LOCATION_IN_USE = "location-in-use", CONFLICT, "Location not empty";
     /// The shop has the maximum number of locations.
     TOO_MANY_LOCATIONS = "too-many-locations", CONFLICT, "Too many locations";
@@ -57,7 +62,11 @@ problem_kinds! {
     UNKNOWN_SKU = "unknown-sku", UNPROCESSABLE_ENTITY, "Unknown SKU";
     /// No location has the code; `locations` lists all unknown ones.
     UNKNOWN_LOCATION = "unknown-location", UNPROCESSABLE_ENTITY, "Unknown location";
-    /// The commit names more units than the reservation has; `lines` lists them.
+    /// Units cannot be reserved at or shipped from a location that is not sellable; `locations` lists all such ones.
+    UNSELLABLE_LOCATION = "unsellable-location", UNPROCESSABLE_ENTITY, "Location not sellable";
+    /// The return names more units than were shipped and have not come back; `lines` lists them.
+    MORE_THAN_SHIPPED = "more-than-shipped", UNPROCESSABLE_ENTITY, "Quantity exceeds the shipped units";
+    /// The request names more units than the reservation has for it; `lines` lists them.
     MORE_THAN_RESERVED = "more-than-reserved", UNPROCESSABLE_ENTITY, "Quantity exceeds the reservation";
     /// The server has no search index.
     SEARCH_DISABLED = "search-disabled", NOT_IMPLEMENTED, "Search disabled";
@@ -99,13 +108,13 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::SKU_TAKEN, ShopProblem::OPTIONS_TAKEN,
         ShopProblem::TOO_MANY_VARIANTS, ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::PRECONDITION_REQUIRED, ShopProblem::PRODUCT_UNREADABLE,
-        ShopProblem::STOCK_CHANGED, ShopProblem::STOCK_RESERVED, ShopProblem::STOCK_OWED, ShopProblem::BUNDLE_CONFLICT,
+        ShopProblem::STOCK_CHANGED, ShopProblem::STOCK_RESERVED, ShopProblem::STOCK_UNSHIPPED, ShopProblem::BUNDLE_CONFLICT,
         ShopProblem::UNKNOWN_LOCATION, ShopProblem::TOO_MANY_IMAGES,
     ];
     /// Problems of deleting a product or a group.
     DeleteProblems = [
         ProblemKind::NOT_FOUND, ShopProblem::STOCK_RESERVED, ProblemKind::PRECONDITION_FAILED, ProblemKind::PRECONDITION_REQUIRED,
-        ShopProblem::STOCK_OWED, ShopProblem::BUNDLE_CONFLICT,
+        ShopProblem::STOCK_UNSHIPPED, ShopProblem::BUNDLE_CONFLICT,
     ];
     /// Problems of counting a view of a product.
     ViewProblems = [ProblemKind::NOT_FOUND];
@@ -113,18 +122,39 @@ problem_sets! {
     ReserveProblems = [
         ProblemKind::INVALID_JSON, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ShopProblem::UNKNOWN_LOCATION,
+        ShopProblem::UNSELLABLE_LOCATION,
     ];
     /// Problems of changing a reservation.
     AmendProblems = [
         ProblemKind::INVALID_JSON, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::NOT_FOUND,
-        ShopProblem::RESERVATION_SETTLED, ProblemKind::PRECONDITION_FAILED,
+        ShopProblem::RESERVATION_SETTLED, ProblemKind::PRECONDITION_FAILED, ShopProblem::MORE_THAN_RESERVED, ShopProblem::ALREADY_SHIPPED,
+        ShopProblem::UNKNOWN_LOCATION, ShopProblem::UNSELLABLE_LOCATION,
     ];
-    /// Problems of committing or releasing a reservation.
-    SettleProblems = [
+    /// Problems of confirming a reservation.
+    ConfirmProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::RESERVATION_SETTLED, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ShopProblem::MORE_THAN_RESERVED,
-        ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED,
+        ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED,
+    ];
+    /// Problems of fulfilling a reservation.
+    FulfillProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::RESERVATION_SETTLED, ProblemKind::PAYLOAD_TOO_LARGE,
+        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ShopProblem::MORE_THAN_RESERVED,
+        ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED,
+        ShopProblem::UNKNOWN_LOCATION, ShopProblem::UNSELLABLE_LOCATION,
+    ];
+    /// Problems of recording a return.
+    ReturnProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::VALIDATION, ShopProblem::MORE_THAN_SHIPPED, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED,
+        ShopProblem::NOT_RESTOCKABLE, ShopProblem::STOCK_OUT_OF_BOUNDS, ShopProblem::STOCK_CONTENDED, ShopProblem::UNKNOWN_LOCATION,
+    ];
+    /// Problems of releasing a reservation.
+    ReleaseProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::RESERVATION_SETTLED, ProblemKind::PAYLOAD_TOO_LARGE,
+        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED,
+        ShopProblem::STOCK_CONTENDED,
     ];
     /// Problems of changing a stock level.
     StockProblems = [
@@ -146,7 +176,7 @@ problem_sets! {
     /// Problems of creating or replacing a location.
     PutLocationProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::TOO_MANY_LOCATIONS, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
+        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ShopProblem::LOCATION_IN_USE,
     ];
     /// Problems of deleting a location.
     DeleteLocationProblems = [ProblemKind::NOT_FOUND, ShopProblem::LOCATION_IN_USE];
@@ -168,6 +198,11 @@ problem_sets! {
     ImageNameProblems = [ProblemKind::NOT_FOUND];
     /// Problems of downloading a rendition.
     MediaProblems = [ProblemKind::NOT_FOUND, ProblemKind::RANGE_NOT_SATISFIABLE];
+    /// Problems of a stream of counts as a whole.
+    CountProblems = [
+        ProblemKind::IDEMPOTENCY_IN_PROGRESS, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::IDEMPOTENCY_KEY_REUSED,
+    ];
     /// Problems of an import as a whole.
     ImportProblems = [ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE];
 }
@@ -195,6 +230,12 @@ impl From<ShopError> for Problem {
                     .detail(error.to_string())
                     .with("stock", stock.iter().map(level).collect::<Vec<_>>())
             }
+            ShopError::WriteOffForbidden(ref sku) => forbidden(Scope::StockWrite)
+                .detail(error.to_string())
+                .with("sku", sku.clone()),
+            ShopError::Unshipped(ref sku) => Self::new(ShopProblem::STOCK_UNSHIPPED)
+                .detail(error.to_string())
+                .with("sku", sku.clone()),
             ShopError::SwitchedOff(error) => error.into(),
             ShopError::Once(error) => error.into(),
             ShopError::TooManyImages { max } => {
@@ -330,8 +371,8 @@ fn from_stock(error: StockError) -> Problem {
         }
         StockError::Reserved { current, until } => Problem::new(ShopProblem::STOCK_RESERVED)
             .detail("release the reservations, or try again after they have expired")
+            .with("held", current.held())
             .with("sku", current.sku)
-            .with("reserved", current.reserved)
             .with("reserved_until", json!(until)),
         StockError::LocationInUse { ref sku } => Problem::new(ShopProblem::LOCATION_IN_USE)
             .detail(error.to_string())
@@ -391,9 +432,21 @@ fn refused(refusal: &Refusal) -> Problem {
             because(ShopProblem::UNKNOWN_LOCATION).with("locations", codes.clone())
         }
         Refusal::TooManyUnits { .. } | Refusal::TooManySkus => Problem::invalid("/lines", refusal),
-        Refusal::Owed { current } => because(ShopProblem::STOCK_OWED)
-            .with("sku", current.sku.clone())
-            .with("shortfall", current.shortfall()),
+        Refusal::UnsellableLocations { codes } => {
+            because(ShopProblem::UNSELLABLE_LOCATION).with("locations", codes.clone())
+        }
+        Refusal::Unshipped { current } => {
+            because(ShopProblem::STOCK_UNSHIPPED).with("sku", current.sku.clone())
+        }
+        Refusal::AlreadyShipped { skus } => {
+            because(ShopProblem::ALREADY_SHIPPED).with("skus", skus.clone())
+        }
+        Refusal::NotRestockable { sku } => {
+            because(ShopProblem::NOT_RESTOCKABLE).with("sku", sku.clone())
+        }
+        Refusal::MoreThanShipped { lines } => {
+            because(ShopProblem::MORE_THAN_SHIPPED).with("lines", json!(lines))
+        }
         Refusal::HasUnits {
             current: StockRow { sku, .. },
         }
@@ -418,8 +471,7 @@ fn refused(refusal: &Refusal) -> Problem {
         }
         Refusal::OutOfBounds { current, location } => because(ShopProblem::STOCK_OUT_OF_BOUNDS)
             .with("location", location.clone())
-            .with("on_hand", current.at(location).on_hand)
-            .with("reserved", current.at(location).reserved),
+            .with("on_hand", current.on_hand_at(location)),
         Refusal::KeyReused => Problem::new(ProblemKind::IDEMPOTENCY_KEY_REUSED),
         other => {
             tracing::error!(refusal = %other, "a stock change was refused for an unexpected reason");

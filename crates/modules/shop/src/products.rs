@@ -3,6 +3,7 @@
 mod categories;
 mod changes;
 mod creations;
+mod deletions;
 mod groups;
 pub(crate) mod import;
 pub(crate) mod save;
@@ -33,6 +34,7 @@ use crate::error::ShopError;
 use crate::settings::ShopSettings;
 use crate::status_cache::StatusCache;
 use creations::{Creation, Creations, Respond};
+pub use deletions::WriteOff;
 
 /// Largest number of attempts at a transaction.
 pub(crate) const ATTEMPTS: u32 = 5;
@@ -185,13 +187,15 @@ impl Products {
     /// Changes a product. If its SKU changes, its stock moves to the new SKU in the same transaction, and its bundles get that SKU.
     ///
     /// # Errors
-    /// [`Reserved`](stanchion_stock::StockError::Reserved) if the SKU would change while units are reserved; errors of
+    /// [`Reserved`](stanchion_stock::StockError::Reserved) if the SKU would change while carts hold units;
+    /// [`ShopError::WriteOffForbidden`]; errors of
     /// [`Catalog::update`](stanchion_catalog::backend::CatalogStore::update) and of the stock.
     pub async fn update(
         &self,
         id: Uuid,
         precondition: &Precondition,
         edit: Edit,
+        write_off: WriteOff,
     ) -> Result<Product, ShopError> {
         let update = async {
             // On SQLite, an update without a shared transaction is faster, because it shares its commit with other writes.
@@ -201,7 +205,9 @@ impl Products {
                     Vec::new(),
                 ));
             }
-            let changed = self.change_product(id, precondition, Some(edit)).await?;
+            let changed = self
+                .change_product(id, precondition, Some(edit), write_off)
+                .await?;
             Ok((
                 changed.product.ok_or(CatalogError::NotFound)?,
                 changed.bundles,
@@ -217,10 +223,21 @@ impl Products {
     /// Deletes a product and writes off its stock in the same transaction.
     ///
     /// # Errors
-    /// [`Reserved`](stanchion_stock::StockError::Reserved) while units are reserved; errors of
+    /// [`Reserved`](stanchion_stock::StockError::Reserved) while carts hold units; [`ShopError::Unshipped`] and
+    /// [`ShopError::WriteOffForbidden`]; errors of
     /// [`Catalog::delete`](stanchion_catalog::backend::CatalogStore::delete) and of the stock.
-    pub async fn delete(&self, id: Uuid, precondition: &Precondition) -> Result<(), ShopError> {
-        let delete = self.change_product(id, precondition, None);
+    pub async fn delete(
+        &self,
+        id: Uuid,
+        precondition: &Precondition,
+        write_off: WriteOff,
+    ) -> Result<(), ShopError> {
+        let delete = async {
+            // The backend also returns an unreadable product, which must be deletable.
+            let found = self.0.catalog.backend().products(&[id]).await?;
+            self.check_shipped(&found).await?;
+            self.change_product(id, precondition, None, write_off).await
+        };
         self.write(delete, |_| Some(id)).await.map(drop)
     }
 
@@ -279,7 +296,7 @@ impl Products {
         result
     }
 
-    /// Returns the status of the product of each SKU. An active one may be up to 500 ms old.
+    /// Returns the status of each SKU as [`Catalog::statuses`] does. An active one may be up to 500 ms old.
     pub(crate) async fn statuses(
         &self,
         skus: &[&str],

@@ -41,6 +41,7 @@ pub(crate) fn all() -> Vec<Route<Arc<Shop>>> {
         of_images(),
         of_locations(),
         of_stock(),
+        of_orders(),
         of_stock_settings(),
     ]
     .concat()
@@ -158,10 +159,25 @@ fn of_stock() -> Vec<Route<Arc<Shop>>> {
             SELL,
             Sales,
         ),
+    ]
+}
+
+fn of_orders() -> Vec<Route<Arc<Shop>>> {
+    vec![
         Route::new(
-            routes!(reservations::commit::commit_reservation),
+            routes!(reservations::confirm::confirm_reservation),
             SELL,
             Sales,
+        ),
+        Route::new(
+            routes!(reservations::fulfill::fulfill_reservation),
+            SELL,
+            Sales,
+        ),
+        Route::new(
+            routes!(reservations::returns::return_reservation),
+            SELL,
+            Writes,
         ),
         Route::new(
             routes!(reservations::release::release_reservation),

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use stanchion_catalog::{CatalogError, Status};
 use stanchion_kernel::Uuid;
-use stanchion_stock::command::End;
 use stanchion_stock::{
-    Adjust, Amend, Configure, Count, Counted, DefaultThreshold, Line, Lines, Location, Locations,
-    Reservation, Reserve, Short, State, Stock, StockError, StockRow, Transaction, Transfer,
+    Adjust, Amend, Configure, Confirm, Count, Counted, DefaultThreshold, Fulfill, Line, Lines,
+    Location, Locations, Refusal, Release, Reservation, Reserve, Return, Short, State, Stock,
+    StockError, StockRow, Transaction, Transfer,
 };
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -162,7 +162,7 @@ impl Sales {
         Ok(self.stock.reserve(reserve, None).await?)
     }
 
-    /// Changes the lines or the lifetime of a reservation. Only new and increased lines need an active product.
+    /// Changes the lines, the locations or the lifetime of a reservation. Only new and increased lines need an active product.
     ///
     /// # Errors
     /// [`ShopError::Unserved`], errors of the stock.
@@ -182,7 +182,7 @@ impl Sales {
     /// client has locked follow in further transactions, until the deadline of the stock.
     ///
     /// # Errors
-    /// Errors of the database; a part of the counts may be stored. An unknown commit is not repeated, because that could undo a sale.
+    /// Errors of the database; a part of the counts may be stored. An unknown commit is not repeated, because that could undo a shipment.
     pub async fn count(&self, counts: &[Count]) -> Result<Vec<Option<Counted>>, ShopError> {
         self.products.check_writable()?;
         let mut results = vec![None; counts.len()];
@@ -234,16 +234,67 @@ impl Sales {
         Ok(())
     }
 
-    /// Commits or releases a reservation; with `if_version`, only if it still has that version.
-    pub async fn settle(
+    /// Confirms a paid cart. An expired one is checked like a new cart.
+    ///
+    /// # Errors
+    /// [`ShopError::Unserved`], errors of the stock.
+    pub async fn confirm(&self, id: Uuid, confirm: Confirm) -> Result<Reservation, ShopError> {
+        let attempt = |only_held| {
+            let confirm = Confirm {
+                only_held,
+                ..confirm.clone()
+            };
+            self.stock.confirm(id, confirm, None)
+        };
+        self.sell(attempt, confirm.lines.as_ref(), confirm.key.as_ref())
+            .await
+    }
+
+    /// Records a shipment. A cart is confirmed with it, as by [`Sales::confirm`].
+    pub async fn fulfill(&self, id: Uuid, fulfill: Fulfill) -> Result<Reservation, ShopError> {
+        let attempt = |only_held| {
+            let fulfill = Fulfill {
+                only_held,
+                ..fulfill.clone()
+            };
+            self.stock.fulfill(id, fulfill, None)
+        };
+        self.sell(attempt, None, fulfill.key.as_ref()).await
+    }
+
+    /// Makes an attempt that accepts no expired cart, so that the usual payment reads no product. If the cart has expired, a second attempt
+    /// follows once its `paid` lines, or all of them, are known to be still for sale.
+    async fn sell<F: Future<Output = Result<Reservation, StockError>>>(
         &self,
-        id: Uuid,
-        end: End,
-        if_version: Option<i64>,
-        key: Option<IdempotencyKey>,
+        attempt: impl Fn(bool) -> F,
+        paid: Option<&Lines>,
+        key: Option<&IdempotencyKey>,
     ) -> Result<Reservation, ShopError> {
         self.products.check_writable()?;
-        Ok(self.stock.settle(id, end, if_version, key, None).await?)
+        let cart = match attempt(true).await {
+            Err(StockError::Refused(Refusal::Expired { reservation })) => reservation,
+            outcome => return Ok(outcome?),
+        };
+        let all = cart.lines.into_iter().map(|line| Line {
+            sku: line.sku,
+            quantity: line.quantity,
+        });
+        let all = Lines::new(all.collect()).map_err(|error| StockError::Invalid(error.into()))?;
+        self.check_for_sale(paid.unwrap_or(&all), &cart.locations, None, key)
+            .await?;
+        Ok(attempt(false).await?)
+    }
+
+    /// Records that shipped units came back.
+    pub async fn take_return(&self, id: Uuid, returned: Return) -> Result<Reservation, ShopError> {
+        self.products.check_writable()?;
+        Ok(self.stock.take_return(id, returned, None).await?)
+    }
+
+    /// Gives up a cart, or cancels the unshipped units of an order.
+    pub async fn release(&self, id: Uuid, release: Release) -> Result<Reservation, ShopError> {
+        self.products.check_writable()?;
+        Ok(self.stock.release(id, release, None).await?)
     }
 
     /// Returns whether the stock has an outcome for an idempotency key. A retry gets it even if the product was archived or
@@ -273,7 +324,7 @@ impl Sales {
         let held = match id {
             Some(id) => match self.stock.reservation(id).await? {
                 Some(found) if found.state == State::Held => Some(found),
-                // The stock refuses the change for this reason.
+                // An order can only shrink, and the stock refuses to change any other.
                 _ => return Ok(()),
             },
             None => None,

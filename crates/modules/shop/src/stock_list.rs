@@ -19,15 +19,15 @@ macro_rules! statement {
 }
 
 /// Stops at the end of the page, because the index has this order.
-const BY_SKU: &str = statement!("WHERE sku > $11 ORDER BY sku LIMIT $10");
+const BY_SKU: &str = statement!("WHERE sku > $12 ORDER BY sku LIMIT $10");
 const SORTED: &str =
-    statement!("WHERE (number, name, sku) > ($12, $13, $11) ORDER BY number, name, sku LIMIT $10");
-/// Looks up the SKU `$14`, and the barcodes `$15` to `$18`.
+    statement!("WHERE (number, name, sku) > ($13, $14, $12) ORDER BY number, name, sku LIMIT $10");
+/// Looks up the SKU `$15`, and the barcodes `$16` to `$19`.
 const BY_CODE: &str = statement!(
     "WHERE sku IN (
-        SELECT $14 UNION ALL
-        SELECT sku FROM stanchion_catalog.products WHERE barcode IN ($15, $16, $17, $18) AND barcode IS NOT NULL AND deleted_at IS NULL
-    ) AND (number, name, sku) > ($12, $13, $11) ORDER BY number, name, sku LIMIT $10"
+        SELECT $15 UNION ALL
+        SELECT sku FROM stanchion_catalog.products WHERE barcode IN ($16, $17, $18, $19) AND barcode IS NOT NULL AND deleted_at IS NULL
+    ) AND (number, name, sku) > ($13, $14, $12) ORDER BY number, name, sku LIMIT $10"
 );
 
 /// Number of `LIKE` patterns in the statement. Further words share the last one, so they must be in the right order.
@@ -63,6 +63,8 @@ pub(crate) struct StockQuery {
     pub location: Option<String>,
     pub state: Option<Availability>,
     pub status: Option<Status>,
+    /// Whether to list only SKUs that are short, as a whole or at any location.
+    pub only_short: bool,
     /// Words that the name, the SKU or the barcode must contain.
     pub text: String,
     /// A whole SKU or barcode.
@@ -108,7 +110,8 @@ impl StockQuery {
             .fold(query, Query::bind)
             .bind(sign)
             .bind(self.sort == StockSort::Name)
-            .bind(i64::from(limit) + 1);
+            .bind(i64::from(limit) + 1)
+            .bind(self.only_short);
         let after = after.unwrap_or(Position {
             number: i64::MIN,
             name: String::new(),
@@ -210,9 +213,9 @@ mod tests {
         database.psql(include_str!("stock_list/fill.sql")).await;
         database.psql("VACUUM ANALYZE").await;
         let plan = async |sql, sign: i64| {
-            let types = "text, bigint, text, text, text, text, text, bigint, boolean, bigint, text, bigint, text, text, text, text, text, text";
+            let types = "text, bigint, text, text, text, text, text, bigint, boolean, bigint, boolean, text, bigint, text, text, text, text, text, text";
             let values = format!(
-                "NULL, 2, NULL, NULL, NULL, NULL, NULL, {sign}, false, 51, '', -9, '', 'S-7', '00000007', 'b', 'c', 'd'"
+                "NULL, 2, NULL, NULL, NULL, NULL, NULL, {sign}, false, 51, false, '', -9, '', 'S-7', '00000007', 'b', 'c', 'd'"
             );
             let sql = for_postgres(sql);
             database

@@ -31,6 +31,7 @@ pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: 
     background.run("popularity", catalog, popularity::maintain);
     background.run("stock-sweep", stock.clone(), stock::sweep);
     background.run("stock-prune", stock.clone(), stock::prune);
+    background.run("stock-unshipped", stock.clone(), stock::measure_unshipped);
     background.run("stock-threshold", products.clone(), stock::apply_threshold);
     if let Some(days) = settings.stock.retention_days {
         let keep = Duration::from_hours(24 * days);

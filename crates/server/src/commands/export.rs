@@ -10,6 +10,7 @@ use futures_util::stream::BoxStream;
 use stanchion_catalog::{CatalogError, ExportOptions, Status};
 use stanchion_kernel::AtomicFile;
 use stanchion_shop::export_sheet;
+use stanchion_stock::Locations;
 
 use super::Session;
 use super::progress::Progress;
@@ -51,7 +52,8 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     };
     let chunks = match (arguments.format, is_named_csv) {
         (Some(Format::Csv), _) | (None, true) => {
-            export_sheet(&catalog, &STATUSES, true, Some(session.stock(&store))).boxed()
+            let stock = (session.stock(&store), Locations::new(&store));
+            export_sheet(&catalog, &STATUSES, true, Some(stock)).boxed()
         }
         _ => catalog.export_with(&STATUSES, options).boxed(),
     };

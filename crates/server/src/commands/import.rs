@@ -80,6 +80,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         queue: ShopFileQueue::default(),
         currency: arguments.currency,
         default_location: arguments.default_location,
+        can_write_stock: true,
         options: ImportOptions {
             replace: arguments.replace,
             allow_duplicates: arguments.allow_duplicates,

@@ -12,7 +12,8 @@ use stanchion_catalog::{
 use stanchion_kernel::Entropy;
 use stanchion_shop::{Products, Sales, ShopError};
 use stanchion_stock::{
-    Adjust, Configure, DEFAULT_LOCATION, Location, Refusal, Stock, StockError, Transfer,
+    Adjust, Configure, Confirm, DEFAULT_LOCATION, Line, Lines, Location, Refusal,
+    ReservationFilter, Reserve, Stock, StockError, Transfer,
 };
 use stanchion_web::auth::{ApiKey, QueueSet, Scope};
 use stanchion_web::keys::{Keys, NewKey};
@@ -33,6 +34,8 @@ const FEATURED: usize = 8;
 const LOW_STOCK: i64 = 5;
 /// Backorder limit of some sold-out SKUs.
 const BACKORDER_LIMIT: i64 = 20;
+/// Number of orders that are waiting to ship.
+const ORDERS: usize = 4;
 /// Code of the second location.
 const STORE: &str = "store";
 /// Number of keys in one query.
@@ -85,6 +88,9 @@ async fn fill(shop: &Products) -> anyhow::Result<()> {
     add_stock(shop.stock(), &products)
         .await
         .context("cannot add the demo stock")?;
+    add_orders(shop.stock(), &products)
+        .await
+        .context("cannot add the demo orders")?;
     add_bundle(shop)
         .await
         .context("cannot add the demo bundle")?;
@@ -114,6 +120,7 @@ async fn add_locations(shop: &Products) -> Result<(), ShopError> {
         let name = name.to_owned();
         Sales::new(shop.clone())
             .put_location(&Location {
+                sellable: true,
                 code,
                 name,
                 priority,
@@ -181,27 +188,67 @@ async fn add_stock(stock: &Stock, products: &[NewProduct]) -> Result<(), StockEr
     let amounts = Entropy::seeded(demo::SEED);
     let stocked = products.iter().enumerate().map(|(index, product)| {
         let delivered = 20 + i64::try_from(amounts.below(200)).unwrap_or_default();
-        let sold = |left, backorder_limit| {
-            Some(Fate::Sold {
-                left,
-                backorder_limit,
-            })
-        };
-        let fate = match index {
-            // Drills buy the first products by name.
-            _ if product.name.starts_with('A') => None,
-            _ if index % 57 == 26 => sold(0, BACKORDER_LIMIT),
-            _ if index % 19 == 7 => sold(0, 0),
-            _ if index % 13 == 5 => sold(1 + delivered % LOW_STOCK, 0),
-            _ if index % 5 == 0 => Some(Fate::Shared(delivered / 4)),
-            _ => None,
-        };
-        stock_sku(stock, &product.sku, delivered, fate)
+        stock_sku(
+            stock,
+            &product.sku,
+            delivered,
+            fate(index, product, delivered),
+        )
     });
     stream::iter(stocked)
         .buffer_unordered(BATCH)
         .try_collect()
         .await
+}
+
+fn fate(index: usize, product: &NewProduct, delivered: i64) -> Option<Fate> {
+    let sold = |left, backorder_limit| {
+        Some(Fate::Sold {
+            left,
+            backorder_limit,
+        })
+    };
+    match index {
+        // Drills buy the first products by name.
+        _ if product.name.starts_with('A') => None,
+        _ if index % 57 == 26 => sold(0, BACKORDER_LIMIT),
+        _ if index % 19 == 7 => sold(0, 0),
+        _ if index % 13 == 5 => sold(1 + delivered % LOW_STOCK, 0),
+        _ if index.is_multiple_of(5) => Some(Fate::Shared(delivered / 4)),
+        _ => None,
+    }
+}
+
+/// Adds paid orders of two products each. An interrupted fill finds its orders by their references.
+async fn add_orders(stock: &Stock, products: &[NewProduct]) -> anyhow::Result<()> {
+    let in_stock = products.iter().enumerate().filter(|(index, product)| {
+        product.status == Status::Active && fate(*index, product, 0).is_none()
+    });
+    let skus: Vec<_> = in_stock.map(|(_, product)| &product.sku).collect();
+    for (number, skus) in (1001..).zip(skus.rchunks(2).take(ORDERS)) {
+        let filter = ReservationFilter {
+            reference: Some(format!("order-{number}")),
+            ..ReservationFilter::default()
+        };
+        let cart = if let Some(cart) = stock.reservations(&filter, None, 1).await?.items.pop() {
+            cart
+        } else {
+            let lines = skus.iter().zip(1..).map(|(sku, quantity)| Line {
+                sku: (*sku).clone(),
+                quantity,
+            });
+            let reserve = Reserve {
+                lines: Lines::new(lines.collect())?,
+                locations: Vec::new(),
+                ttl: None,
+                reference: filter.reference,
+                key: None,
+            };
+            stock.reserve(reserve, None).await?
+        };
+        stock.confirm(cart.id, Confirm::default(), None).await?;
+    }
+    Ok(())
 }
 
 /// Each step requires a version, so that an interrupted fill does not repeat it.

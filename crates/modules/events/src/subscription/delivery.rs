@@ -324,7 +324,7 @@ async fn read_page(
     let mut items: Vec<_> = gap.into_iter().collect();
     for entry in &page.entries {
         if let Some(r#type) = spec.types.of(&entry.change)
-            && !is_false_shortage(host, r#type, &entry.change.key).await?
+            && !is_false_warning(host, r#type, &entry.change.key).await?
         {
             let event = spec
                 .encoder
@@ -343,7 +343,7 @@ async fn read_page(
 }
 
 /// Whether an event would announce low or sold-out stock of a product that is always available.
-async fn is_false_shortage(host: &Host, r#type: &str, sku: &str) -> Result<bool, StoreError> {
+async fn is_false_warning(host: &Host, r#type: &str, sku: &str) -> Result<bool, StoreError> {
     if !matches!(r#type, "stock.low" | "stock.backorder" | "stock.out") {
         return Ok(false);
     }

@@ -11,11 +11,12 @@ use stanchion_catalog::{
     CatalogError, Component, Edit, FieldError, NewProduct, Precondition, Product,
 };
 use stanchion_kernel::Uuid;
-use stanchion_stock::Line;
+use stanchion_stock::{Configure, Count, Line};
 use stanchion_store::Tx;
 use stanchion_store::query::Query;
 
-use super::{ATTEMPTS, Products};
+use super::import::applied;
+use super::{ATTEMPTS, Products, WriteOff};
 use crate::error::ShopError;
 
 const LOCK: &str = "SELECT 1
@@ -60,10 +61,27 @@ impl Products {
         id: Uuid,
         precondition: &Precondition,
         edit: Option<Edit>,
+        write_off: WriteOff,
+    ) -> Result<Changed, ShopError> {
+        self.change_and_count(id, precondition, edit, write_off, None)
+            .await
+    }
+
+    /// Like [`Products::change_product`]. The same transaction applies a count to the SKU that a patch gives the product.
+    pub(super) async fn change_and_count(
+        &self,
+        id: Uuid,
+        precondition: &Precondition,
+        edit: Option<Edit>,
+        write_off: WriteOff,
+        count: Option<&Count>,
     ) -> Result<Changed, ShopError> {
         let mut attempts = 1..ATTEMPTS;
         loop {
-            match self.try_change(id, precondition, edit.clone()).await {
+            match self
+                .try_change(id, precondition, edit.clone(), write_off, count)
+                .await
+            {
                 Err(error) if error.is_conflict() && attempts.next().is_some() => {
                     tracing::debug!(%error, "retrying a product change");
                 }
@@ -77,6 +95,8 @@ impl Products {
         id: Uuid,
         precondition: &Precondition,
         edit: Option<Edit>,
+        write_off: WriteOff,
+        count: Option<&Count>,
     ) -> Result<Changed, ShopError> {
         let catalog = self.catalog();
         let mut tx = self.begin().await?;
@@ -100,8 +120,16 @@ impl Products {
         lock_bundles(&mut tx).await?;
         let before = catalog.lock_product(&mut tx, id).await?;
         let changed = self
-            .change_locked(&mut tx, &before, precondition, edit)
+            .change_locked(&mut tx, &before, precondition, edit, write_off)
             .await?;
+        if let Some((count, product)) = count.zip(changed.product.as_ref()) {
+            let counts = [Count {
+                sku: product.sku.clone(),
+                ..count.clone()
+            }];
+            let counted = self.stock().count(&counts, Some("import"), Some(&mut tx));
+            counted.await?.into_iter().try_for_each(applied)?;
+        }
         tx.commit().await?;
         let sku = changed.product.as_ref().map(|product| product.sku.as_str());
         if sku != Some(&before.sku) {
@@ -119,6 +147,7 @@ impl Products {
         before: &Product,
         precondition: &Precondition,
         edit: Option<Edit>,
+        write_off: WriteOff,
     ) -> Result<Changed, ShopError> {
         let catalog = self.catalog();
         let id = before.id;
@@ -135,7 +164,7 @@ impl Products {
             if let Some(sku) = sku {
                 bundles = self.rename_component(tx, &before.sku, sku).await?;
             }
-            self.stock().rename(&before.sku, sku, tx).await?;
+            self.move_stock(tx, &before.sku, sku, write_off).await?;
         }
         // Unreadable components are read as none.
         if let Some(product) = product.as_ref().filter(|product| {
@@ -144,6 +173,30 @@ impl Products {
             self.record_components(tx, product).await?;
         }
         Ok(Changed { product, bundles })
+    }
+
+    /// Moves the stock of a SKU to another one, or writes it off.
+    async fn move_stock(
+        &self,
+        tx: &mut Tx,
+        from: &str,
+        to: Option<&str>,
+        write_off: WriteOff,
+    ) -> Result<(), ShopError> {
+        let stock = self.stock();
+        let Some(to) = to else {
+            return write_off.check(stock.rename(from, None, tx).await?);
+        };
+        if write_off == WriteOff::Forbidden {
+            // Without settings, this reads the row under its lock, and sees whether this transaction has already moved its units away.
+            let unchanged = Configure {
+                sku: to.to_owned(),
+                ..Configure::default()
+            };
+            write_off.check(stock.configure(unchanged, Some(tx)).await?)?;
+        }
+        stock.rename(from, Some(to), tx).await?;
+        Ok(())
     }
 
     /// Checks that the components of a product exist, and writes them to its stock row.

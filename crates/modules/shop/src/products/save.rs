@@ -17,7 +17,7 @@ use stanchion_store::{StoreError, Tx};
 use stanchion_web::conditional::Tags;
 
 use super::changes::lock_bundles;
-use super::{ATTEMPTS, Products};
+use super::{ATTEMPTS, Products, WriteOff};
 use crate::catalog_cache::Written;
 use crate::error::ShopError;
 use crate::images::{ImageCopy, Images};
@@ -35,6 +35,7 @@ pub(crate) struct Save<'a> {
     /// `None` deletes all variants.
     pub(crate) input: Option<&'a GroupInput>,
     pub(crate) images: &'a Images,
+    pub(crate) write_off: WriteOff,
 }
 
 /// The write of one variant.
@@ -100,6 +101,12 @@ impl Products {
         copies: &HashMap<Uuid, ImageCopy>,
     ) -> Result<Vec<Uuid>, ShopError> {
         let read = self.catalog().backend().variants(&[save.slug]).await?;
+        let is_removed = |product: &&Product| {
+            save.input
+                .is_none_or(|all| all.remove.contains(&product.id))
+        };
+        let removed: Vec<_> = read.iter().filter(is_removed).collect();
+        self.check_shipped(removed).await?;
         let mut tx = self.begin().await?;
         let mut stored = self.lock_group(&mut tx, save.slug, read).await?;
         check_precondition(save.if_match, &stored)?;
@@ -112,22 +119,24 @@ impl Products {
                 return Err(invalid("/shared/slug", "belongs to another product").into());
             }
         }
-        let is_removed = |product: &&Product| {
-            save.input
-                .is_none_or(|all| all.remove.contains(&product.id))
-        };
         let (mut removed, kept): (Vec<_>, Vec<_>) = stored.iter().partition(is_removed);
         // A component cannot be deleted before its bundle.
         removed.sort_by_key(|product| product.components.is_empty());
         let mut effects = Effects::default();
         for variant in removed {
-            self.change_locked(&mut tx, variant, &Precondition::Exists, None)
-                .await?;
+            self.change_locked(
+                &mut tx,
+                variant,
+                &Precondition::Exists,
+                None,
+                save.write_off,
+            )
+            .await?;
             effects.ids.push(variant.id);
             effects.skus.push(variant.sku.clone());
         }
         if let Some(input) = save.input {
-            self.write_variants(&mut tx, save.slug, input, kept, &mut effects)
+            self.write_variants(&mut tx, save, input, kept, &mut effects)
                 .await?;
             for (at, variant) in input.variants.iter().enumerate() {
                 for image in &variant.copy_images {
@@ -210,7 +219,7 @@ impl Products {
     async fn write_variants(
         &self,
         tx: &mut Tx,
-        slug: &str,
+        save: Save<'_>,
         input: &GroupInput,
         kept: Vec<&Product>,
         effects: &mut Effects,
@@ -218,7 +227,7 @@ impl Products {
         let mut errors = Vec::new();
         let mut seen = HashSet::new();
         for Step { before, listed } in steps(input, kept) {
-            let patch = input.patch(slug, listed.map(|(_, variant)| variant));
+            let patch = input.patch(save.slug, listed.map(|(_, variant)| variant));
             let write = async {
                 let Some(before) = before else {
                     return self.create_in(tx, NewProduct::from_patch(&patch)?).await;
@@ -227,7 +236,8 @@ impl Products {
                     return Ok(before.clone());
                 }
                 let edit = Some(Edit::Patch(patch));
-                let changed = self.change_locked(tx, before, &Precondition::Exists, edit);
+                let changed =
+                    self.change_locked(tx, before, &Precondition::Exists, edit, save.write_off);
                 let changed = changed.await?;
                 effects.ids.extend(changed.bundles);
                 effects.skus.push(before.sku.clone());
@@ -272,18 +282,15 @@ impl Products {
         for ((at, count), result) in places.into_iter().zip(counts).zip(results) {
             let location = count.location.as_deref().unwrap_or(DEFAULT_LOCATION);
             let (field, message) = match result {
-                Counted::Changed(_) | Counted::Unchanged(_) => continue,
+                // The stock takes it for 0, but this response has no place for a warning.
+                _ if count.on_hand < 0 => ("/on_hand", "must not be negative".to_owned()),
+                Counted::Changed(_) | Counted::Unchanged(_) | Counted::Superseded => continue,
                 Counted::Conflict(row) => {
-                    changed.push((count.sku, row.at(location).on_hand));
+                    changed.push((count.sku, row.on_hand_at(location)));
                     continue;
                 }
-                Counted::BelowReserved(row) => {
-                    let reserved = row.at(location).reserved;
-                    let why = format!("must be at least {reserved}, the number of reserved units");
-                    ("/on_hand", why)
-                }
                 Counted::Refused(Refusal::AmbiguousCount { .. }) => {
-                    let why = "is required, because the SKU has units outside `default`";
+                    let why = "is required, because the SKU has had units outside `default`";
                     ("/location", why.to_owned())
                 }
                 Counted::Refused(refusal) => return Err(StockError::Refused(refusal).into()),

@@ -6,8 +6,8 @@ use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{Price, Product, normalize_sku};
-use stanchion_stock::Line;
-use stanchion_web::auth::Caller;
+use stanchion_stock::{Line, MAX_QUANTITY};
+use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::{IntoParams, ToSchema};
@@ -22,6 +22,11 @@ use crate::{Availability, Shop};
 const MAX_SKUS: usize = 100;
 /// Error for a request with no SKU or with too many.
 const INVALID_SKU_COUNT: &str = "`sku` must occur 1 to 100 times";
+/// Error for quantities that are out of bounds, or do not match the SKUs.
+const INVALID_QUANTITY: &str =
+    "`quantity` must be from 1 to 1000000000, and occur once for each `sku` or not at all";
+/// Largest number of units of a SKU that a caller without `stock:read` may ask for. Otherwise a few requests would reveal any stock.
+const MAX_PUBLIC_UNITS: i64 = 10;
 
 /// Prices and availability of products.
 #[derive(Serialize, ToSchema)]
@@ -40,6 +45,10 @@ struct Offer {
     #[serde(skip_serializing_if = "Option::is_none")]
     compare_at_amount: Option<i64>,
     availability: Availability,
+    /// With `quantity`: whether a new cart could reserve that many now, including backorders.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    can_order: Option<bool>,
     /// The contents of a bundle, without the products that the caller cannot read.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     components: Vec<Line>,
@@ -54,6 +63,11 @@ pub(crate) struct AvailabilityQuery {
     /// One to 100 SKUs
     #[param(min_items = 1, max_items = 100)]
     sku: Vec<String>,
+    /// The wanted quantity of each `sku`, in the same order. More than 10 units, also of one component of several bundles, require the
+    /// scope `stock:read`
+    #[serde(default)]
+    #[param(max_items = 100)]
+    quantity: Vec<i64>,
     /// Whether to include each item's `variant`, for a cart page
     #[serde(default)]
     details: bool,
@@ -61,13 +75,33 @@ pub(crate) struct AvailabilityQuery {
 
 impl QueryParameters for AvailabilityQuery {
     fn error_detail(name: &str) -> Option<String> {
-        (name == "sku").then(|| INVALID_SKU_COUNT.to_owned())
+        match name {
+            "sku" => Some(INVALID_SKU_COUNT.to_owned()),
+            "quantity" => Some(INVALID_QUANTITY.to_owned()),
+            _ => None,
+        }
+    }
+}
+
+impl AvailabilityQuery {
+    fn check(&self) -> Result<(), Problem> {
+        let is_valid = |quantity| (1..=MAX_QUANTITY).contains(quantity);
+        let is_paired = self.quantity.is_empty() || self.quantity.len() == self.sku.len();
+        let detail = if self.sku.len() > MAX_SKUS {
+            INVALID_SKU_COUNT
+        } else if !is_paired || !self.quantity.iter().all(is_valid) {
+            INVALID_QUANTITY
+        } else {
+            return Ok(());
+        };
+        Err(Problem::new(ProblemKind::BAD_REQUEST).detail(detail))
     }
 }
 
 /// Get prices and availability, for example for a cart
 ///
-/// The response comes from the database, not from a cache. Callers without `catalog:write` see only active products.
+/// The response comes from the database, not from a cache. Callers without `catalog:write` see only active products. Each `quantity` is
+/// checked on its own, so only a reservation shows whether there is enough for a bundle and for one of its components together.
 #[utoipa::path(get, path = "/v1/availability", tag = "catalog",
     params(AvailabilityQuery),
     responses((status = 200, description = "Prices and availability", body = OfferList)))]
@@ -76,9 +110,7 @@ pub(crate) async fn get_availability(
     caller: Caller,
     Query(query): Query<AvailabilityQuery>,
 ) -> Result<Response, Problem> {
-    if query.sku.len() > MAX_SKUS {
-        return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(INVALID_SKU_COUNT));
-    }
+    query.check()?;
     let has_details = query.details;
     let skus: Vec<String> = query.sku.into_iter().map(normalize_sku).collect();
     let skus: Vec<&str> = skus.iter().map(String::as_str).collect();
@@ -87,14 +119,18 @@ pub(crate) async fn get_availability(
         .catalog()
         .products_by_sku(&skus, usize::MAX)
         .await;
-    let found = found.map_err(to_problem)?.into_iter().flatten();
-    let products: Vec<Product> = found
-        .filter(|product| can_read(&caller, product.status))
-        .filter(|product| shop.products.catalog().check_readable(product).is_ok())
-        .collect();
+    let found = found.map_err(to_problem)?.into_iter().enumerate();
+    let (products, quantities): (Vec<Product>, Vec<Option<i64>>) = found
+        .filter_map(|(at, product)| Some((product?, query.quantity.get(at).copied())))
+        .filter(|(product, _)| can_read(&caller, product.status))
+        .filter(|(product, _)| shop.products.catalog().check_readable(product).is_ok())
+        .unzip();
     let supply = Supply::of_products(&shop.products, &products)
         .await
         .map_err(to_problem)?;
+    if !caller.scopes.allows(Scope::StockRead) {
+        check_public(&supply, &products, &quantities)?;
+    }
     // Only a read by id has the images.
     let ids: Vec<_> = products
         .iter()
@@ -110,22 +146,50 @@ pub(crate) async fn get_availability(
             .await
             .map_err(to_problem)?
     };
-    let items = products.into_iter().map(|product| {
-        let detailed = detailed.iter().find(|other| other.id == product.id);
-        let components = supply.components(&product.sku);
-        let readable =
-            components.filter(|(_, status)| status.is_some_and(|status| can_read(&caller, status)));
-        Offer {
-            availability: supply.exact(&product),
-            variant: detailed.map(|product| SearchVariant::new(product, None)),
-            components: readable.map(|(component, _)| component.clone()).collect(),
-            sku: product.sku,
-            price: product.price,
-            compare_at_amount: product.compare_at_amount,
-        }
-    });
+    let items = products
+        .into_iter()
+        .zip(quantities)
+        .map(|(product, quantity)| {
+            let detailed = detailed.iter().find(|other| other.id == product.id);
+            let components = supply.components(&product.sku);
+            let readable = components
+                .filter(|(_, status)| status.is_some_and(|status| can_read(&caller, status)));
+            Offer {
+                availability: supply.exact(&product),
+                can_order: quantity.map(|quantity| supply.can_order(&product, quantity)),
+                variant: detailed.map(|product| SearchVariant::new(product, None)),
+                components: readable.map(|(component, _)| component.clone()).collect(),
+                sku: product.sku,
+                price: product.price,
+                compare_at_amount: product.compare_at_amount,
+            }
+        });
     let list = OfferList {
         items: items.collect(),
     };
     Ok(([(CACHE_CONTROL, "private, no-cache")], Json(list)).into_response())
+}
+
+/// Rejects the quantities that reveal too much. One bundle of any size is allowed, because its `availability` has that answer already.
+fn check_public(
+    supply: &Supply,
+    products: &[Product],
+    quantities: &[Option<i64>],
+) -> Result<(), Problem> {
+    let mut skus = Vec::new();
+    for (product, quantity) in products.iter().zip(quantities) {
+        let components = supply.components(&product.sku);
+        let largest = components.map(|(component, _)| component.quantity).max();
+        let max_quantity = (MAX_PUBLIC_UNITS / largest.unwrap_or(1).max(1)).max(1);
+        if *quantity > Some(max_quantity) {
+            skus.push(product.sku.clone());
+        }
+    }
+    if skus.is_empty() {
+        return Ok(());
+    }
+    let detail = "a quantity of more than 10 units requires the scope `stock:read`: ask for fewer, or try a reservation";
+    Err(forbidden(Scope::StockRead)
+        .detail(detail)
+        .with("skus", skus))
 }

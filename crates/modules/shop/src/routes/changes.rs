@@ -40,23 +40,26 @@ pub(crate) enum Topic {
     Reservation,
     /// Category; the key is its name.
     Category,
+    /// Stock that has become short, or shorter than it was; the key is the SKU.
+    Shortage,
 }
 
 impl Topic {
-    const ALL: [(&'static str, Self); 6] = [
+    const ALL: [(&'static str, Self); 7] = [
         (stanchion_catalog::backend::TOPIC, Self::Product),
         (stanchion_stock::TOPIC, Self::Stock),
         (stanchion_catalog::backend::IMAGE_TOPIC, Self::Image),
         (stanchion_jobs::TOPIC, Self::Job),
         (stanchion_stock::RESERVATION_TOPIC, Self::Reservation),
         (stanchion_catalog::backend::CATEGORY_TOPIC, Self::Category),
+        (stanchion_stock::SHORTAGE_TOPIC, Self::Shortage),
     ];
 
     /// Checks what a topic needs in addition to the scope of the route. The keys of stock and categories name drafts and hidden
     /// categories, whereas ids reveal nothing.
     fn authorize(self, caller: &Caller) -> Result<(), Problem> {
         let scope = match self {
-            Self::Stock => Scope::StockRead,
+            Self::Stock | Self::Shortage => Scope::StockRead,
             Self::Category => Scope::CatalogWrite,
             Self::Job => return caller.require_all_queues(),
             Self::Product | Self::Image | Self::Reservation => return Ok(()),
@@ -112,8 +115,8 @@ pub(crate) struct ChangePage {
 pub(crate) struct ChangesQuery {
     /// `next_cursor` of the previous response, or `now` for a cursor at the newest change
     after: String,
-    /// One or more topics; by default, all that the caller may read. `stock` also requires the scope `stock:read`, `category` requires
-    /// `catalog:write`, and `job` requires credentials for all queues.
+    /// One or more topics; by default, all that the caller may read. `stock` and `shortage` also require the scope `stock:read`,
+    /// `category` requires `catalog:write`, and `job` requires credentials for all queues.
     #[serde(default)]
     topic: Vec<Topic>,
     /// Maximum time to wait for a change; default 20. The response can be empty even before this time is over.
@@ -277,7 +280,7 @@ fn products(items: &[ChangeView]) -> Option<Vec<Uuid>> {
     let id = |item: &ChangeView| match item.topic {
         Topic::Product => Some(item.key.parse().ok()),
         Topic::Image => Some(None),
-        Topic::Stock | Topic::Job | Topic::Reservation | Topic::Category => None,
+        Topic::Stock | Topic::Shortage | Topic::Job | Topic::Reservation | Topic::Category => None,
     };
     items.iter().filter_map(id).collect()
 }

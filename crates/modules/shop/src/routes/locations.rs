@@ -52,6 +52,10 @@ pub(crate) struct LocationInput {
     /// Reservations try locations with a lower number first. The default is 0.
     #[serde(default)]
     priority: i32,
+    /// `false` for a location that holds damaged, quarantined or incoming units. It can change only while the location is empty. Without
+    /// it, a new location is sellable, and an existing one stays as it is.
+    #[serde(default)]
+    sellable: Option<bool>,
 }
 
 /// List locations
@@ -96,6 +100,7 @@ pub(crate) async fn replace_location(
         code: repeated,
         name,
         priority,
+        sellable,
     } = input.value;
     if repeated.is_some_and(|repeated| repeated != code) {
         return Err(Problem::invalid(
@@ -103,10 +108,16 @@ pub(crate) async fn replace_location(
             "cannot change: create another location, and transfer the units",
         ));
     }
+    // Correcting the name of a quarantine must not put its units on sale.
+    let all = shop.sales.locations().list().await.map_err(to_problem)?;
+    let was_unsellable = all
+        .iter()
+        .any(|known| known.code == code && !known.sellable);
     let location = Location {
         code,
         name,
         priority,
+        sellable: sellable.unwrap_or(!was_unsellable),
     };
     let status = if shop.sales.put_location(&location).await? {
         StatusCode::CREATED
@@ -118,7 +129,7 @@ pub(crate) async fn replace_location(
 
 /// Delete an empty location
 ///
-/// Its movements remain in the ledger. The location `default` cannot be deleted.
+/// It must have no units and no unshipped reservations. Its movements remain in the ledger. The location `default` cannot be deleted.
 #[utoipa::path(delete, path = "/v1/locations/{code}", tag = "stock", params(Code),
     responses((status = 204, description = "Deleted"), DeleteLocationProblems))]
 pub(crate) async fn delete_location(

@@ -1,20 +1,26 @@
 //! Reservations of stock.
 
-pub(crate) mod commit;
+pub(crate) mod confirm;
 pub(crate) mod create;
+pub(crate) mod fulfill;
 pub(crate) mod get;
 pub(crate) mod list;
 pub(crate) mod release;
+pub(crate) mod returns;
 pub(crate) mod update;
 
 use axum::response::Response;
 use stanchion_catalog::normalize_sku;
 use stanchion_stock::{Invalid, Line, Lines, Reservation, StockError};
+use stanchion_store::idempotency::IdempotencyKey;
+use stanchion_web::auth::Caller;
 use stanchion_web::conditional::versioned;
 use stanchion_web::problem::Problem;
 
-use crate::Shop;
-use crate::problems::to_problem;
+use crate::problems::{of_reservation, to_problem};
+use crate::routes::replay::once_in_stock;
+use crate::routes::visibility::can_read_inactive;
+use crate::{Shop, ShopError};
 
 /// Responds with a reservation and its entity tag.
 fn respond(shop: &Shop, reservation: &Reservation) -> Response {
@@ -24,6 +30,24 @@ fn respond(shop: &Shop, reservation: &Reservation) -> Response {
         Some(reservation.version),
         reservation,
     )
+}
+
+/// Takes a step of a reservation, unless its idempotency key has an outcome. A retry gets the response of the first request.
+async fn step_once(
+    shop: &Shop,
+    caller: &Caller,
+    key: Option<IdempotencyKey>,
+    step: impl AsyncFnOnce(Option<IdempotencyKey>) -> Result<Reservation, ShopError>,
+) -> Result<Response, Problem> {
+    let change = async |key| match step(key).await {
+        Ok(changed) => Ok(respond(shop, &changed)),
+        Err(error) => Err(of_reservation(error, can_read_inactive(caller))),
+    };
+    let replay = async |outcome| {
+        let first = Reservation::try_from(outcome).map_err(to_problem)?;
+        Ok(respond(shop, &first))
+    };
+    once_in_stock(shop, key, change, replay).await
 }
 
 /// Checks the lines of a request. Their SKUs are normalized first, so that two encodings of one SKU are a duplicate.
@@ -37,4 +61,13 @@ fn checked(mut lines: Vec<Line>) -> Result<Lines, Problem> {
         stanchion_kernel::calls::tag(stanchion_incident::Tag::Sku.attribute(), &sku);
     }
     Ok(lines)
+}
+
+/// Checks the locations of a request. Only a missing list stands for all locations, because an empty one is more likely a bug.
+fn checked_locations(codes: Option<Vec<String>>) -> Result<Vec<String>, Problem> {
+    if codes.as_ref().is_some_and(Vec::is_empty) {
+        let why = "must not be empty: omit it or send `null` to use all locations";
+        return Err(Problem::invalid("/locations", why));
+    }
+    Ok(codes.unwrap_or_default())
 }

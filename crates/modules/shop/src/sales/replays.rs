@@ -15,6 +15,10 @@ type KeyLock = tokio::sync::Mutex<()>;
 
 /// Result of the lookup of an idempotency key.
 #[derive(Debug)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "it is matched at once, and never stored"
+)]
 pub enum KeyLookup {
     /// The key is new. Other lookups of it on this server wait until the guard is dropped.
     New(OwnedMutexGuard<()>),

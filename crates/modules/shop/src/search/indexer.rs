@@ -39,6 +39,10 @@ const GROUPS: usize = 10;
 /// Number of products between two log lines of a build.
 const PROGRESS: usize = 20_000;
 
+#[expect(
+    clippy::large_enum_variant,
+    reason = "it is returned once, and never stored"
+)]
 enum Failure {
     /// The step can be repeated.
     Database(ShopError),
@@ -289,7 +293,7 @@ impl<'a> Indexer<'a> {
         let mut affects_featured = false;
         for ids in ids.chunks(PRODUCTS).map(<[_]>::to_vec) {
             let mut products = catalog.products(&ids).await?;
-            // `track_stock` of a component affects its bundles.
+            // The status and `track_stock` of a component affect its bundles.
             products
                 .iter()
                 .for_each(|product| self.bundles.sku_changed(&product.sku));

@@ -1,23 +1,20 @@
 -- The products with their available units and their `level`, which is the position of an `Availability`: at the location $1, or in the
 -- whole shop if it is NULL. It repeats `Supply::exact`, so that the database can filter and sort. Uncounted products have no `available`.
+-- $11 is true for short SKUs only. In `elsewhere`, the empty key has the backorders, and the default location has the rest of the totals.
 WITH bundles AS (
     SELECT b.sku,
         min(CASE
+            WHEN p.status = 'archived' THEN 0
             WHEN NOT p.track_stock THEN NULL
             WHEN s.on_hand > s.reserved THEN (s.on_hand - s.reserved) / CAST(c.value ->> 'quantity' AS bigint)
             ELSE 0
         END) AS available,
         min(CASE
+            WHEN p.status = 'archived' THEN 0
             WHEN NOT p.track_stock THEN 3
             WHEN s.on_hand - s.reserved >= CAST(c.value ->> 'quantity' AS bigint)
                 THEN CASE WHEN s.on_hand - s.reserved > s.low_stock THEN 3 ELSE 2 END
-            -- The missing units must fit into the limit, also on top of the shortfall.
-            WHEN CAST(c.value ->> 'quantity' AS bigint) - CASE WHEN s.on_hand > s.reserved THEN s.on_hand - s.reserved ELSE 0 END
-                <= s.backorder_limit - (
-                    greatest(0, -stanchion_stock.available_at_default(s)) --? postgres
-                    SELECT max(0, s.reserved - s.on_hand + total((e.value ->> 'on_hand') - (e.value ->> 'reserved'))) --? !postgres
-                    FROM json_each(s.elsewhere) AS e --? !postgres
-                ) THEN 1
+            WHEN s.on_hand - s.reserved + s.backorder_limit >= CAST(c.value ->> 'quantity' AS bigint) THEN 1
             ELSE 0
         END) AS level
     FROM stanchion_stock.stock AS b
@@ -33,6 +30,8 @@ WITH bundles AS (
     SELECT p.sku, p.status, p.name_key, p.barcode, s.low_stock, b.level AS bundle_level,
         CASE
             WHEN b.sku IS NOT NULL THEN b.available
+            WHEN s.unsellable -> $1 IS NOT NULL THEN 0 --? postgres
+            WHEN s.unsellable -> ('$."' || $1 || '"') IS NOT NULL THEN 0 --? !postgres
             WHEN NOT p.track_stock THEN NULL
             WHEN $1 <> 'default' THEN
                 (s.elsewhere -> $1 -> 'on_hand')::bigint - (s.elsewhere -> $1 -> 'reserved')::bigint --? postgres
@@ -41,20 +40,19 @@ WITH bundles AS (
             ELSE stanchion_stock.available_at_default(s) --? postgres
             ELSE s.on_hand - s.reserved - (SELECT sum((e.value ->> 'on_hand') - (e.value ->> 'reserved')) FROM json_each(s.elsewhere) AS e) --? !postgres
         END AS available,
-        CASE WHEN s.backorder_limit > 0 AND coalesce($1, 'default') = 'default' THEN
-            s.backorder_limit + stanchion_stock.available_at_default(s) > 0 --? postgres
-            s.backorder_limit + s.on_hand - s.reserved > (SELECT total((e.value ->> 'on_hand') - (e.value ->> 'reserved')) FROM json_each(s.elsewhere) AS e) --? !postgres
-        END AS can_backorder
+        -- A backorder has no location.
+        $1 IS NULL AND s.on_hand - s.reserved + s.backorder_limit > 0 AS can_backorder
     FROM stanchion_catalog.products AS p
     INDEXED BY stanchion_catalog_products_by_sku_for_stock --? !postgres
     LEFT JOIN stanchion_stock.stock AS s ON s.sku = p.sku
     LEFT JOIN bundles AS b ON b.sku = p.sku
-    WHERE p.deleted_at IS NULL AND CASE
+    WHERE p.deleted_at IS NULL AND (NOT $11 OR s.shortage_version > 0) AND CASE
         WHEN $1 IS NULL THEN true
-        WHEN $1 = 'default' THEN s.components IS NULL
-            AND (s.elsewhere IS NULL OR s.default_stocked OR s.backorder_limit > 0 OR s.accepted_shortfall > 0)
-        ELSE s.elsewhere -> $1 IS NOT NULL --? postgres
-        ELSE s.elsewhere -> ('$."' || $1 || '"') IS NOT NULL --? !postgres
+        WHEN $1 = 'default' THEN s.components IS NULL AND (s.default_stocked
+            OR coalesce(s.elsewhere - '', '{}') = '{}') --? postgres
+            OR coalesce(json_remove(s.elsewhere, '$.""'), '{}') = '{}') --? !postgres
+        ELSE coalesce(s.elsewhere -> $1, s.unsellable -> $1) IS NOT NULL --? postgres
+        ELSE coalesce(s.elsewhere -> ('$."' || $1 || '"'), s.unsellable -> ('$."' || $1 || '"')) IS NOT NULL --? !postgres
     END
 ), levels AS (
     SELECT sku, status, name_key, barcode, available, name_key || ' ' || lower(sku) || ' ' || coalesce(barcode, '') AS words,

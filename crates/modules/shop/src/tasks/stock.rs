@@ -1,4 +1,4 @@
-//! Expiry of reservations, of idempotency keys and of the old part of the ledger.
+//! Expiry of reservations, of idempotency keys and of the old part of the ledger, and the age of unshipped orders.
 
 use std::time::Duration;
 
@@ -17,6 +17,8 @@ const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
 const RETENTION_INTERVAL: Duration = Duration::from_hours(6);
 /// Interval at which the servers look for a default threshold that has not reached all SKUs.
 const THRESHOLD_INTERVAL: Duration = Duration::from_secs(5);
+/// Interval at which the age of the oldest unshipped order is measured.
+const UNSHIPPED_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Releases expired reservations, forever. Several servers can do so at the same time.
 pub(crate) async fn sweep(stock: Stock) {
@@ -48,6 +50,16 @@ pub(crate) async fn prune(stock: Stock) {
                 tracing::warn!(%error, "cannot delete stored responses of old stock requests");
             }
         }
+    }
+}
+
+/// Reports the age of the oldest unshipped order as a metric, forever.
+pub(crate) async fn measure_unshipped(stock: Stock) {
+    loop {
+        if let Err(error) = stock.oldest_unshipped().await {
+            tracing::warn!(%error, "cannot read the oldest unshipped order");
+        }
+        tokio::time::sleep(UNSHIPPED_INTERVAL).await;
     }
 }
 

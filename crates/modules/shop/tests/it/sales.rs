@@ -146,7 +146,11 @@ async fn units_that_arrive_after_the_product_was_deleted_are_refused() {
     let product = shop.product("A-1", "active").await;
     add_stock(&shop, "A-1", 5).await.unwrap();
     let other = Products::new(&shop.host, &ShopSettings::default()).unwrap();
-    let deleted = other.delete(product.id, &Precondition::Exists);
+    let deleted = other.delete(
+        product.id,
+        &Precondition::Exists,
+        stanchion_shop::WriteOff::Allowed,
+    );
     deleted.await.unwrap();
     let late = add_stock(&shop, "A-1", 3).await;
     assert!(matches!(late, Err(ShopError::UnknownSkus(_))), "{late:?}");

@@ -13,6 +13,9 @@ UNION ALL
 SELECT 'reservations', state, count(*) || ' not expired'
 FROM stanchion_stock_reservations WHERE state = 'held' AND expires_at_us > ?1 GROUP BY state
 UNION ALL
+SELECT 'orders', state, count(*) || ' not shipped; may have shipped or been canceled since'
+FROM stanchion_stock_reservations WHERE state = 'confirmed' GROUP BY state
+UNION ALL
 SELECT 'jobs', kind, count(*) || ' unfinished in the queue ' || queue FROM stanchion_jobs_jobs WHERE kind <> ?2 GROUP BY queue, kind
 UNION ALL
 SELECT 'schedules', name, 'of ' || coalesce(producer, 'the configuration') || '; can repeat a run' FROM stanchion_jobs_schedules

@@ -30,7 +30,8 @@ pub(crate) struct GroupInput {
     #[serde(default)]
     #[schema(max_items = 2_048)]
     pub(super) variants: Vec<VariantInput>,
-    /// Ids of variants to delete. Their stock is written off. At least one variant must remain.
+    /// Ids of variants to delete. Their stock is written off, which needs the scope `stock:write` if they have units. At
+    /// least one variant must remain.
     #[serde(default)]
     #[schema(max_items = 2_048)]
     pub(super) remove: Vec<Uuid>,
@@ -60,12 +61,12 @@ pub(crate) struct VariantInput {
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct VariantCount {
-    /// Units on hand, including reserved ones.
+    /// Units on the shelf, including those in carts and in orders that have not shipped. Fewer than these cause a shortage.
     #[schema(minimum = 0)]
     on_hand: i64,
-    /// The units on hand that you last read; 0 for a new variant. The save is refused if a sale has changed them since.
+    /// The units on hand that you last read; 0 for a new variant. The save is refused if they have changed since.
     expected: i64,
-    /// Code of the location. Required if the SKU has units outside of `default`.
+    /// Code of the location. Required if the SKU has ever had units at a sellable location other than `default`.
     location: Option<String>,
 }
 

@@ -136,7 +136,7 @@ struct GroupOption {
 struct Variant {
     availability: Availability,
     product: GroupProduct,
-    /// With `details=true` and the scope `stock:read`: the locations that have units.
+    /// With `details=true` and the scope `stock:read`: the sellable locations that have units.
     #[serde(skip_serializing_if = "Option::is_none")]
     stock: Option<Vec<VariantStock>>,
 }

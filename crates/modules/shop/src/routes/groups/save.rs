@@ -11,16 +11,16 @@ use stanchion_web::problem::{Problem, ProblemKind};
 
 use super::patch::required_revision;
 use super::representation::{Group, Reader};
-use crate::Shop;
 use crate::problems::{DeleteProblems, GroupSaveProblems, to_problem};
 use crate::products::save::{GroupInput, Save};
 use crate::routes::extract::Slug;
+use crate::{Shop, WriteOff};
 
 /// Save a product with its variants
 ///
 /// Creates, updates and deletes variants, copies images to them and sets their stock, all in one transaction. Fields and variants that the
-/// body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock also requires the scope
-/// `stock:write`. The response is the group, as returned with `details=true`.
+/// body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock, or deleting a variant
+/// that has units, also requires the scope `stock:write`. The response is the group, as returned with `details=true`.
 #[utoipa::path(put, path = "/v1/groups/{slug}", tag = "catalog", request_body = GroupInput,
     params(
         ("slug" = String, Path, description = "Slug of the variants", min_length = 1, max_length = 200),
@@ -48,6 +48,7 @@ pub(crate) async fn save_group(
         if_match: if_match.as_ref(),
         input: Some(&input),
         images: &shop.images,
+        write_off: WriteOff::of(&caller),
     };
     shop.products.save_group(save).await?;
     let slug = input.slug(&slug).to_owned();
@@ -59,8 +60,8 @@ pub(crate) async fn save_group(
 
 /// Delete a product with all its variants
 ///
-/// Deletes all variants or none. The rules are the same as for deleting a single product: the stock is written off, and no variant may have
-/// reserved or owed units or be a component of a bundle outside the group.
+/// Deletes all variants or none. The rules are the same as for deleting a single product: writing off units also requires the scope
+/// `stock:write`, and no variant may be in a cart, in an unshipped order or in a bundle outside the group.
 #[utoipa::path(delete, path = "/v1/groups/{slug}", tag = "catalog",
     params(
         ("slug" = String, Path, description = "Slug of the variants", min_length = 1, max_length = 200),
@@ -71,6 +72,7 @@ pub(crate) async fn save_group(
 pub(crate) async fn delete_group(
     State(shop): State<Arc<Shop>>,
     Slug(slug): Slug,
+    caller: Caller,
     headers: HeaderMap,
 ) -> Result<StatusCode, Problem> {
     let save = Save {
@@ -78,6 +80,7 @@ pub(crate) async fn delete_group(
         if_match: Some(&required_revision(&headers)?),
         input: None,
         images: &shop.images,
+        write_off: WriteOff::of(&caller),
     };
     shop.products.save_group(save).await?;
     Ok(StatusCode::NO_CONTENT)

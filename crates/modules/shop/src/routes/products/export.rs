@@ -23,7 +23,7 @@ use crate::{Shop, export_sheet};
 /// export. Only callers with `catalog:write` get `private_attributes` and `components`.
 ///
 /// With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns. Callers with
-/// `stock:read` also get the column `quantity`.
+/// `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
 #[utoipa::path(get, path = "/v1/products/export", tag = "catalog",
     params(
         ("format" = Option<String>, Query, description = "`ndjson`, the default, or `csv`", pattern = "^(ndjson|csv)$"),
@@ -65,10 +65,12 @@ pub(crate) async fn export_products(
     let (mut chunks, media_type) = match (is_csv, complete) {
         (Some(true), Some(_)) => return Err(invalid("`complete` applies only to NDJSON")),
         (Some(true), None) => {
-            let stock = caller
-                .scopes
-                .allows(Scope::StockRead)
-                .then(|| shop.products.stock().clone());
+            let stock = caller.scopes.allows(Scope::StockRead).then(|| {
+                (
+                    shop.products.stock().clone(),
+                    shop.sales.locations().clone(),
+                )
+            });
             (
                 export_sheet(catalog, statuses, options.private, stock).boxed(),
                 "text/csv; charset=utf-8",

@@ -75,7 +75,8 @@ type Outcome = Result<ImportReport, ImportError>;
 /// Import products
 ///
 /// The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The format is
-/// detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`.
+/// detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without
+/// that scope, a row fails if it would change the units or the backorder limit of an existing product.
 ///
 /// NDJSON has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it
 /// changes only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while
@@ -132,6 +133,7 @@ pub(crate) async fn import_products(
         queue: shop.shop_files.clone(),
         currency,
         default_location,
+        can_write_stock: caller.scopes.allows(Scope::StockWrite),
         options,
     };
     let import = Import::open(input, shop.host.clock.now()).await;

@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
 use stanchion_catalog::{Edit, PriceInput, Product, ProductInput};
+use stanchion_web::auth::Caller;
 use stanchion_web::describe::IfMatch;
 use stanchion_web::extract::{Id, MergePatch};
 use stanchion_web::problem::Problem;
@@ -12,8 +13,8 @@ use utoipa::openapi::{Ref, RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use super::representation::{document, precondition};
-use crate::Shop;
 use crate::problems::ChangeProblems;
+use crate::{Shop, WriteOff};
 
 /// Schema of a merge patch. It follows [`ProductInput`], so that it gets each new field.
 pub(crate) struct ProductPatch;
@@ -52,8 +53,8 @@ fn patch_of<T: PartialSchema>() -> ObjectBuilder {
 
 /// Update some fields of a product
 ///
-/// The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock moves to
-/// this SKU, unless units are reserved.
+/// The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock and the
+/// unshipped orders move to this SKU, unless carts hold units.
 #[utoipa::path(patch, path = "/v1/products/{id}", tag = "catalog",
     request_body(content((ProductPatch = "application/merge-patch+json"), (ProductPatch = "application/json")),
         description = "Fields to change"),
@@ -69,11 +70,15 @@ fn patch_of<T: PartialSchema>() -> ObjectBuilder {
 pub(crate) async fn update_product(
     State(shop): State<Arc<Shop>>,
     Id(id): Id,
+    caller: Caller,
     headers: HeaderMap,
     MergePatch(patch): MergePatch,
 ) -> Result<Response, Problem> {
     let precondition = precondition(&shop, &headers)?;
     let edit = Edit::Patch(patch);
-    let product = shop.products.update(id, &precondition, edit).await?;
+    let product = shop
+        .products
+        .update(id, &precondition, edit, WriteOff::of(&caller))
+        .await?;
     Ok(document(&shop, &product)?.into_response())
 }

@@ -5,18 +5,19 @@ use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
 use stanchion_catalog::{Edit, NewProduct, Product, ProductInput};
 use stanchion_kernel::json;
+use stanchion_web::auth::Caller;
 use stanchion_web::describe::IfMatch;
 use stanchion_web::extract::{Id, Strict};
 use stanchion_web::problem::Problem;
 
 use super::representation::{document, precondition};
-use crate::Shop;
 use crate::problems::{ChangeProblems, to_problem};
+use crate::{Shop, WriteOff};
 
 /// Replace a product
 ///
 /// Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU, unless
-/// units are reserved. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored.
+/// carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored.
 #[utoipa::path(put, path = "/v1/products/{id}", tag = "catalog", request_body = ProductInput,
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),
@@ -30,6 +31,7 @@ use crate::problems::{ChangeProblems, to_problem};
 pub(crate) async fn replace_product(
     State(shop): State<Arc<Shop>>,
     Id(id): Id,
+    caller: Caller,
     headers: HeaderMap,
     input: Strict<serde_json::Value>,
 ) -> Result<Response, Problem> {
@@ -37,6 +39,9 @@ pub(crate) async fn replace_product(
     let new = NewProduct::from_json(json::without(input.value, Product::READ_ONLY))
         .map_err(to_problem)?;
     let edit = Edit::Replace(Box::new(new));
-    let product = shop.products.update(id, &precondition, edit).await?;
+    let product = shop
+        .products
+        .update(id, &precondition, edit, WriteOff::of(&caller))
+        .await?;
     Ok(document(&shop, &product)?.into_response())
 }

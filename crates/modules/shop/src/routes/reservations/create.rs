@@ -27,7 +27,7 @@ pub(crate) struct ReservationInput {
     #[schema(min_items = 1, max_items = 100)]
     lines: Vec<Line>,
     /// Codes of the locations from which units may be reserved, in order; by default all of them by priority. A location that has the
-    /// whole cart is preferred. Backorders need `default` in the list.
+    /// whole cart is preferred. A reservation with this list cannot backorder.
     #[serde(default)]
     #[schema(min_items = 1, max_items = 32)]
     locations: Option<Vec<String>>,
@@ -43,7 +43,7 @@ pub(crate) struct ReservationInput {
 
 /// Create a reservation
 ///
-/// Reserves all lines or none. The units stay reserved until the reservation is committed or released, or expires at `expires_at`. With an
+/// Reserves all lines or none. The units stay reserved until the reservation is confirmed or released, or expires at `expires_at`. With an
 /// `Idempotency-Key`, a retry returns the original status code, even if that was a refusal, and the reservation's current state.
 #[utoipa::path(post, path = "/v1/reservations", tag = "stock", request_body = ReservationInput,
     params(IdempotencyKey),
@@ -70,13 +70,7 @@ pub(crate) async fn create_reservation(
     let lines = super::checked(input.value.lines)?;
     let mut reserve = Reserve::new(lines);
     reserve.ttl = input.value.ttl_seconds.map(Duration::from_secs);
-    if input.value.locations.as_ref().is_some_and(Vec::is_empty) {
-        return Err(Problem::invalid(
-            "/locations",
-            "must not be empty: omit it to use all locations",
-        ));
-    }
-    reserve.locations = input.value.locations.unwrap_or_default();
+    reserve.locations = super::checked_locations(input.value.locations)?;
     reserve.reference = input.value.reference;
     let change = async |key| {
         let made = shop.sales.reserve(Reserve { key, ..reserve }).await;

@@ -11,7 +11,7 @@ use crate::problems::to_problem;
 
 /// Get a reservation
 ///
-/// The state can stay `held` for a moment after `expires_at`. An expired reservation cannot be committed.
+/// The state can stay `held` for a moment after `expires_at`.
 #[utoipa::path(get, path = "/v1/reservations/{id}", tag = "stock",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation")),
     responses(

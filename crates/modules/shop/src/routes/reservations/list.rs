@@ -1,11 +1,10 @@
-use std::str::FromStr;
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::normalize_sku;
-use stanchion_stock::{HeldLine, Page, Reservation, StockError};
+use stanchion_stock::{Reservation, ReservationFilter, StockError};
 use stanchion_web::extract::{PageSize, Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::{IntoParams, ToSchema};
@@ -16,19 +15,11 @@ use crate::problems::to_problem;
 /// Page of reservations.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct ReservationPage {
-    /// Reservations, newest first. With `state=held` and no other filter, the latest expiry comes first.
+    /// Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` and no `sku` the latest
+    /// expiry. With `short=true`, the newest orders come first, and the carts last. A `reference` always lists the newest first.
     items: Vec<Reservation>,
     /// Value of `cursor` for the next page with the same filters; `null` on the last page.
     next_cursor: Option<String>,
-}
-
-impl<C: ToString> From<Page<Reservation, C>> for ReservationPage {
-    fn from(page: Page<Reservation, C>) -> Self {
-        Self {
-            items: page.items,
-            next_cursor: page.next.map(|cursor| cursor.to_string()),
-        }
-    }
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -41,6 +32,10 @@ pub(crate) struct ReservationsQuery {
     reference: Option<String>,
     /// Only reservations in this state
     state: Option<stanchion_stock::State>,
+    /// `true` for only those with unshipped units at a location that is short, or with backorders beyond the limit
+    short: Option<bool>,
+    /// `true` for only those that stand for the unshipped orders of another shop system
+    imported: Option<bool>,
     /// Maximum number of reservations; default 50
     #[serde(default)]
     #[param(inline)]
@@ -51,17 +46,9 @@ pub(crate) struct ReservationsQuery {
 
 impl QueryParameters for ReservationsQuery {}
 
-impl ReservationsQuery {
-    /// Parses the cursor, whose type depends on the filters.
-    fn parse_cursor<C: FromStr>(&self) -> Result<Option<C>, ProblemKind> {
-        let cursor = self.cursor.as_deref().map(str::parse::<C>);
-        cursor.transpose().map_err(|_| ProblemKind::INVALID_CURSOR)
-    }
-}
-
 /// List reservations
 ///
-/// A page examines at most 1,000 reservations or movements, so it can be short or empty although `next_cursor` is not `null`.
+/// A page examines about 1,000 reservations or movements, so it can be short or empty although `next_cursor` is not `null`.
 #[utoipa::path(get, path = "/v1/reservations", tag = "stock",
     params(ReservationsQuery),
     responses((status = 200, description = "Page of results", body = ReservationPage)))]
@@ -69,23 +56,32 @@ pub(crate) async fn list_reservations(
     State(shop): State<Arc<Shop>>,
     Query(query): Query<ReservationsQuery>,
 ) -> Result<Json<ReservationPage>, Problem> {
+    let cursor = query.cursor.as_deref().map(str::parse).transpose();
+    let cursor = cursor.map_err(|()| ProblemKind::INVALID_CURSOR)?;
+    let filter = ReservationFilter {
+        state: query.state,
+        reference: query.reference,
+        sku: query.sku.map(normalize_sku),
+        only_short: only("short", query.short)?,
+        only_imported: only("imported", query.imported)?,
+    };
     let stock = shop.products.stock();
-    let sku = query.sku.clone().map(normalize_sku);
-    let limit = query.limit.get();
-    if let (Some(sku), None) = (&sku, &query.reference) {
-        let cursor = query.parse_cursor()?;
-        let page = stock.reservations_of(sku, query.state, cursor, limit).await;
-        return Ok(Json(page.map_err(to_problem)?.into()));
-    }
-    let cursor = query.parse_cursor()?;
-    let page = stock.reservations(query.state, query.reference.as_deref(), cursor, limit);
-    let mut page = page.await.map_err(|error| match error {
+    let page = stock.reservations(&filter, cursor, query.limit.get());
+    let page = page.await.map_err(|error| match error {
         StockError::Invalid(why) => Problem::new(ProblemKind::BAD_REQUEST).detail(why.to_string()),
         other => to_problem(other),
     })?;
-    if let Some(sku) = sku {
-        let is_of_sku = |line: &HeldLine| line.counted && line.sku == sku;
-        page.items.retain(|found| found.lines.iter().any(is_of_sku));
+    Ok(Json(ReservationPage {
+        items: page.items,
+        next_cursor: page.next.map(|cursor| cursor.to_string()),
+    }))
+}
+
+/// Reads a filter that has no opposite. Ignoring `false` would list the very reservations that the caller wanted to leave out.
+fn only(name: &str, value: Option<bool>) -> Result<bool, Problem> {
+    if value == Some(false) {
+        let why = format!("`{name}` can only be `true`: omit it to list all reservations");
+        return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(why));
     }
-    Ok(Json(page.into()))
+    Ok(value.is_some())
 }

@@ -4,8 +4,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
-use stanchion_stock::Reservation;
-use stanchion_stock::command::End;
+use stanchion_stock::{Release, Reservation};
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::required_version;
 use stanchion_web::describe::{IdempotencyKey, OptionalIfMatch};
@@ -14,10 +13,9 @@ use stanchion_web::idempotency;
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
-use super::respond;
+use super::step_once;
 use crate::Shop;
-use crate::problems::{SettleProblems, to_problem};
-use crate::routes::replay::once_in_stock;
+use crate::problems::ReleaseProblems;
 
 /// An empty object.
 #[derive(Deserialize, ToSchema)]
@@ -27,8 +25,9 @@ pub(crate) struct ReleaseInput {}
 
 /// Release a reservation
 ///
-/// Repeating the request is safe. A reservation that was settled in another way returns 409. With `If-Match`, nothing is
-/// released if the reservation has changed since you read it.
+/// Gives up a cart, or cancels the unshipped units of an order. It cannot be confirmed afterwards. Repeating the request is safe. A fulfilled
+/// reservation returns 409. With `If-Match`, nothing is released if the reservation has changed since you read it, so the `ETag` of a cart
+/// cannot cancel the order that it has become.
 #[utoipa::path(post, path = "/v1/reservations/{id}/release", tag = "stock", request_body = Option<ReleaseInput>,
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"),
@@ -39,7 +38,7 @@ pub(crate) struct ReleaseInput {}
         (status = 200, description = "The reservation", body = Reservation, headers(
             ("ETag" = String, description = "Version of the reservation, for `If-Match`"),
         )),
-        SettleProblems,
+        ReleaseProblems,
     ))]
 pub(crate) async fn release_reservation(
     State(shop): State<Arc<Shop>>,
@@ -52,15 +51,6 @@ pub(crate) async fn release_reservation(
     let target = id.to_string();
     let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
     let if_version = required_version(&shop.host, &id.to_string(), &headers)?;
-    let change = async |key| {
-        let settled = shop.sales.settle(id, End::Release, if_version, key).await?;
-        Ok(respond(&shop, &settled))
-    };
-    let replay = async |outcome| {
-        Ok(respond(
-            &shop,
-            &Reservation::try_from(outcome).map_err(to_problem)?,
-        ))
-    };
-    once_in_stock(&shop, key, change, replay).await
+    let release = async |key| shop.sales.release(id, Release { if_version, key }).await;
+    step_once(&shop, &caller, key, release).await
 }

@@ -25,11 +25,20 @@ use crate::routes::visibility::can_read_inactive;
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ReservationPatch {
-    /// All lines that the reservation will have.
+    /// All lines that the reservation will have. A confirmed one can only lose unshipped units.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_items = 1, max_items = 100)]
     lines: Option<Vec<Line>>,
-    /// New lifetime, starting now. A reservation expires no later than 7 days after it was created.
+    /// Codes of the locations that the reservation may use, in order. Its unshipped units elsewhere, and its backorders, move there. With
+    /// `null`, it may use all locations, and no unit moves.
+    #[serde(default, deserialize_with = "not_null")]
+    #[expect(
+        clippy::option_option,
+        reason = "a merge patch tells a missing field from `null`"
+    )]
+    #[schema(value_type = Option<Vec<String>>, min_items = 1, max_items = 32)]
+    locations: Option<Option<Vec<String>>>,
+    /// New lifetime of a held reservation, starting now. A reservation expires no later than 7 days after it was created.
     #[serde(default)]
     #[schema(minimum = 1, maximum = 604_800, example = 900)]
     ttl_seconds: Option<u64>,
@@ -37,7 +46,7 @@ pub(crate) struct ReservationPatch {
 
 /// Update a reservation
 ///
-/// Reserves or releases only the difference from the current lines. After a 409, the reservation is unchanged. With an `Idempotency-Key`, a
+/// Changes a cart, or reduces or moves an order. It reserves or releases only the difference from the current lines. After a 409, the reservation is unchanged. With an `Idempotency-Key`, a
 /// retry returns the original status code and the reservation's current state. With `If-Match`, the reservation is changed only if its
 /// `ETag` matches, and retrying a successful request succeeds even without an idempotency key.
 #[utoipa::path(patch, path = "/v1/reservations/{id}", tag = "stock",
@@ -69,10 +78,16 @@ pub(crate) async fn update_reservation(
         })
     });
     let lines = input.value.lines.map(super::checked).transpose()?;
+    let locations = input
+        .value
+        .locations
+        .map(super::checked_locations)
+        .transpose()?;
     let ttl = input.value.ttl_seconds.map(Duration::from_secs);
     let change = async |key| {
         let amend = Amend {
             lines,
+            locations,
             ttl,
             if_version,
             key,

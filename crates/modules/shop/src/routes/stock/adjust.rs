@@ -42,7 +42,7 @@ pub(crate) struct AdjustmentInput {
 
 /// Adjust a SKU's stock level
 ///
-/// Adds received units or corrects `on_hand`, which cannot fall below the reserved units of the location. With `If-Match`, the stock
+/// Adds received units, or writes off lost ones. A write-off succeeds even if the units are promised, and ends at 0. With `If-Match`, the stock
 /// is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response and changes nothing.
 #[utoipa::path(post, path = "/v1/stock/{sku}/adjustments", tag = "stock", request_body = AdjustmentInput,
     params(

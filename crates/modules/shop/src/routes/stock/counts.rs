@@ -1,4 +1,7 @@
+mod first_attempt;
+
 use std::convert::Infallible;
+use std::io::Cursor;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -8,19 +11,22 @@ use futures_util::stream::{self, StreamExt as _};
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{Line, Lines, Reason, check_sku, normalize_sku};
 use stanchion_kernel::json::{self, JsonError};
-use stanchion_stock::{COUNT_CHUNK, Count, Counted, DEFAULT_LOCATION, Hold, Refusal, StockRow};
+use stanchion_stock::{COUNT_CHUNK, Count, Counted, Refusal, Timestamp};
+use stanchion_web::auth::Caller;
 use stanchion_web::body;
+use stanchion_web::describe::IdempotencyKey;
 use stanchion_web::extract::require_media_type;
 use stanchion_web::problem::{NestedProblem, Problem, ProblemKind, ProblemSchema};
-use tokio::io::AsyncRead;
+use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::sync::mpsc;
 use tokio_util::io::StreamReader;
 use tokio_util::task::AbortOnDropHandle;
 use utoipa::ToSchema;
 
 use crate::Shop;
-use crate::problems::ImportProblems;
+use crate::problems::CountProblems;
 use crate::routes::products::import::{JsonLines, line, ndjson, problem};
+use first_attempt::FirstAttempt;
 
 /// Number of lines of the response that wait for a slow client. Each can quote a whole line of the request.
 const WAITING: usize = 4;
@@ -31,6 +37,7 @@ struct CountInput {
     sku: String,
     location: Option<String>,
     on_hand: i64,
+    counted_at: Option<Timestamp>,
     expected: Option<i64>,
 }
 
@@ -44,6 +51,13 @@ pub(crate) enum CountLine {
         line: u64,
         /// Reason.
         reason: CountReason,
+    },
+    /// A line with a warning.
+    Warned {
+        /// Line number, from 1.
+        line: u64,
+        /// Warning.
+        warning: CountWarning,
     },
     /// The last line.
     End {
@@ -66,16 +80,12 @@ pub(crate) enum CountReason {
     UnknownSku,
     /// No location has the code.
     UnknownLocation,
-    /// The line has no `location`, although the SKU has units outside of `default`.
+    /// The line has no `location`, although the SKU has had units at another sellable location than `default`.
     AmbiguousLocation,
     /// The SKU is a bundle, which has no stock of its own.
     Bundle,
-    /// `on_hand` is negative, and the line has no `expected` to confirm that it erases the owed units.
-    Owed(PresentStock),
     /// The location does not have the `expected` units.
     Conflict(PresentStock),
-    /// More units are reserved than were counted.
-    BelowReserved(ReservedStock),
     /// Another client of the database has locked the product or its stock.
     Locked,
 }
@@ -87,13 +97,14 @@ pub(crate) struct PresentStock {
     on_hand: i64,
 }
 
-/// Reserved stock that exceeds a count.
+/// Remark on a line that is not rejected.
 #[derive(Serialize, ToSchema)]
-pub(crate) struct ReservedStock {
-    /// Reserved units.
-    reserved: i64,
-    /// Up to 10 of the reservations that hold these units; `null` if they cannot be read.
-    holds: Option<Vec<Hold>>,
+#[serde(rename_all = "snake_case")]
+pub(crate) enum CountWarning {
+    /// The count is negative, and was read as 0.
+    Negative,
+    /// The location has a count that is at least as recent, so this one has no effect.
+    Superseded,
 }
 
 /// Line counts by result.
@@ -103,26 +114,34 @@ pub(crate) struct CountSummary {
     updated: u64,
     /// Lines whose count already matched the stock.
     unchanged: u64,
+    /// Lines that are not newer than the last count at their location.
+    superseded: u64,
     /// Rejected lines.
     failed: u64,
 }
 
 /// Set the stock levels of many SKUs
 ///
-/// The body has one JSON object per line, with the `sku`, the counted units `on_hand` including reserved ones, and optionally the
-/// `location` and the `expected` previous value. Lines are applied in their order. The response is a stream: read it while sending the request. It has
-/// one line for each rejected line and ends with a line that contains the `summary`.
-#[utoipa::path(post, path = "/v1/stock-counts", tag = "stock",
+/// The body has one JSON object per line, with the `sku`, the counted units `on_hand` including those that are sold and not shipped, and
+/// optionally the `location`, the time `counted_at` and the `expected` previous value. Units that have arrived or left since `counted_at` are
+/// applied on top. A count is accepted even if more units are promised. Lines are applied in their order. The response is a stream: read it
+/// while sending the request. It has one line for each rejected line and each warning, and ends with a line that contains the `summary`.
+///
+/// With an `Idempotency-Key`, lines without `counted_at` have the time of the first attempt. A retry therefore undoes nothing: it applies the
+/// lines that are still missing, and reports the others as `superseded`. The response then begins only after the first 256 KiB of the body,
+/// which must be the same in a retry.
+#[utoipa::path(post, path = "/v1/stock-counts", tag = "stock", params(IdempotencyKey),
     request_body(
         content((JsonLines = "application/x-ndjson"), (JsonLines = "application/octet-stream")),
         description = "One count per line",
     ),
     responses(
         (status = 200, description = "One `CountLine` per line", body = JsonLines, content_type = "application/x-ndjson"),
-        ImportProblems,
+        CountProblems,
     ))]
 pub(crate) async fn count_stock(
     State(shop): State<Arc<Shop>>,
+    caller: Caller,
     request: Request,
 ) -> Result<Response, Problem> {
     let types = [
@@ -133,15 +152,17 @@ pub(crate) async fn count_stock(
     ];
     require_media_type(request.headers(), &types)?;
     shop.products.check_writable()?;
-    let input = body::chunks(
-        request.into_body(),
-        shop.host.http.body_limits().read_timeout,
-    );
+    let (parts, input) = request.into_parts();
+    let input = body::chunks(input, shop.host.http.body_limits().read_timeout);
     let input = input.map(|chunk| chunk.map_err(std::io::Error::other));
-    let input = Lines::new(StreamReader::new(Box::pin(input)));
+    let mut input = StreamReader::new(Box::pin(input.fuse()));
+    let (first_attempt, start) =
+        FirstAttempt::find(&shop, &caller, &parts.headers, &mut input).await?;
+    let input = Lines::new(Cursor::new(start).chain(input));
     let (output, mut lines) = mpsc::channel(WAITING);
     let counting = Counting {
         shop,
+        first_attempt,
         output,
         summary: CountSummary::default(),
     };
@@ -162,6 +183,7 @@ pub(crate) async fn count_stock(
 
 struct Counting {
     shop: Arc<Shop>,
+    first_attempt: Option<FirstAttempt>,
     output: mpsc::Sender<CountLine>,
     summary: CountSummary,
 }
@@ -188,7 +210,10 @@ impl Counting {
                     input.next().await.map_err(|error| problem(&error.into()))?
             {
                 match parse(text) {
-                    Ok(count) => {
+                    Ok(mut count) => {
+                        if let Some(attempt) = self.first_attempt {
+                            count.counted_at.get_or_insert(attempt.time_of_line(number));
+                        }
                         numbers.push(number);
                         counts.push(count);
                     }
@@ -200,43 +225,47 @@ impl Counting {
             }
             let results = self.shop.sales.count(&counts).await?;
             for ((number, count), result) in numbers.into_iter().zip(&counts).zip(results) {
-                if let Err(reason) = self.tally(count, result).await {
-                    self.reject(number, reason).await;
+                match self.tally(count, result) {
+                    Ok(None) => {}
+                    Ok(Some(warning)) => self.warn(number, warning).await,
+                    Err(reason) => self.reject(number, reason).await,
                 }
             }
         }
     }
 
-    async fn tally(&mut self, count: &Count, result: Option<Counted>) -> Result<(), CountReason> {
-        let location = count.location.as_deref().unwrap_or(DEFAULT_LOCATION);
-        let present = |row: &StockRow| PresentStock {
-            on_hand: row.at(location).on_hand,
-        };
+    fn tally(
+        &mut self,
+        count: &Count,
+        result: Option<Counted>,
+    ) -> Result<Option<CountWarning>, CountReason> {
         match result.ok_or(CountReason::UnknownSku)? {
             Counted::Changed(_) => self.summary.updated += 1,
             Counted::Unchanged(_) => self.summary.unchanged += 1,
-            Counted::Conflict(row) => return Err(CountReason::Conflict(present(&row))),
+            Counted::Superseded => {
+                self.summary.superseded += 1;
+                return Ok(Some(CountWarning::Superseded));
+            }
+            Counted::Conflict(row) => {
+                let on_hand = row.on_hand_at(count.location());
+                return Err(CountReason::Conflict(PresentStock { on_hand }));
+            }
             Counted::Refused(refusal) => {
                 return Err(match refusal {
                     Refusal::UnknownLocations { .. } => CountReason::UnknownLocation,
                     Refusal::AmbiguousCount { .. } => CountReason::AmbiguousLocation,
                     Refusal::IsBundle { .. } => CountReason::Bundle,
-                    Refusal::Owed { current } => CountReason::Owed(present(&current)),
                     other => CountReason::Invalid(other.to_string()),
                 });
-            }
-            Counted::BelowReserved(row) => {
-                let holds = self.shop.products.stock().holds(&row, location).await.ok();
-                let reserved = row.at(location).reserved;
-                return Err(CountReason::BelowReserved(ReservedStock {
-                    reserved,
-                    holds,
-                }));
             }
             Counted::Locked => return Err(CountReason::Locked),
             Counted::Invalid(invalid) => return Err(CountReason::Invalid(invalid.to_string())),
         }
-        Ok(())
+        Ok((count.on_hand < 0).then_some(CountWarning::Negative))
+    }
+
+    async fn warn(&self, line: u64, warning: CountWarning) {
+        let _client_is_gone = self.output.send(CountLine::Warned { line, warning }).await;
     }
 
     async fn reject(&mut self, line: u64, reason: CountReason) {
@@ -259,6 +288,7 @@ fn parse(text: Result<Vec<u8>, Reason>) -> Result<Count, String> {
         sku,
         on_hand: input.on_hand,
         location: input.location,
+        counted_at: input.counted_at,
         expected: input.expected,
         ..Count::default()
     })

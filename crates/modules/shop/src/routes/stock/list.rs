@@ -38,13 +38,17 @@ pub(crate) struct StockListQuery {
     state: Option<Availability>,
     /// Only products with this status
     status: Option<Status>,
+    /// Whether to list only SKUs with a `shortage`, at any of their locations
+    #[serde(default)]
+    short: bool,
     /// Search words; each must occur in the name, the SKU or the barcode
     #[param(max_length = 200)]
     q: Option<String>,
     /// A whole SKU, or a barcode with or without leading zeros
     #[param(max_length = 200)]
     code: Option<String>,
-    /// Only SKUs that this location carries. `state`, `sort` and `availability` then refer to its units.
+    /// Only SKUs that this location carries. `state`, `sort` and `availability` then refer to its units, without
+    /// backorders. At a location that is not sellable, all SKUs are sold out.
     location: Option<String>,
     /// Order; default `sku`
     #[serde(default)]
@@ -75,6 +79,7 @@ pub(crate) async fn list_stock(
     let mut query = StockQuery {
         state: parameters.state,
         status: parameters.status,
+        only_short: parameters.short,
         text: check_text("q", parameters.q)?.unwrap_or_default(),
         code: check_text("code", parameters.code)?,
         location: parameters.location,

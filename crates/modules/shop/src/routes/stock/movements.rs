@@ -20,8 +20,20 @@ pub(crate) struct MovementPage {
     /// Totals by location of the older movements that `stock.retention_days` has removed; only on the last page.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     opening_balances: Vec<OpeningBalance>,
+    /// The SKUs that the product had before it was renamed, the latest first; only on the last page.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    former_skus: Vec<FormerSku>,
     /// Value of `cursor` for the next page; `null` on the last page.
     next_cursor: Option<String>,
+}
+
+/// An earlier SKU of a product, under which its history continues.
+#[derive(Serialize, ToSchema)]
+struct FormerSku {
+    /// The SKU.
+    sku: String,
+    /// Value of `cursor` for the movements of that SKU, which skips those of any product that has taken it since.
+    cursor: String,
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -71,7 +83,16 @@ pub(crate) async fn list_movements(
                 .all(|balance| balance.version < item.version)
         });
     }
+    let mut former = Vec::new();
+    if page.next.is_none() {
+        former = stock.former_skus(&sku).await.map_err(to_problem)?;
+    }
+    let former_skus = former.into_iter().map(|name| FormerSku {
+        sku: name.sku,
+        cursor: (name.last_version + 1).to_string(),
+    });
     Ok(Json(MovementPage {
+        former_skus: former_skus.collect(),
         items,
         opening_balances,
         next_cursor: page.next.map(|version| version.to_string()),

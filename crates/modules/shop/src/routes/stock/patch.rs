@@ -35,16 +35,20 @@ pub(crate) struct StockPatch {
         example = 5
     )]
     low_stock: Option<Option<i64>>,
-    /// Number of units that may be promised beyond the stock; 0 allows no backorders.
+    /// Number of units that may be promised beyond the stock; 0 allows no backorders. So does `null`, but an import may then allow them.
     #[serde(default, deserialize_with = "not_null")]
-    #[schema(nullable = false, minimum = 0, maximum = 1_000_000_000, example = 20)]
-    backorder_limit: Option<i64>,
+    #[expect(
+        clippy::option_option,
+        reason = "a merge patch tells a missing field from `null`"
+    )]
+    #[schema(value_type = Option<i64>, minimum = 0, maximum = 1_000_000_000, example = 20)]
+    backorder_limit: Option<Option<i64>>,
 }
 
 /// Update a SKU's low-stock threshold or backorder limit
 ///
-/// You can set these before the SKU has received any units. Lowering the backorder limit always succeeds: it stops new backorders, and
-/// existing ones can still be committed.
+/// You can set these before the SKU has received any units. Lowering the backorder limit always succeeds. Confirmed backorders stay, and the
+/// SKU is short if they exceed the new limit.
 #[utoipa::path(patch, path = "/v1/stock/{sku}", tag = "stock",
     request_body(content((StockPatch = "application/merge-patch+json"), (StockPatch = "application/json")),
         description = "Fields to change"),
@@ -66,7 +70,8 @@ pub(crate) async fn update_stock(
         sku,
         low_stock: input.value.low_stock.flatten(),
         resets_low_stock: input.value.low_stock == Some(None),
-        backorder_limit: input.value.backorder_limit,
+        backorder_limit: input.value.backorder_limit.flatten(),
+        resets_backorder_limit: input.value.backorder_limit == Some(None),
         key: None,
     };
     match shop.sales.configure(configure).await {

@@ -39,18 +39,26 @@ pub(crate) struct StockView {
     /// The product's `track_stock`; only in responses to `GET`. If it is `false`, the product is available regardless of its units.
     #[serde(skip_serializing_if = "Option::is_none")]
     track_stock: Option<bool>,
-    /// Units at all locations, including reserved ones. Sold backorders can make it negative.
+    /// Units on the shelves of all sellable locations, including those that are promised and not shipped.
     on_hand: i64,
-    /// Reserved units.
+    /// Units that are promised to carts.
+    held: i64,
+    /// Units that are paid for and not shipped yet.
+    confirmed: i64,
+    /// The sum of `held` and `confirmed`.
     reserved: i64,
-    /// Units that are on hand and not reserved; negative if more are owed. For a bundle, the number of bundles that can be made from the
-    /// available units of its tracked components.
+    /// `on_hand` minus `reserved`; negative if more is promised than there is. For a bundle, the number of bundles that can be made from
+    /// the available units of its tracked components.
     available: i64,
-    /// Units that `default` has promised beyond its stock.
-    shortfall: i64,
-    /// Largest shortfall that reservations may cause.
+    /// The part of `reserved` that has no location yet. These units get one when they ship.
+    backordered: i64,
+    /// Units that are missing: promised at a location beyond its stock, or in total beyond the stock and the backorder limit.
+    shortage: i64,
+    /// Units at locations that are not sellable. They are in none of the other totals.
+    unsellable: i64,
+    /// Number of units that may be promised beyond the stock.
     backorder_limit: i64,
-    /// The locations at which units are on hand, reserved or owed: `default` first, then by code.
+    /// The locations at which units are on hand or promised: `default` first, then the other sellable ones by code, and then the rest.
     locations: Vec<LocationLevel>,
     /// The contents of a bundle, which has no units of its own.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -116,15 +124,21 @@ impl From<Product> for ProductLabel {
 }
 
 /// The units of a SKU at one location.
-#[derive(Serialize, ToSchema)]
+#[derive(Default, Serialize, ToSchema)]
 struct LocationLevel {
     /// Code of the location.
     location: String,
-    /// Units at the location, including reserved ones.
+    /// Whether its units are for sale.
+    sellable: bool,
+    /// Units on the shelf, including those that are promised and not shipped.
     on_hand: i64,
-    /// Reserved units.
+    /// Units that are promised to carts.
+    held: i64,
+    /// Units that are paid for and not shipped yet.
+    confirmed: i64,
+    /// The sum of `held` and `confirmed`.
     reserved: i64,
-    /// Units that are on hand and not reserved. Only `default` can have fewer than 0.
+    /// `on_hand` minus `reserved`; negative if the location is short, and 0 if it is not sellable.
     available: i64,
 }
 
@@ -225,15 +239,30 @@ impl From<StockRow> for StockView {
     fn from(row: StockRow) -> Self {
         let level = |(location, units): (&str, Units)| LocationLevel {
             location: location.to_owned(),
+            sellable: true,
             on_hand: units.on_hand,
+            held: units.held(),
+            confirmed: units.confirmed,
             reserved: units.reserved,
             available: units.available(),
         };
+        let unsellable = row
+            .unsellable
+            .iter()
+            .map(|(location, on_hand)| LocationLevel {
+                location: location.clone(),
+                on_hand: *on_hand,
+                ..LocationLevel::default()
+            });
         Self {
+            held: row.held(),
+            confirmed: row.confirmed,
             available: row.available(),
-            shortfall: row.shortfall(),
+            backordered: row.backorders.reserved,
+            shortage: row.shortage(),
+            unsellable: row.unsellable.values().sum(),
             backorder_limit: row.backorder_limit,
-            locations: row.locations().map(level).collect(),
+            locations: row.locations().map(level).chain(unsellable).collect(),
             components: row.components,
             on_hand: row.on_hand,
             reserved: row.reserved,

@@ -40,7 +40,7 @@ pub(crate) struct TransferInput {
 
 /// Transfer units to another location
 ///
-/// Only available units can move, because reservations keep their locations. Both movements are stored together or not at all. With an
+/// Reservations keep their locations, so moving promised units leaves the first location short. Both movements are stored together or not at all. With an
 /// `Idempotency-Key`, a retry returns the first response and changes nothing.
 #[utoipa::path(post, path = "/v1/stock/{sku}/transfers", tag = "stock", request_body = TransferInput,
     params(
