@@ -5,6 +5,7 @@ mod client;
 mod database;
 mod fault_rates;
 mod history;
+mod month;
 mod oracle;
 mod server;
 mod shipped;
@@ -13,6 +14,7 @@ mod workload;
 mod wrong;
 
 pub use history::{Change, Decision, Event, History, Left, Request, Response};
+pub use month::Month;
 pub use oracle::check;
 pub use simulation::{LOCKED_SKU, Simulation};
 pub use wrong::Wrong;

@@ -11,6 +11,7 @@ mod http;
 mod installed;
 mod matching;
 mod mongodb;
+pub mod month;
 mod network;
 mod pgbouncer;
 mod ports;

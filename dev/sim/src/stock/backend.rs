@@ -9,7 +9,7 @@ use stanchion_kernel::{Clock, Uuid};
 use stanchion_stock::backend::{DueSearch, RowLock, StickyConnection, StockStore};
 use stanchion_stock::command::{Action, Batch};
 use stanchion_stock::decide::{Plan, View};
-use stanchion_stock::{Finding, Outcome, Reservation, StockRow};
+use stanchion_stock::{Finding, Outcome, Reservation, State, StockRow};
 use stanchion_store::{StoreError, Transaction};
 use tokio_util::sync::CancellationToken;
 
@@ -98,19 +98,20 @@ impl SimStore {
         }
         for found in &mut seen.view.reservations {
             for command in batch.commands.iter() {
-                match (self.database.wrong, &command.action) {
-                    (_, Action::Settle { seen, .. }) if seen.id != found.id => {}
-                    (Some(Wrong::SettlesStaleLines), Action::Settle { seen, .. })
-                        if found.settled_at.is_none() =>
-                    {
-                        found.lines.clone_from(&seen.lines);
+                let Action::Update { seen: read, .. } = &command.action else {
+                    continue;
+                };
+                if read.id != found.id || found.state != State::Held {
+                    continue;
+                }
+                if self.database.is(Wrong::SettlesStaleLines) {
+                    found.lines.clone_from(&read.lines);
+                } else if self.database.is(Wrong::AsksThePresentSwitch) {
+                    let lines = found.lines.iter_mut();
+                    for line in lines.filter(|line| seen.uncounted.contains(&line.sku)) {
+                        line.counted = false;
+                        line.allocations.clear();
                     }
-                    (Some(Wrong::AsksThePresentSwitch), Action::Settle { .. }) => {
-                        for line in &mut found.lines {
-                            line.counted &= !seen.uncounted.contains(&line.sku);
-                        }
-                    }
-                    _ => {}
                 }
             }
         }

@@ -53,7 +53,8 @@ impl Client {
         let Response::Reservation(made) = self.once(&self.workload.brief()).await else {
             return;
         };
-        let [first, second] = self.workload.competing_requests(made.id);
+        self.workload.remember(&Response::Reservation(made.clone()));
+        let [first, second] = self.workload.competing_requests(&made);
         let sweep = async {
             let pause = self.servers.random().millis(0, 20);
             self.servers.database.time.pass(pause).await;

@@ -16,7 +16,7 @@ use stanchion_kernel::Uuid;
 use stanchion_stock::backend::{DueSearch, RowLock};
 use stanchion_stock::command::{Action, Batch};
 use stanchion_stock::decide::{Plan, View};
-use stanchion_stock::{Outcome, Reservation, StockRow};
+use stanchion_stock::{Location, Outcome, Reservation, StockRow};
 use stanchion_store::StoreError;
 
 use crate::lock;
@@ -24,7 +24,7 @@ use crate::random::Random;
 use crate::recorder::Recorder;
 use crate::stock::Wrong;
 use crate::stock::history::{Decision, Event, Left};
-use crate::stock::workload::LOCATIONS;
+use crate::stock::workload::{DAMAGED, LOCATIONS};
 use crate::time::Time;
 pub(crate) use locks::Held;
 pub(crate) use seen::Seen;
@@ -64,7 +64,7 @@ impl Database {
     pub(crate) async fn view(&self, batch: &Batch) -> Seen {
         let mut seen = self.see(batch);
         self.time.pass(self.random.millis(0, 2)).await;
-        if !batch.reservations().is_empty() {
+        if !batch.reservations(&seen.view.rows).is_empty() {
             seen.reservations = self.recorder.position();
             seen.at = self.time.now();
             seen.view.now = seen.at;
@@ -107,13 +107,19 @@ impl Database {
         let tables = lock(&self.tables);
         let is_read = |sku: &String| batch.reserves() && tables.uncounted.contains(sku);
         let rows = tables.rows_of(&batch.skus());
-        let locations = LOCATIONS.iter().filter(|_| batch.needs_locations(&rows));
+        let locations = LOCATIONS.into_iter().chain([DAMAGED]).zip(0..);
+        let locations = locations.map(|(code, priority)| Location {
+            code: code.to_owned(),
+            name: code.to_owned(),
+            priority,
+            sellable: code != DAMAGED,
+        });
         let view = View {
             now: at,
             default_low_stock: 0,
-            locations: locations.map(|code| (*code).to_owned()).collect(),
+            locations: locations.filter(|_| batch.needs_locations(&rows)).collect(),
             rows,
-
+            histories: tables.histories(batch, at),
             uncounted: batch.skus().into_iter().filter(is_read).collect(),
             reservations: tables.reservations_of(batch),
             known: tables.known(batch, at),
@@ -182,6 +188,7 @@ impl Database {
         if self.is(Wrong::KeepsKeysOutside) {
             self.keep_later(&mut plan);
         }
+        let movements = plan.movements.clone();
         let rows = lock(&self.tables).write(plan, self.wrong);
         let now = self.time.now();
         for mut decision in decisions {
@@ -189,6 +196,7 @@ impl Database {
             if decision.is_commit {
                 decision.position = self.recorder.position();
                 decision.rows.clone_from(&rows);
+                decision.movements.clone_from(&movements);
             }
             self.recorder.record(Event::Decided(decision));
         }
@@ -255,6 +263,7 @@ impl Database {
             read: None,
             decided: vec![(command.clone(), Outcome::Reserved(made.clone()))],
             rows: Vec::new(),
+            movements: Vec::new(),
         };
         self.time.pass(self.random.millis(0, 4)).await;
         self.commit(plan, held, vec![decision]);
@@ -288,7 +297,11 @@ impl Database {
         Left {
             rows: tables.rows.values().cloned().collect(),
             reservations: tables.reservations.values().cloned().collect(),
-            movements: tables.movements.clone(),
+            movements: tables
+                .movements
+                .iter()
+                .map(|(_, movement)| movement.clone())
+                .collect(),
         }
     }
 }

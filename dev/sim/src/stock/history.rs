@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_stock::command::Command;
+use stanchion_stock::command::{Command, Step};
 use stanchion_stock::{
     Adjust, Configure, Count, Counted, Line, Lines, Movement, Outcome, Reservation, StockError,
     StockRow, Strategy, Transfer,
@@ -81,7 +81,7 @@ pub struct Decision {
     pub server: usize,
     /// Number of events before the commit or, if nothing changed, before the read.
     pub position: usize,
-    /// Whether it changed rows or reservations.
+    /// Whether it changed rows, reservations or the times of counts.
     pub is_commit: bool,
     /// The database's clock at the time of the read.
     pub at: Timestamp,
@@ -97,6 +97,8 @@ pub struct Decision {
     pub decided: Vec<(Command, Outcome)>,
     /// The written rows.
     pub rows: Vec<StockRow>,
+    /// The written movements, in order.
+    pub movements: Vec<Movement>,
 }
 
 /// A request of a client.
@@ -122,33 +124,17 @@ pub enum Change {
         /// Lifetime in microseconds.
         ttl_us: u64,
     },
-    /// An amendment. The last three digits of its lifetime are the number of the operation.
-    Amend {
+    /// A step of a reservation. The last three digits of a new lifetime are the number of the operation.
+    Update {
         /// The reservation.
         id: Uuid,
-        /// The new lines.
-        lines: Option<Lines>,
-        /// The new lifetime in microseconds.
-        ttl_us: Option<u64>,
+        /// The step.
+        step: Step,
         /// The required version.
         if_version: Option<i64>,
     },
     /// Counts of different SKUs. Their reason is the number of the operation.
     Count(Vec<Count>),
-    /// A commit of all lines or some.
-    Commit {
-        /// The reservation.
-        id: Uuid,
-        /// The lines; `None` for all.
-        lines: Option<Lines>,
-        /// The required version.
-        if_version: Option<i64>,
-    },
-    /// A release.
-    Release {
-        /// The reservation.
-        id: Uuid,
-    },
     /// An adjustment. Its reason is the number of the operation.
     Adjust(Adjust),
     /// A transfer. Its reason is the number of the operation.

@@ -5,9 +5,9 @@ mod holds;
 mod ledger;
 mod levels;
 mod model;
+mod orders;
 mod responses;
-
-use stanchion_stock::{DEFAULT_LOCATION, Units};
+mod steps;
 
 use crate::Breach;
 use crate::stock::history::{Decision, Event, History};
@@ -70,6 +70,7 @@ fn in_order(history: &History) -> Vec<(usize, &Event)> {
 }
 
 fn decide(model: &mut Model, decision: &Decision) -> Result<(), String> {
+    model.begin(decision);
     for (command, outcome) in &decision.decided {
         let expected = model.respond(decision, command, outcome);
         if let Some(objection) = model.objection.take() {
@@ -85,17 +86,6 @@ fn decide(model: &mut Model, decision: &Decision) -> Result<(), String> {
             &Some(row),
             &model.rows.get(&row.sku),
         )?;
-        let is_wrong = |(code, units): (&str, Units)| {
-            let allowed = if code == DEFAULT_LOCATION {
-                row.backorder_limit.max(row.accepted_shortfall)
-            } else {
-                0
-            };
-            units.reserved < 0 || units.reserved - units.on_hand > allowed
-        };
-        if row.locations().any(is_wrong) {
-            return Err(format!("out of bounds: {row:?}"));
-        }
     }
     Ok(())
 }

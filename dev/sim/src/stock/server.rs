@@ -4,10 +4,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use stanchion_kernel::Ids;
-use stanchion_stock::command::End;
+use stanchion_kernel::{Ids, Uuid};
+use stanchion_stock::command::Step;
 use stanchion_stock::{
-    Adjust, Amend, Configure, Reserve, Stock, StockConfig, StockError, Strategy, Transfer,
+    Adjust, Amend, Configure, Confirm, Fulfill, IdempotencyKey, Release, Reservation, Reserve,
+    Return, Stock, StockConfig, StockError, Strategy, Transfer,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -82,6 +83,11 @@ impl Servers {
         let config = self.config.clone();
         let stock = Stock::over(Arc::new(backend), ids, clock, entropy, config);
         lock(&self.up)[number] = Some(Server { stock, life });
+    }
+
+    /// The stock of a running server.
+    pub(crate) fn stock(&self, number: usize) -> Option<Stock> {
+        Some(lock(&self.up)[number].as_ref()?.stock.clone())
     }
 
     /// Crashes a server with all its work in progress.
@@ -188,37 +194,17 @@ async fn serve(stock: &Stock, request: Request) -> Response {
                 )
                 .await
         }
-        Change::Amend {
+        Change::Update {
             id,
-            lines,
-            ttl_us,
+            step,
             if_version,
-        } => {
-            let ttl = ttl_us.map(Duration::from_micros);
-            let amend = Amend {
-                lines,
-                ttl,
-                if_version,
-                key,
-            };
-            stock.amend(id, amend, None).await
-        }
+        } => update(stock, id, step, if_version, key).await,
         Change::Count(counts) => {
             let counted = stock
                 .count(&counts, Some(&operation.to_string()), None)
                 .await;
             return counted.map_or_else(Response::Error, Response::Counts);
         }
-        Change::Commit {
-            id,
-            lines,
-            if_version,
-        } => {
-            stock
-                .settle(id, End::Commit(lines), if_version, key, None)
-                .await
-        }
-        Change::Release { id } => stock.release(id, key, None).await,
         Change::Adjust(adjust) => return row(stock.adjust(Adjust { key, ..adjust }, None).await),
         Change::Transfer(transfer) => {
             return row(stock.transfer(Transfer { key, ..transfer }, None).await);
@@ -231,4 +217,64 @@ async fn serve(stock: &Stock, request: Request) -> Response {
         }
     };
     reservation.map_or_else(Response::Error, Response::Reservation)
+}
+
+async fn update(
+    stock: &Stock,
+    id: Uuid,
+    step: Step,
+    if_version: Option<i64>,
+    key: Option<IdempotencyKey>,
+) -> Result<Reservation, StockError> {
+    match step {
+        Step::Amend {
+            lines,
+            locations,
+            ttl,
+            ..
+        } => {
+            let amend = Amend {
+                lines,
+                locations,
+                ttl,
+                if_version,
+                key,
+            };
+            stock.amend(id, amend, None).await
+        }
+        Step::Confirm { lines, only_held } => {
+            let confirm = Confirm {
+                lines,
+                only_held,
+                if_version,
+                key,
+            };
+            stock.confirm(id, confirm, None).await
+        }
+        Step::Fulfill {
+            lines,
+            location,
+            only_held,
+        } => {
+            let fulfill = Fulfill {
+                lines,
+                location,
+                only_held,
+                if_version,
+                key,
+            };
+            stock.fulfill(id, fulfill, None).await
+        }
+        Step::Return { lines, location } => {
+            let returned = Return {
+                lines,
+                location,
+                if_version,
+                key,
+            };
+            stock.take_return(id, returned, None).await
+        }
+        Step::Release => stock.release(id, Release { if_version, key }, None).await,
+        Step::Expire => unreachable!("only sweepers expire reservations"),
+    }
 }

@@ -1,6 +1,6 @@
-//! The faults with locations and bundles that other systems have shipped, as distortions of a correct decision.
+//! The faults with locations, bundles and counts that other systems have shipped, as distortions of a correct decision.
 
-use stanchion_stock::command::{Action, Batch, Command, End};
+use stanchion_stock::command::{Action, Batch, Command, Step};
 use stanchion_stock::decide::{Plan, View, decide};
 use stanchion_stock::{DEFAULT_LOCATION, Lines, Outcome, Reservation};
 
@@ -12,34 +12,28 @@ pub(super) fn decide_with(
     mut view: View,
     batch: &Batch,
 ) -> (Vec<Outcome>, Plan) {
-    match (wrong, &*batch.commands) {
-        (Some(Wrong::ChecksEachLineAlone), [command])
-            if each_line_passes(&view, batch, command) =>
-        {
-            const PLENTY: i64 = 1_000;
-            view.rows
-                .iter_mut()
-                .filter(|row| row.components.is_empty())
-                .for_each(|row| row.on_hand += PLENTY);
-            let (outcomes, mut plan) = decide(view, batch);
-            plan.rows
-                .iter_mut()
-                .for_each(|(_, row)| row.on_hand -= PLENTY);
-            return (outcomes, plan);
+    let step = match &*batch.commands {
+        [
+            Command {
+                action: Action::Update { step, .. },
+                ..
+            },
+        ] => Some(step),
+        _ => None,
+    };
+    match (wrong, step) {
+        (Some(Wrong::ChecksEachLineAlone), _) if each_line_passes(&view, batch) => {
+            return decide_with_plenty(view, batch);
         }
-        (
-            Some(Wrong::CommitsAtAnotherLocation),
-            [
-                Command {
-                    action:
-                        Action::Settle {
-                            end: End::Commit(_),
-                            ..
-                        },
-                    ..
-                },
-            ],
-        ) => {
+        (Some(Wrong::ConfirmsMissingUnits), Some(Step::Confirm { .. }))
+            if view
+                .reservations
+                .iter()
+                .all(|cart| cart.expires_at > view.now) =>
+        {
+            return decide_with_plenty(view, batch);
+        }
+        (Some(Wrong::ShipsFromAnotherLocation), Some(Step::Fulfill { .. })) => {
             let lines = view
                 .reservations
                 .iter_mut()
@@ -48,20 +42,45 @@ pub(super) fn decide_with(
                 .flat_map(|line| &mut line.allocations)
                 .for_each(|allocation| DEFAULT_LOCATION.clone_into(&mut allocation.location));
         }
+        (Some(Wrong::CountsAsOfArrival), _) => {
+            view.histories
+                .iter_mut()
+                .for_each(|history| history.moved = 0);
+        }
         _ => {}
     }
     let (mut outcomes, mut plan) = decide(view, batch);
-    if let (Some(Wrong::ReservesAtOneLocation), [Outcome::Reserved(reservation)])
-    | (Some(Wrong::MovesHoldsUnchecked), [Outcome::Amended(reservation)]) =
-        (wrong, &mut outcomes[..])
+    let moves = match step {
+        Some(Step::Amend { .. }) => wrong == Some(Wrong::MovesHoldsUnchecked),
+        Some(_) => false,
+        None => wrong == Some(Wrong::ReservesAtOneLocation),
+    };
+    if let [Outcome::Reserved(reservation) | Outcome::Updated(reservation)] = &mut outcomes[..]
+        && moves
     {
         move_to_default(reservation, &mut plan);
     }
     (outcomes, plan)
 }
 
+/// Decides as if the default location had enough of everything.
+fn decide_with_plenty(mut view: View, batch: &Batch) -> (Vec<Outcome>, Plan) {
+    const PLENTY: i64 = 1_000;
+    for row in view.rows.iter_mut().filter(|row| row.components.is_empty()) {
+        row.on_hand += PLENTY;
+    }
+    let (outcomes, mut plan) = decide(view, batch);
+    for (_, row) in &mut plan.rows {
+        row.on_hand -= PLENTY;
+    }
+    (outcomes, plan)
+}
+
 /// Whether a new reservation is refused although each of its lines would pass alone.
-fn each_line_passes(view: &View, batch: &Batch, command: &Command) -> bool {
+fn each_line_passes(view: &View, batch: &Batch) -> bool {
+    let [command] = &*batch.commands else {
+        return false;
+    };
     let passes = |command: Command| {
         let commands = [command].into();
         matches!(

@@ -12,13 +12,13 @@ use crate::stock::database::{Database, Held};
 use crate::stock::fault_rates::FaultRates;
 use crate::stock::history::{Event, History};
 use crate::stock::server::Servers;
-use crate::stock::workload::Workload;
+use crate::stock::workload::{LONGEST_TTL, Workload};
 use crate::time::on_paused_time;
 
 /// The SKU of the locked row in [`Simulation::run_beside_a_locked_row`].
 pub const LOCKED_SKU: &str = "A";
 
-/// A time after which all reservations have expired and all delayed messages have arrived.
+/// A time after which all carts have expired and all delayed messages have arrived.
 const QUIET_AFTER: Duration = Duration::from_secs(30);
 
 /// A simulation of clients, servers and faults that depends only on its seed.
@@ -55,6 +55,7 @@ impl Simulation {
     pub fn run_beside_a_locked_row(self) -> History {
         self.play(async |random| {
             let config = StockConfig {
+                longest_ttl: LONGEST_TTL,
                 shortest_ttl: Duration::from_micros(1),
                 ..StockConfig::default()
             };
@@ -64,7 +65,7 @@ impl Simulation {
         })
     }
 
-    /// Plays a scenario on paused time, and then lets all reservations end.
+    /// Plays a scenario on paused time, and then lets all carts expire.
     fn play(self, scenario: impl AsyncFnOnce(Random) -> Client) -> History {
         on_paused_time(async {
             let client = scenario(Random::new(self.seed)).await;
@@ -113,7 +114,7 @@ async fn busy(client: &Client) {
         let client = client.clone();
         clients.spawn(async move { client.perform(request).await });
     }
-    let requests = random.between(35, 60);
+    let requests = random.between(45, 75);
     let count = random.between(2, 8);
     for _ in 0..count {
         clients.spawn(client.clone().run(requests / count));
@@ -175,7 +176,7 @@ fn config(random: &Random) -> StockConfig {
         max_waiting: *random.pick(&[1, 2, 4, 4096]),
         batch_lines: *random.pick(&[1, 3, 1000]),
         keep_outcomes: *random.pick(&[86_400, 86_400, 8].map(Duration::from_secs)),
-        longest_ttl: Duration::from_millis(5001),
+        longest_ttl: LONGEST_TTL,
         shortest_ttl: Duration::from_micros(1),
         ..StockConfig::default()
     }

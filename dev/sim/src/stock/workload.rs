@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use stanchion_kernel::Uuid;
+use stanchion_stock::command::Step;
 use stanchion_stock::{
-    Adjust, Configure, Count, DEFAULT_LOCATION, Line, Lines, Reservation, StockRow, Transfer,
+    Adjust, Configure, Count, DEFAULT_LOCATION, HeldLine, Line, Lines, Reservation, State,
+    StockRow, Transfer,
 };
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -19,8 +22,12 @@ const SKUS: [&str; 4] = ["A", "B", "C", "D"];
 pub(crate) const NO_SKU: &str = "Z";
 /// The SKUs that may become bundles.
 const KITS: [&str; 2] = ["K", "L"];
-/// The locations by priority.
+/// The sellable locations by priority.
 pub(crate) const LOCATIONS: [&str; 3] = ["berlin", DEFAULT_LOCATION, "paris"];
+/// The location that is not sellable.
+pub(crate) const DAMAGED: &str = "damaged";
+/// Longest lifetime of a cart on all servers.
+pub(crate) const LONGEST_TTL: Duration = Duration::from_millis(5001);
 
 /// The shared knowledge of all clients.
 #[derive(Debug)]
@@ -36,7 +43,8 @@ pub(crate) struct Workload {
 
 #[derive(Debug, Default)]
 struct Known {
-    holds: Vec<Reservation>,
+    /// The last known state of each reservation, the latest response last.
+    reservations: Vec<Reservation>,
     rows: BTreeMap<String, StockRow>,
 }
 
@@ -75,20 +83,25 @@ impl Workload {
 
     /// The next request of a client.
     pub(crate) fn next(&self) -> Request {
-        let change = match self.random.between(0, if self.is_rich { 129 } else { 99 }) {
-            0..35 => self.reserve(),
-            35..49 => self.amend(),
-            49..63 => self.commit(),
-            63..71 => self.release(),
-            71..85 => self.adjust(),
-            85..95 => return self.request(self.count(), false),
-            95..108 => Change::Configure(Configure {
+        let change = match self.random.between(0, if self.is_rich { 159 } else { 124 }) {
+            0..30 => self.reserve(),
+            30..44 => self.update(Self::amend, |_| true),
+            44..62 => self.update(Self::confirm, |known| known.state != State::Released),
+            62..77 => self.update(Self::fulfill, |known| known.state.is_open()),
+            77..85 => self.update(Self::take_return, |known| {
+                known.parts().any(|part| part.fulfilled > 0)
+            }),
+            85..93 => self.update(|_, _| Step::Release, |_| true),
+            93..107 => self.adjust(),
+            107..120 => return self.request(self.count(), false),
+            120..133 => Change::Configure(Configure {
                 sku: self.sku(),
                 low_stock: Some(self.small(0, 3)),
                 backorder_limit: self.is_rich.then(|| *self.random.pick(&[0, 1, 4, 12])),
                 ..Configure::default()
             }),
-            108..118 => self.transfer(),
+            133..143 => self.transfer(),
+            143..149 => self.update(Self::relocate, |known| known.state.is_open()),
             _ => match self.set_components() {
                 Some(change) => return self.request(change, false),
                 None => self.reserve(),
@@ -113,16 +126,15 @@ impl Workload {
     }
 
     /// An amendment of a reservation, and a second change of it.
-    pub(crate) fn competing_requests(&self, of: Uuid) -> [Request; 2] {
-        let second = [Self::amend, Self::commit, Self::release][self.random.index(3)];
-        [self.amend(), second(self)].map(|mut change| {
-            if let Change::Amend { id, .. } | Change::Commit { id, .. } | Change::Release { id } =
-                &mut change
-            {
-                *id = of;
-            }
-            self.request(change, self.random.permille(500))
-        })
+    pub(crate) fn competing_requests(&self, cart: &Reservation) -> [Request; 2] {
+        let second = match self.random.index(4) {
+            0 => self.amend(cart),
+            1 => self.confirm(cart),
+            2 => self.fulfill(cart),
+            _ => Step::Release,
+        };
+        [self.amend(cart), second]
+            .map(|step| self.request(self.change(cart, step), self.random.permille(500)))
     }
 
     /// Another request under the same key.
@@ -142,7 +154,12 @@ impl Workload {
     pub(crate) fn remember(&self, response: &Response) {
         let mut known = lock(&self.known);
         match response {
-            Response::Reservation(reservation) => known.holds.push(reservation.clone()),
+            Response::Reservation(reservation) => {
+                known
+                    .reservations
+                    .retain(|other| other.id != reservation.id);
+                known.reservations.push(reservation.clone());
+            }
             Response::Row(row) => {
                 known.rows.insert(row.sku.clone(), row.clone());
             }
@@ -152,13 +169,15 @@ impl Workload {
 
     fn request(&self, mut change: Change, keyed: bool) -> Request {
         let operation = self.operations.fetch_add(1, Ordering::SeqCst);
-        if let Change::Reserve { ttl_us, .. }
-        | Change::Amend {
-            ttl_us: Some(ttl_us),
+        if let Change::Reserve { ttl_us, .. } = &mut change {
+            *ttl_us += operation;
+        }
+        if let Change::Update {
+            step: Step::Amend { ttl: Some(ttl), .. },
             ..
         } = &mut change
         {
-            *ttl_us += operation;
+            *ttl += Duration::from_micros(operation);
         }
         if let Change::Adjust(Adjust { reason, .. }) | Change::Transfer(Transfer { reason, .. }) =
             &mut change
@@ -174,22 +193,27 @@ impl Workload {
     }
 
     fn reserve(&self) -> Change {
-        let mut locations: Vec<_> = (0..2)
-            .filter_map(|_| self.location().filter(|_| self.random.permille(300)))
-            .collect();
-        locations.dedup();
         Change::Reserve {
-            locations,
+            locations: self.locations(300),
             lines: self.lines(false),
             ttl_us: self.ttl_us(),
         }
     }
 
-    /// Usually a location of a rich shop, and rarely an unknown one.
+    /// Up to two locations, each with this chance in 1,000.
+    fn locations(&self, chance: u64) -> Vec<String> {
+        let mut locations: Vec<_> = (0..2)
+            .filter_map(|_| self.location().filter(|_| self.random.permille(chance)))
+            .collect();
+        locations.dedup();
+        locations
+    }
+
+    /// Usually a sellable location of a rich shop, and rarely an unsellable or unknown one.
     fn location(&self) -> Option<String> {
         let is_named = self.is_rich && self.random.permille(800);
-        let codes = if is_named && self.random.permille(30) {
-            &["rome"][..]
+        let codes = if is_named && self.random.permille(90) {
+            &[DAMAGED, DAMAGED, "rome"]
         } else {
             &LOCATIONS
         };
@@ -198,10 +222,15 @@ impl Workload {
 
     fn transfer(&self) -> Change {
         let from = self.random.index(3);
+        let to = if self.random.permille(150) {
+            DAMAGED
+        } else {
+            LOCATIONS[(from + 1 + self.random.index(2)) % 3]
+        };
         Change::Transfer(Transfer {
             sku: self.sku(),
             from: LOCATIONS[from].to_owned(),
-            to: LOCATIONS[(from + 1 + self.random.index(2)) % 3].to_owned(),
+            to: to.to_owned(),
             quantity: self.small(1, 4),
             ..Transfer::default()
         })
@@ -224,71 +253,133 @@ impl Workload {
             .then(|| Change::SetComponents((*self.random.pick(&KITS)).to_owned(), components))
     }
 
-    fn amend(&self) -> Change {
-        let lines = self.random.permille(750).then(|| self.lines(true));
-        let ttl_us = (lines.is_none() || self.random.permille(600)).then(|| self.ttl_us());
-        let id = self.hold().0;
-        let if_version = self.required_version(id);
-        Change::Amend {
-            id,
-            lines,
-            ttl_us,
-            if_version,
+    /// A step of one of the latest `suitable` reservations, or sometimes of any one or an unknown id. Without any, it makes one.
+    fn update(
+        &self,
+        step: fn(&Self, &Reservation) -> Step,
+        suitable: fn(&Reservation) -> bool,
+    ) -> Change {
+        let takes_any = self.random.permille(100);
+        let known = lock(&self.known).reservations.clone();
+        let latest: Vec<_> = known
+            .iter()
+            .rev()
+            .filter(|known| takes_any || suitable(known))
+            .take(5)
+            .collect();
+        if latest.is_empty() {
+            return self.reserve();
         }
+        let mut seen = (*self.random.pick(&latest)).clone();
+        if self.random.permille(20) {
+            seen.id = Uuid::from_u128(7);
+        }
+        self.change(&seen, step(self, &seen))
+    }
+
+    /// A step that sometimes requires the version that the clients have seen, or that of the cart.
+    fn change(&self, seen: &Reservation, step: Step) -> Change {
+        let version = seen.held_version.filter(|_| self.random.permille(300));
+        Change::Update {
+            id: seen.id,
+            step,
+            if_version: self
+                .random
+                .permille(250)
+                .then_some(version.unwrap_or(seen.version)),
+        }
+    }
+
+    /// New lines or a new lifetime for a cart, or fewer units for an order.
+    fn amend(&self, seen: &Reservation) -> Step {
+        let is_order = seen.state == State::Confirmed;
+        let lines = if is_order {
+            Some(self.some_of(seen, |line| line.quantity))
+        } else {
+            self.random.permille(750).then(|| self.lines(true))
+        };
+        let is_extended = lines.is_none() || self.random.permille(if is_order { 50 } else { 600 });
+        Step::Amend {
+            lines,
+            locations: None,
+            ttl: is_extended.then(|| Duration::from_micros(self.ttl_us())),
+            longest: LONGEST_TTL,
+        }
+    }
+
+    fn relocate(&self, _seen: &Reservation) -> Step {
+        Step::Amend {
+            lines: None,
+            locations: Some(self.locations(800)),
+            ttl: None,
+            longest: LONGEST_TTL,
+        }
+    }
+
+    fn confirm(&self, seen: &Reservation) -> Step {
+        let is_partial = self.random.permille(300);
+        Step::Confirm {
+            lines: is_partial.then(|| self.some_of(seen, |line| line.quantity)),
+            only_held: self.random.permille(150),
+        }
+    }
+
+    fn fulfill(&self, seen: &Reservation) -> Step {
+        let is_partial = self.random.permille(550);
+        Step::Fulfill {
+            lines: is_partial.then(|| self.some_of(seen, |line| line.quantity - line.fulfilled)),
+            location: self.location().filter(|_| self.random.permille(400)),
+            only_held: self.random.permille(150),
+        }
+    }
+
+    fn take_return(&self, seen: &Reservation) -> Step {
+        let location = self
+            .location()
+            .unwrap_or_else(|| DEFAULT_LOCATION.to_owned());
+        Step::Return {
+            lines: self.some_of(seen, |line| line.fulfilled - line.returned),
+            location: self.random.permille(800).then_some(location),
+        }
+    }
+
+    /// Some lines of a reservation, each with up to `limit` units and sometimes one too many.
+    fn some_of(&self, seen: &Reservation, limit: fn(&HeldLine) -> i64) -> Lines {
+        let more = i64::from(self.random.permille(120));
+        let some = |line: &HeldLine| Line {
+            sku: line.sku.clone(),
+            quantity: self.small(1, limit(line).max(1)) + more,
+        };
+        let count = 1 + self.random.index(seen.lines.len());
+        lines(seen.lines[..count].iter().map(some).collect())
     }
 
     fn ttl_us(&self) -> u64 {
         self.random.between(5, self.longest_ttl_ms) * 1000
     }
 
-    /// Counts of some SKUs, near the quantities that the clients have seen last.
+    /// Counts of some SKUs, near the quantities that the clients have seen last. Some are late, and some in the future.
     fn count(&self) -> Change {
         let known = lock(&self.known);
         let count = |sku: &&str| {
             let location = self.location();
             let code = location.as_deref().unwrap_or(DEFAULT_LOCATION);
-            let seen = known.rows.get(*sku).map_or(0, |row| row.at(code).on_hand);
+            let row = known.rows.get(*sku);
+            let seen = row.map_or(0, |row| row.on_hand_at(code));
+            let delay =
+                Duration::from_millis(*self.random.pick(&[0, 0, 0, 1, 10, 40, 100, 60_000]));
+            let counted_at = row.map(|row| row.updated_at.saturating_add(delay));
             Count {
                 sku: (*sku).to_owned(),
-                on_hand: self.small(0, seen.max(0) + 8),
+                on_hand: self.small(0, seen + 8) - 2,
+                counted_at: counted_at.filter(|_| self.random.permille(500)),
                 location,
-                expected: self.random.permille(400).then_some(seen),
+                expected: self.random.permille(250).then_some(seen),
                 ..Count::default()
             }
         };
         let first = self.random.index(self.skus.len());
         Change::Count(self.skus[first..].iter().rev().map(count).collect())
-    }
-
-    fn commit(&self) -> Change {
-        let (id, held) = self.hold();
-        let lines = held.filter(|_| self.random.permille(350)).map(|held| {
-            let more = i64::from(self.random.permille(120));
-            let some = |line: &Line| Line {
-                sku: line.sku.clone(),
-                quantity: self.small(1, line.quantity.max(1)) + more,
-            };
-            let some: Vec<Line> = held.iter().map(some).collect();
-            lines(some[..1 + self.random.index(some.len())].to_vec())
-        });
-        let if_version = self.required_version(id);
-        Change::Commit {
-            id,
-            lines,
-            if_version,
-        }
-    }
-
-    /// Sometimes the version of a reservation that the clients have seen last.
-    fn required_version(&self, id: Uuid) -> Option<i64> {
-        let is_conditional = self.random.permille(250);
-        let known = lock(&self.known);
-        let seen = known.holds.iter().rfind(|hold| hold.id == id);
-        seen.filter(|_| is_conditional).map(|hold| hold.version)
-    }
-
-    fn release(&self) -> Change {
-        Change::Release { id: self.hold().0 }
     }
 
     fn adjust(&self) -> Change {
@@ -306,21 +397,6 @@ impl Workload {
             if_version: known.filter(|_| demands),
             ..Adjust::new(sku, delta)
         })
-    }
-
-    /// One of the latest known reservations, or sometimes an unknown id.
-    fn hold(&self) -> (Uuid, Option<Lines>) {
-        let known = lock(&self.known);
-        if known.holds.is_empty() || self.random.permille(20) {
-            return (Uuid::from_u128(7), None);
-        }
-        let latest = known.holds.len().saturating_sub(5);
-        let hold = self.random.pick(&known.holds[latest..]);
-        let lines = hold.lines.iter().map(|line| Line {
-            sku: line.sku.clone(),
-            quantity: line.quantity,
-        });
-        (hold.id, Some(self::lines(lines.collect())))
     }
 
     /// One line, or several with existing rows. A row that is added during a wait for a lock is not seen, so a refusal could describe
@@ -377,10 +453,8 @@ fn lines(lines: Vec<Line>) -> Lines {
 fn key(operation: u64, change: &Change) -> IdempotencyKey {
     let route = match change {
         Change::Reserve { .. } => "reserve",
-        Change::Amend { .. } => "amend",
+        Change::Update { .. } => "update",
         Change::Count(_) => "count",
-        Change::Commit { .. } => "commit",
-        Change::Release { .. } => "release",
         Change::Adjust(_) => "adjust",
         Change::Transfer(_) => "transfer",
         Change::Configure(_) => "configure",

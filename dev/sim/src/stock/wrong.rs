@@ -19,7 +19,7 @@ pub enum Wrong {
     KeepsVersions,
     /// Refusals are not stored with their keys.
     ForgetsRefusals,
-    /// A settlement uses the lines that its caller has read, although they were amended since.
+    /// A step of a reservation uses the lines that its caller has read, although they were amended since.
     SettlesStaleLines,
     /// The present switch of a SKU decides whether a line holds units, instead of the line's record.
     AsksThePresentSwitch,
@@ -29,13 +29,17 @@ pub enum Wrong {
     ChecksEachLineAlone,
     /// An amendment moves the held units to another location without a check.
     MovesHoldsUnchecked,
-    /// A commit takes the units from another location than the hold.
-    CommitsAtAnotherLocation,
+    /// A shipment takes the units from another location than the hold.
+    ShipsFromAnotherLocation,
+    /// A confirmation trusts the hold, although its units have been lost since.
+    ConfirmsMissingUnits,
+    /// A late count undoes the movements since its time.
+    CountsAsOfArrival,
 }
 
 impl Wrong {
     /// All faults.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 17] = [
         Self::LosesUpdates,
         Self::DecidesOnAnOldSnapshot,
         Self::EndsTwice,
@@ -50,6 +54,8 @@ impl Wrong {
         Self::ReservesAtOneLocation,
         Self::ChecksEachLineAlone,
         Self::MovesHoldsUnchecked,
-        Self::CommitsAtAnotherLocation,
+        Self::ShipsFromAnotherLocation,
+        Self::ConfirmsMissingUnits,
+        Self::CountsAsOfArrival,
     ];
 }

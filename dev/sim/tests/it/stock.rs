@@ -1,4 +1,5 @@
 mod broken;
 mod coverage;
 mod locked_row;
+mod month;
 mod seeds;

@@ -155,7 +155,7 @@ impl Day<'_> {
                 connection
                     .send(&self.with_key("PATCH", &path, &self.lines())?)
                     .await?;
-                self.with_key("POST", &(path + "/commit"), "")?
+                self.with_key("POST", &(path + "/confirm"), "")?
             }
         };
         connection.send(&last).await.map(drop)

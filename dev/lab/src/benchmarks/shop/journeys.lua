@@ -29,15 +29,15 @@ function cart()
 end
 
 function checkout()
-   local to_change, to_commit = {}, {}
+   local to_change, to_confirm = {}, {}
    response = function(_, _, body)
       if body:find('"state":"held"', 1, true) then
          local is_new = body:find('"version":1[,}]')
-         table.insert(is_new and to_change or to_commit, "/v1/reservations/" .. body:match('"id":"(.-)"'))
+         table.insert(is_new and to_change or to_confirm, "/v1/reservations/" .. body:match('"id":"(.-)"'))
       end
    end
    request = function()
-      if #to_commit > 0 then return with_key("POST", table.remove(to_commit) .. "/commit", "") end
+      if #to_confirm > 0 then return with_key("POST", table.remove(to_confirm) .. "/confirm", "") end
       if #to_change > 0 then return with_key("PATCH", table.remove(to_change), lines()) end
       return with_key("POST", "/v1/reservations", lines())
    end

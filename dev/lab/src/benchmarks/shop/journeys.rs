@@ -34,7 +34,7 @@ const JOURNEYS: [Journey; 4] = [
         plain_sql: Some((include_str!("cart.sql"), 1.0)),
     },
     Journey {
-        title: "a checkout: reserve, change, commit",
+        title: "a checkout: reserve, change, confirm",
         function: "checkout",
         requests: 3.0,
         plain_sql: None,

@@ -64,6 +64,7 @@ impl Seen {
                     }),
                     decided: vec![decided],
                     rows: Vec::new(),
+                    movements: Vec::new(),
                 }),
             }
         }
@@ -85,12 +86,10 @@ impl Seen {
             (Action::Reserve { lines, .. }, Outcome::Refused(_)) => {
                 (lines.skus().collect(), self.rows)
             }
-            (Action::Amend { .. }, Outcome::Refused(Refusal::Insufficient { .. })) => {
+            (Action::Update { .. }, Outcome::Refused(Refusal::Insufficient { .. })) => {
                 (Vec::new(), self.rows)
             }
-            (Action::Reserve { .. } | Action::Amend { .. } | Action::Settle { .. }, _) => {
-                (Vec::new(), self.reservations)
-            }
+            (Action::Reserve { .. } | Action::Update { .. }, _) => (Vec::new(), self.reservations),
             (Action::Rename { .. }, _) => unreachable!("a new SKU needs a shared transaction"),
             (
                 Action::Adjust(Adjust { sku, .. })
@@ -104,7 +103,10 @@ impl Seen {
         let all_there = skus.into_iter().all(is_there);
         // The first request of the key may be in the same batch, and must stay before this one.
         let reused = *outcome == Outcome::Refused(Refusal::KeyReused);
-        let only_reads = plan.rows.is_empty() && plan.made.is_empty() && plan.updated.is_empty();
+        let only_reads = plan.rows.is_empty()
+            && plan.made.is_empty()
+            && plan.updated.is_empty()
+            && plan.counted.is_empty();
         match (is_known, all_there || reused) {
             (true, _) if only_reads => Some(self.known),
             (false, false) => Some(self.absent),

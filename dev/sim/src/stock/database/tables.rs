@@ -3,8 +3,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_stock::backend::DueSearch;
 use stanchion_stock::command::Batch;
-use stanchion_stock::decide::{Known, Plan};
-use stanchion_stock::{Movement, Outcome, Reservation, State, StockRow};
+use stanchion_stock::decide::{CountHistory, Known, Plan};
+use stanchion_stock::{Count, Movement, Outcome, Reservation, State, StockRow};
 use stanchion_store::StoreError;
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -17,7 +17,9 @@ pub(super) struct Tables {
     pub(super) uncounted: BTreeSet<String>,
     pub(super) reservations: BTreeMap<Uuid, Reservation>,
     pub(super) requests: BTreeMap<String, KeyedRequest>,
-    pub(super) movements: Vec<Movement>,
+    pub(super) movements: Vec<(Timestamp, Movement)>,
+    /// The time of the last count, by SKU, epoch and location.
+    counted: BTreeMap<(String, i64, String), Timestamp>,
 }
 
 #[derive(Debug)]
@@ -46,9 +48,24 @@ impl Tables {
     }
 
     pub(super) fn reservations_of(&self, batch: &Batch) -> Vec<Reservation> {
-        let ids = batch.reservations();
+        let ids = batch.reservations(&[]);
         let found = ids.iter().filter_map(|id| self.reservations.get(id));
         found.cloned().collect()
+    }
+
+    pub(super) fn histories(&self, batch: &Batch, now: Timestamp) -> Vec<CountHistory> {
+        let history = |count: &Count| {
+            let since = self.movements.iter().filter(|(at, movement)| {
+                count.counted_at.is_some_and(|counted_at| *at > counted_at)
+                    && movement.kind.is_physical()
+                    && movement.sku == count.sku
+                    && movement.location == count.location()
+            });
+            let moved = since.map(|(_, movement)| movement.on_hand_delta).sum();
+            let shelf = (count.sku.clone(), 0, count.location().to_owned());
+            CountHistory::new(count, self.counted.get(&shelf).copied(), moved)
+        };
+        batch.counts_with_history(now).map(history).collect()
     }
 
     pub(super) fn due(&self, now: Timestamp, search: &DueSearch) -> Vec<Reservation> {
@@ -126,7 +143,13 @@ impl Tables {
         for reservation in plan.made.into_iter().chain(updated) {
             self.reservations.insert(reservation.id, reservation);
         }
-        self.movements.extend(plan.movements);
+        let movements = plan.movements.into_iter();
+        self.movements
+            .extend(movements.map(|movement| (plan.now, movement)));
+        for (shelf, at) in plan.counted {
+            let latest = self.counted.entry(shelf).or_default();
+            *latest = at.max(*latest);
+        }
         self.keep(plan.outcomes, plan.keep_until, wrong);
         rows
     }

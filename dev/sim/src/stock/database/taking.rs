@@ -18,11 +18,15 @@ pub(super) fn reservation(action: &Action, line: &Line, at: Timestamp) -> Reserv
         id,
         state: State::Held,
         version: 1,
+        held_version: None,
+        confirmed_lines: Vec::new(),
+        imported: false,
         reference,
         locations: Vec::new(),
         lines: vec![HeldLine::new(line, true)],
         created_at: at,
         expires_at: at.saturating_add(ttl),
+        confirmed_at: None,
         settled_at: None,
     }
 }
@@ -48,6 +52,8 @@ pub(super) fn plan(
         location: DEFAULT_LOCATION.to_owned(),
         on_hand_delta: 0,
         reserved_delta: quantity,
+        confirmed_delta: 0,
+        limit_delta: 0,
         reservation: Some(made.id),
         reason: None,
     };

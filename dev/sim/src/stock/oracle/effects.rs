@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use stanchion_stock::command::{Action, Command, End};
+use stanchion_stock::command::{Action, Command, Step};
 use stanchion_stock::{Adjust, Outcome, StockError, Transfer};
 use stanchion_store::StoreError;
 
@@ -38,23 +38,29 @@ fn was_asked_for(history: &History) -> Result<(), String> {
 fn is_sweep(command: &Command) -> bool {
     matches!(
         command.action,
-        Action::Settle {
-            end: End::Expire,
+        Action::Update {
+            step: Step::Expire,
             ..
         }
     )
 }
 
-/// The operation of a command, if its values contain the number, and the SKU of a count.
+/// The operation of a command, if its values or its key contain the number, and the SKU of a count.
 fn operation(command: &Command) -> Option<(u64, &str)> {
     match &command.action {
-        Action::Reserve { ttl, .. } | Action::Amend { ttl: Some(ttl), .. } => {
-            Some((u64::from(ttl.subsec_micros() % 1000), ""))
-        }
+        Action::Reserve { ttl, .. }
+        | Action::Update {
+            step: Step::Amend { ttl: Some(ttl), .. },
+            ..
+        } => Some((u64::from(ttl.subsec_micros() % 1000), "")),
         Action::Adjust(Adjust { reason, .. }) | Action::Transfer(Transfer { reason, .. }) => {
             Some((reason.as_ref()?.parse().ok()?, ""))
         }
-        Action::Count { count, reason } => Some((reason.as_ref()?.parse().ok()?, &count.sku)),
+        Action::Update {
+            step: Step::Amend { .. } | Step::Fulfill { .. } | Step::Return { .. },
+            ..
+        } => Some((command.key.as_ref()?.key.parse().ok()?, "")),
+        Action::Count { count, reason, .. } => Some((reason.as_ref()?.parse().ok()?, &count.sku)),
         _ => None,
     }
 }
@@ -68,7 +74,7 @@ fn effects(history: &History) -> BTreeMap<(u64, &str), BTreeSet<String>> {
         };
         for (command, outcome) in &decision.decided {
             let effect = match outcome {
-                Outcome::Reserved(reservation) | Outcome::Amended(reservation) => {
+                Outcome::Reserved(reservation) | Outcome::Updated(reservation) => {
                     format!("{} {}", reservation.id, reservation.version)
                 }
                 Outcome::Changed(row) => format!("{} {}", row.sku, row.version),

@@ -5,15 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use stanchion_stock::{DEFAULT_LOCATION, HeldLine, Lines, Short, StockRow};
+use stanchion_stock::{BACKORDER, HeldLine, Lines, Short, StockRow};
 
 use super::require_equal;
 
-/// The place of backordered units in [`Placed`].
-const BACKORDER: &str = "(backorder)";
-
 /// Units by SKU and place.
-type Placed<'a> = BTreeMap<(&'a str, &'a str), i64>;
+pub(super) type Placed<'a> = BTreeMap<(&'a str, &'a str), i64>;
 
 /// A new or changed cart, and the state in which it is decided.
 pub(super) struct Cart<'a> {
@@ -21,9 +18,8 @@ pub(super) struct Cart<'a> {
     pub(super) wanted: &'a Lines,
     /// The locations that it may use, in order.
     pub(super) locations: Vec<&'a str>,
+    pub(super) may_backorder: bool,
     pub(super) rows: &'a BTreeMap<String, StockRow>,
-    /// The rows that define the bundles.
-    pub(super) bundles: &'a BTreeMap<String, StockRow>,
     pub(super) uncounted: &'a BTreeSet<String>,
 }
 
@@ -38,8 +34,8 @@ fn recipe(line: &HeldLine) -> Recipe<'_> {
 }
 
 impl Cart<'_> {
-    /// Checks that the lines are the wanted ones, and that their units could be taken.
-    pub(super) fn check_lines(&self, new: &[HeldLine]) -> Result<(), String> {
+    /// Checks that the lines are the wanted ones, with the right contents.
+    pub(super) fn check_contents(&self, new: &[HeldLine]) -> Result<(), String> {
         let found = new
             .iter()
             .map(|line| (&*line.sku, line.quantity, recipe(line)));
@@ -47,7 +43,12 @@ impl Cart<'_> {
             .wanted
             .iter()
             .map(|line| (&*line.sku, line.quantity, self.recipe(&line.sku)));
-        require_equal("the lines", &found.collect::<Vec<_>>(), &wanted.collect())?;
+        require_equal("the lines", &found.collect::<Vec<_>>(), &wanted.collect())
+    }
+
+    /// Checks that the lines are the wanted ones, and that their units could be taken.
+    pub(super) fn check_lines(&self, new: &[HeldLine]) -> Result<(), String> {
+        self.check_contents(new)?;
         let before = placed(self.old);
         let after = placed(new);
         let growth = self.growth(&[]);
@@ -149,7 +150,7 @@ impl Cart<'_> {
     fn recipe<'a>(&'a self, sku: &'a str) -> Recipe<'a> {
         let kept = |old: &&HeldLine| old.sku == sku && self.wanted.quantity_of(sku) <= old.quantity;
         let part = |sku: &'a str, quantity| (sku, quantity, !self.uncounted.contains(sku));
-        match (self.old.iter().find(kept), self.bundles.get(sku)) {
+        match (self.old.iter().find(kept), self.rows.get(sku)) {
             (Some(old), _) => recipe(old),
             (None, Some(row)) if !row.components.is_empty() => row
                 .components
@@ -193,48 +194,28 @@ impl Cart<'_> {
     }
 
     fn backorderable(&self, sku: &str) -> i64 {
-        let row = self
-            .rows
-            .get(sku)
-            .filter(|_| self.locations.contains(&DEFAULT_LOCATION));
+        let row = self.rows.get(sku).filter(|_| self.may_backorder);
         row.map_or(0, |row| {
-            (row.backorder_limit + row.at(DEFAULT_LOCATION).available().min(0)).max(0)
+            (row.backorder_limit + (row.on_hand - row.reserved).min(0)).max(0)
         })
+    }
+
+    /// The units of a SKU that the wanted lines need.
+    pub(super) fn needs(&self, sku: &str) -> i64 {
+        let growth = self.growth(&[]).get(sku).copied().unwrap_or_default();
+        HeldLine::units(self.old, sku) + growth
     }
 }
 
-fn placed(lines: &[HeldLine]) -> Placed<'_> {
+/// The units of lines at each place, including shipped ones.
+pub(super) fn placed(lines: &[HeldLine]) -> Placed<'_> {
     let mut placed = Placed::new();
     for part in lines.iter().flat_map(HeldLine::parts) {
         let mut add = |place, units| *placed.entry((&part.sku, place)).or_default() += units;
         part.allocations
             .iter()
             .for_each(|allocation| add(&*allocation.location, allocation.quantity));
-        add(DEFAULT_LOCATION, -part.backordered);
         add(BACKORDER, part.backordered);
     }
     placed
-}
-
-/// Records the sale of a quantity of a line: first the units in stock, in the order of their allocations, and then backorders.
-pub(super) fn sell(line: &mut HeldLine, sold: i64) {
-    let quantity = line.quantity;
-    line.committed = Some(sold);
-    if !line.components.is_empty() {
-        return line
-            .components
-            .iter_mut()
-            .for_each(|component| sell(component, component.quantity / quantity * sold));
-    }
-    let from_stock = sold.min(quantity - line.backordered);
-    let mut left = from_stock;
-    for allocation in &mut line.allocations {
-        let (promised, sold_promises) = match &*allocation.location {
-            DEFAULT_LOCATION => (line.backordered, sold - from_stock),
-            _ => (0, 0),
-        };
-        let units = left.min(allocation.quantity - promised);
-        left -= units;
-        allocation.committed = Some(units + sold_promises);
-    }
 }

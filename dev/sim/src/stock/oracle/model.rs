@@ -1,18 +1,18 @@
 //! An independent model of the ledger that decides one command after another.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_stock::command::{Action, Command, End};
+use stanchion_stock::command::{Action, Command};
 use stanchion_stock::{
-    Allocation, HeldLine, Lines, Movement, MovementKind, Outcome, Refusal, Reservation, Short,
-    State, StockRow,
+    BACKORDER, HeldLine, Lines, Movement, MovementKind, Outcome, Refusal, Reservation, State,
+    StockRow, Units,
 };
 use stanchion_store::idempotency::IdempotencyKey;
 
-use super::holds::{Cart, sell};
-use super::levels::{Cause, require_known};
+use super::holds::Cart;
+use super::levels::{delta_of, require_sellable};
+use super::orders::{Told, adds_up};
 use crate::stock::history::Decision;
 use crate::stock::workload::LOCATIONS;
 
@@ -21,18 +21,27 @@ use crate::stock::workload::LOCATIONS;
 pub(super) struct Model {
     pub(super) rows: BTreeMap<String, StockRow>,
     pub(super) reservations: BTreeMap<Uuid, Reservation>,
-    pub(super) movements: Vec<Movement>,
+    pub(super) movements: Vec<(Timestamp, Movement)>,
+    /// The time of the last count, by SKU and location.
+    pub(super) counts: BTreeMap<(String, String), Timestamp>,
     /// The first state of each reservation.
     made: BTreeMap<Uuid, Reservation>,
-    /// What the present decision has read, and the outcome that the ledger has reported for the present command.
+    /// The time and the switches that the present decision has read.
     pub(super) now: Timestamp,
     uncounted: BTreeSet<String>,
-    read: Option<BTreeMap<String, StockRow>>,
+    /// The rows that the present commit has read but does not write. Without locks, they may have changed since.
+    only_read: BTreeMap<String, StockRow>,
+    /// The movements of reservations that the present commit writes, and that no command has explained yet.
+    unexplained: VecDeque<Movement>,
+    /// The outcome that the ledger has reported for the present command.
     told: Option<Outcome>,
     /// The reason why the ledger's choice of units for the present command is wrong.
     pub(super) objection: Option<String>,
     responses: BTreeMap<(String, String), First>,
 }
+
+/// Changes of units by SKU and place.
+pub(super) type Deltas = BTreeMap<(String, String), Units>;
 
 /// The first result for a key.
 #[derive(Debug)]
@@ -45,6 +54,20 @@ struct First {
 pub(super) type Decided<T> = Result<T, Refusal>;
 
 impl Model {
+    /// Prepares for the commands of a decision.
+    pub(super) fn begin(&mut self, decision: &Decision) {
+        self.now = decision.at;
+        self.uncounted.clone_from(&decision.uncounted);
+        self.only_read = decision.read.clone().unwrap_or_default();
+        self.only_read
+            .retain(|sku, _| decision.is_commit && decision.rows.iter().all(|row| row.sku != *sku));
+        let movements = decision.movements.iter();
+        self.unexplained = movements
+            .filter(|one| one.reservation.is_some())
+            .cloned()
+            .collect();
+    }
+
     /// The expected outcome of a command. A key that expires during the transaction may count or not; `told` is the actual
     /// outcome, which shows it.
     pub(super) fn respond(
@@ -54,28 +77,14 @@ impl Model {
         told: &Outcome,
     ) -> Outcome {
         let at = decision.at;
-        self.uncounted.clone_from(&decision.uncounted);
-        self.now = at;
-        self.read = decision.read.clone();
         self.told = Some(told.clone());
-        // A command that names a bundle may be put off without an effect, until it has asked for all components.
-        if let Outcome::Unexpanded(bundles) = told
-            && bundles
-                .iter()
-                .flat_map(|row| &row.components)
-                .any(|component| !command.components.contains(&component.sku))
-        {
+        if self.puts_off(command, told) {
             return told.clone();
         }
-        // A command may be put off without an effect, but only if another one has changed its reservation.
-        if let Action::Amend { seen, .. } | Action::Settle { seen, .. } = &command.action
-            && *told == Outcome::Stale
-            && self.reservations.get(&seen.id) != Some(seen)
-        {
-            return Outcome::Stale;
-        }
-        let Some(key) = &command.key else {
-            return self.act(at, &command.action);
+        // This refusal only asks the caller to check the products and to continue with the same key, so it neither reads nor uses it.
+        let is_interim = matches!(told, Outcome::Refused(Refusal::Expired { .. }));
+        let Some(key) = command.key.as_ref().filter(|_| !is_interim) else {
+            return self.act(&command.action);
         };
         if let Some(first) = self.responses.get(&name(key))
             && first.until > at
@@ -89,7 +98,7 @@ impl Model {
                 return again;
             }
         }
-        let outcome = self.act(at, &command.action);
+        let outcome = self.act(&command.action);
         let first = First {
             fingerprint: key.fingerprint,
             outcome: outcome.clone(),
@@ -99,40 +108,38 @@ impl Model {
         outcome
     }
 
-    /// Returns the reservation of an action whose required version is out of date.
-    fn changed(&self, at: Timestamp, action: &Action) -> Option<Reservation> {
-        let (Action::Amend {
-            seen, if_version, ..
-        }
-        | Action::Settle {
-            seen, if_version, ..
-        }) = action
-        else {
-            return None;
+    /// Whether the ledger has put off a command for a good reason: it has not asked for all components of a bundle, or another one has
+    /// changed its reservation. The only effect is that an overdue cart expires, if the command has its rows.
+    fn puts_off(&mut self, command: &Command, told: &Outcome) -> bool {
+        let seen = match &command.action {
+            Action::Update { seen, .. } => Some(seen),
+            _ => None,
         };
-        let now = self.reservations.get(&seen.id)?;
-        let required = (*if_version)?;
-        let is_changed = match (now.state, action) {
-            (State::Held, _) => at < now.expires_at && required != now.version,
-            (
-                State::Committed,
-                Action::Settle {
-                    end: End::Commit(lines),
-                    ..
-                },
-            ) => {
-                sold(now) == wanted(now, lines.as_ref())
-                    && !(now.version - 1..=now.version).contains(&required)
+        let is_put_off = match told {
+            Outcome::Unexpanded(bundles) => {
+                let mut components = bundles.iter().flat_map(|row| &row.components);
+                components.any(|component| !command.components.contains(&component.sku))
+            }
+            Outcome::Stale => {
+                seen.is_some_and(|seen| self.reservations.get(&seen.id) != Some(seen))
             }
             _ => false,
         };
-        is_changed.then(|| now.clone())
+        if let Some(seen) = seen.filter(|_| is_put_off) {
+            let has_row =
+                |part: &HeldLine| !part.counted || HeldLine::units(&seen.lines, &part.sku) > 0;
+            if self
+                .reservations
+                .get(&seen.id)
+                .is_some_and(|now| now.parts().all(has_row))
+            {
+                self.expire_if_due(seen.id);
+            }
+        }
+        is_put_off
     }
 
-    fn act(&mut self, at: Timestamp, action: &Action) -> Outcome {
-        if let Some(reservation) = self.changed(at, action) {
-            return Outcome::Refused(Refusal::ReservationChanged { reservation });
-        }
+    fn act(&mut self, action: &Action) -> Outcome {
         let outcome = match action {
             Action::Reserve {
                 id,
@@ -145,26 +152,27 @@ impl Model {
                     id: *id,
                     state: State::Held,
                     version: 1,
+                    held_version: None,
+                    confirmed_lines: Vec::new(),
+                    imported: false,
                     reference: reference.clone(),
                     locations: locations.clone(),
                     lines: Vec::new(),
-                    created_at: at,
-                    expires_at: at.saturating_add(*ttl),
+                    created_at: self.now,
+                    expires_at: self.now.saturating_add(*ttl),
+                    confirmed_at: None,
                     settled_at: None,
                 };
-                self.reserve(empty, lines).map(Outcome::Reserved)
+                self.reserve(&empty, lines).map(Outcome::Reserved)
             }
-            Action::Amend {
+            Action::Update {
                 seen,
-                lines,
-                ttl,
-                longest,
-                ..
+                step,
+                if_version,
             } => self
-                .amend(at, seen.id, lines.as_ref(), *ttl, *longest)
-                .map(Outcome::Amended),
-            Action::Settle { seen, end, .. } => self.settle(at, seen.id, end).map(Outcome::Settled),
-            Action::Count { count, reason } => self.count(count, reason.as_deref()),
+                .update(seen.id, step, *if_version)
+                .map(Outcome::Updated),
+            Action::Count { count, reason, .. } => self.count(count, reason.as_deref()),
             Action::Adjust(adjust) => self.adjust(adjust),
             Action::Transfer(transfer) => self.transfer(transfer),
             Action::Configure(configure) => self.configure(configure),
@@ -175,205 +183,168 @@ impl Model {
     }
 
     /// Gives an empty reservation its lines.
-    fn reserve(&mut self, mut made: Reservation, lines: &Lines) -> Decided<Reservation> {
-        if let Some(made) = self.made.get(&made.id) {
+    fn reserve(&mut self, empty: &Reservation, lines: &Lines) -> Decided<Reservation> {
+        if let Some(made) = self.made.get(&empty.id) {
             return Ok(made.clone());
         }
-        require_known(made.locations.iter().map(String::as_str))?;
-        made.lines = self.hold(&made, lines)?;
+        require_sellable(&empty.locations)?;
+        let made = Reservation {
+            lines: self.hold(empty, lines)?,
+            ..empty.clone()
+        };
+        self.book(empty, &made, Deltas::new(), &[MovementKind::Reserved]);
         self.made.insert(made.id, made.clone());
         self.reservations.insert(made.id, made.clone());
         Ok(made)
     }
 
-    fn amend(
-        &mut self,
-        at: Timestamp,
-        id: Uuid,
-        lines: Option<&Lines>,
-        ttl: Option<Duration>,
-        longest: Duration,
-    ) -> Decided<Reservation> {
-        let mut reservation = self.settle(at, id, &End::Expire)?;
-        if reservation.state == State::Expired {
-            return Err(Refusal::Settled { reservation });
-        }
-        if let Some(lines) = lines {
-            reservation.lines = self.hold(&reservation, lines)?;
-        }
-        if let Some(ttl) = ttl {
-            let latest = reservation.created_at.saturating_add(longest);
-            reservation.expires_at = at.saturating_add(ttl).min(latest);
-        }
-        reservation.version += 1;
-        self.reservations.insert(id, reservation.clone());
-        Ok(reservation)
+    /// Returns the new lines of a cart, all or none.
+    pub(super) fn hold(&mut self, held: &Reservation, wanted: &Lines) -> Decided<Vec<HeldLine>> {
+        self.adopt(held, wanted, |cart, told| match told {
+            Ok(lines) => cart.check_lines(lines),
+            Err(short) => cart.check_refusal(short),
+        })
     }
 
-    /// Replaces the lines of a reservation, all or none. It takes over the ledger's choice of units, after a check.
-    fn hold(&mut self, held: &Reservation, wanted: &Lines) -> Decided<Vec<HeldLine>> {
+    /// Takes over the lines that the ledger has chosen for a reservation, or its refusal for short ones, after a `check`.
+    pub(super) fn adopt(
+        &mut self,
+        before: &Reservation,
+        wanted: &Lines,
+        check: impl FnOnce(&Cart<'_>, Told<'_>) -> Result<(), String>,
+    ) -> Decided<Vec<HeldLine>> {
         let cart = Cart {
-            old: &held.lines,
-            wanted,
-            locations: if held.locations.is_empty() {
-                LOCATIONS.to_vec()
+            old: if before.state.is_open() {
+                &before.lines
             } else {
-                held.locations.iter().map(String::as_str).collect()
+                &[]
             },
-            rows: &self.rows,
-            bundles: self.read.as_ref().unwrap_or(&self.rows),
+            wanted,
+            locations: allowed_locations(before),
+            may_backorder: before.locations.is_empty(),
+            rows: &self.rows_as_read(),
             uncounted: &self.uncounted,
         };
-        let new = match self.told.clone() {
-            Some(Outcome::Reserved(told) | Outcome::Amended(told)) => {
-                self.objection = cart.check_lines(&told.lines).err();
-                told.lines
+        let (checked, adopted) = match self.told.clone() {
+            Some(Outcome::Reserved(told) | Outcome::Updated(told)) => {
+                let checked = told.lines.iter().try_for_each(adds_up);
+                (
+                    checked.and_then(|()| check(&cart, Ok(&told.lines))),
+                    Ok(told.lines),
+                )
             }
-            Some(Outcome::Refused(Refusal::Insufficient { lines })) => {
-                self.objection = cart.check_refusal(&lines).err();
-                return Err(Refusal::Insufficient { lines });
-            }
-            _ => {
-                self.objection =
-                    Some("the cart had to be served, or refused for its short lines".to_owned());
-                return Ok(Vec::new());
-            }
+            Some(Outcome::Refused(Refusal::Insufficient { lines })) => (
+                check(&cart, Err(&lines)),
+                Err(Refusal::Insufficient { lines }),
+            ),
+            _ => (
+                Err("it had to be served, or refused for its short lines".to_owned()),
+                Ok(before.lines.clone()),
+            ),
         };
-        let mut deltas: BTreeMap<_, i64> = BTreeMap::new();
-        for (lines, sign) in [(&held.lines, -1), (&new, 1)] {
-            for (place, allocation) in allocations(lines) {
-                *deltas.entry(place).or_default() += sign * allocation.quantity;
-            }
-        }
-        for ((sku, location), delta) in deltas.into_iter().filter(|(_, delta)| *delta != 0) {
-            let kind = if allocations(&held.lines).any(|((of, _), _)| of == sku) {
-                MovementKind::Amended
-            } else {
-                MovementKind::Reserved
-            };
-            self.move_units(
-                sku,
-                location,
-                kind,
-                (0, delta),
-                &Cause::Reservation(held.id),
-            );
-        }
-        Ok(new)
+        self.object(checked);
+        adopted
     }
 
-    fn settle(&mut self, at: Timestamp, id: Uuid, end: &End) -> Decided<Reservation> {
-        let Some(now) = self.reservations.get(&id).cloned() else {
-            return Err(Refusal::NoReservation { id });
-        };
-        if now.state != State::Held {
-            let again = now.state == end.state() && *end != End::Expire;
-            return match end {
-                End::Commit(lines) if again && sold(&now) == wanted(&now, lines.as_ref()) => {
-                    Ok(now)
-                }
-                End::Release if again => Ok(now),
-                _ => Err(Refusal::Settled { reservation: now }),
-            };
-        }
-        let is_over = at >= now.expires_at;
-        match end {
-            End::Expire if is_over => Ok(self.end(at, now, State::Expired, None)),
-            End::Expire => Ok(now),
-            _ if is_over => {
-                let reservation = self.end(at, now, State::Expired, None);
-                Err(Refusal::Settled { reservation })
-            }
-            End::Release => Ok(self.end(at, now, State::Released, None)),
-            End::Commit(lines) => {
-                let lines = lines.as_ref();
-                require_no_more(&now, lines)?;
-                let sale = wanted(&now, lines);
-                Ok(self.end(at, now, State::Committed, Some(&sale)))
-            }
-        }
+    pub(super) fn is_told_insufficient(&self) -> bool {
+        matches!(
+            self.told,
+            Some(Outcome::Refused(Refusal::Insufficient { .. }))
+        )
     }
 
-    /// Ends a reservation. Sold units leave the stock, and the rest is available again.
-    fn end(
+    /// Records the first failed check of the present command.
+    pub(super) fn object(&mut self, checked: Result<(), String>) {
+        self.objection = self.objection.take().or(checked.err());
+    }
+
+    /// The rows as the present decision knows them.
+    pub(super) fn rows_as_read(&self) -> BTreeMap<String, StockRow> {
+        let mut rows = self.rows.clone();
+        rows.extend(self.only_read.clone());
+        rows
+    }
+
+    /// Applies the ledger's movements for the change of a reservation. They must add up to the difference of its promises and the
+    /// `physical` changes, and each of them must keep the guarantees.
+    pub(super) fn book(
         &mut self,
-        at: Timestamp,
-        mut hold: Reservation,
-        state: State,
-        sale: Option<&[i64]>,
-    ) -> Reservation {
-        let kind = match state {
-            State::Committed => MovementKind::Committed,
-            State::Released => MovementKind::Released,
-            State::Expired | State::Held => MovementKind::Expired,
-        };
-        for (line, sold) in hold.lines.iter_mut().zip(sale.unwrap_or_default()) {
-            sell(line, *sold);
+        before: &Reservation,
+        after: &Reservation,
+        physical: Deltas,
+        kinds: &[MovementKind],
+    ) {
+        let mut missing = physical;
+        for (reservation, sign) in [(before, -1), (after, 1)] {
+            for part in reservation.parts().filter(|_| reservation.state.is_open()) {
+                for (place, units) in part.unshipped() {
+                    let delta = missing
+                        .entry((part.sku.clone(), place.to_owned()))
+                        .or_default();
+                    delta.reserved += sign * units;
+                    if reservation.state == State::Confirmed {
+                        delta.confirmed += sign * units;
+                    }
+                }
+            }
         }
-        let mut moved: BTreeMap<_, (i64, i64)> = BTreeMap::new();
-        for (place, allocation) in allocations(&hold.lines) {
-            let (on_hand, reserved) = moved.entry(place).or_default();
-            *on_hand -= allocation.committed.unwrap_or(0);
-            *reserved -= allocation.quantity;
+        // A cart that is confirmed and shipped at once can balance before its last movement, if the shelf is empty.
+        let mut unshipped = shipped_units(after) - shipped_units(before);
+        while unshipped > 0 || missing.values().any(|delta| !delta.is_empty()) {
+            let is_own =
+                |one: &Movement| one.reservation == Some(after.id) && kinds.contains(&one.kind);
+            let Some(movement) = self.unexplained.pop_front().filter(is_own) else {
+                return self.object(Err(format!("there are no movements for {missing:?}")));
+            };
+            if movement.kind == MovementKind::Fulfilled {
+                unshipped += movement.confirmed_delta;
+            }
+            let delta = missing
+                .entry((movement.sku.clone(), movement.location.clone()))
+                .or_default();
+            *delta = *delta + -delta_of(&movement);
+            let row = self.apply(movement.clone());
+            if !keeps_guarantees(&movement, row) {
+                let objection = format!("{movement:?} breaks a guarantee in {row:?}");
+                return self.object(Err(objection));
+            }
         }
-        for ((sku, location), deltas) in moved {
-            self.move_units(sku, location, kind, deltas, &Cause::Reservation(hold.id));
-        }
-        hold.version += 1;
-        hold.state = state;
-        hold.settled_at = Some(at);
-        self.reservations.insert(hold.id, hold.clone());
-        hold
     }
 }
 
-/// The allocations of lines, each with its SKU and location.
-fn allocations(lines: &[HeldLine]) -> impl Iterator<Item = ((&str, &str), &Allocation)> {
-    let parts = lines.iter().flat_map(HeldLine::parts);
-    parts.flat_map(|part| {
-        part.allocations
-            .iter()
-            .map(|allocation| ((&*part.sku, &*allocation.location), allocation))
-    })
+/// Whether a movement of a reservation is covered by the `row` after it.
+fn keeps_guarantees(movement: &Movement, row: &StockRow) -> bool {
+    let here = row.at(&movement.location);
+    let is_covered_here = |units| movement.location == BACKORDER || units <= here.on_hand;
+    let is_covered = |units| units <= row.on_hand + row.backorder_limit;
+    let is_new = movement.kind != MovementKind::Reallocated;
+    let keeps_holds = is_covered_here(here.reserved) && (!is_new || is_covered(row.reserved));
+    let keeps_orders = is_covered_here(here.confirmed) && (!is_new || is_covered(row.confirmed));
+    let moves_shelf = matches!(
+        movement.kind,
+        MovementKind::Fulfilled | MovementKind::Returned
+    );
+    (movement.reserved_delta <= 0 || keeps_holds)
+        && (movement.confirmed_delta <= 0 || keeps_orders)
+        && (movement.on_hand_delta == 0 || moves_shelf)
+        && here.on_hand >= 0
+        && (0..=here.reserved).contains(&here.confirmed)
+}
+
+fn shipped_units(reservation: &Reservation) -> i64 {
+    let counted = reservation.parts().filter(|part| part.counted);
+    counted.map(|part| part.fulfilled).sum()
+}
+
+/// The locations that a reservation may use, in order.
+pub(super) fn allowed_locations(reservation: &Reservation) -> Vec<&str> {
+    if reservation.locations.is_empty() {
+        LOCATIONS.to_vec()
+    } else {
+        reservation.locations.iter().map(String::as_str).collect()
+    }
 }
 
 fn name(key: &IdempotencyKey) -> (String, String) {
     (format!("{} {}", key.caller, key.route), key.key.clone())
-}
-
-fn short(sku: &str, requested: i64, available: i64) -> Short {
-    Short {
-        sku: sku.to_owned(),
-        requested,
-        available,
-        component: None,
-    }
-}
-
-/// The quantities to sell: all units, or those of `lines`.
-fn wanted(hold: &Reservation, lines: Option<&Lines>) -> Vec<i64> {
-    let each = hold.lines.iter();
-    let each = each.map(|line| lines.map_or(line.quantity, |lines| lines.quantity_of(&line.sku)));
-    each.collect()
-}
-
-fn sold(hold: &Reservation) -> Vec<i64> {
-    let each = hold.lines.iter().map(|line| line.committed.unwrap_or(0));
-    each.collect()
-}
-
-fn require_no_more(hold: &Reservation, lines: Option<&Lines>) -> Decided<()> {
-    let mut too_many = Vec::new();
-    for line in lines.into_iter().flat_map(Lines::iter) {
-        let held = hold.lines.iter().find(|held| held.sku == line.sku);
-        let held = held.map_or(0, |held| held.quantity);
-        if line.quantity > held {
-            too_many.push(short(&line.sku, line.quantity, held));
-        }
-    }
-    if too_many.is_empty() {
-        Ok(())
-    } else {
-        Err(Refusal::MoreThanReserved { lines: too_many })
-    }
 }

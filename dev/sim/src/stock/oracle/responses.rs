@@ -1,12 +1,9 @@
 //! Checks that every response was decided for its request while the client waited.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use stanchion_stock::command::{Action, Command, End};
-use stanchion_stock::{
-    Adjust, Configure, Count, Counted, DEFAULT_LOCATION, Outcome, Refusal, StockError, Transfer,
-};
+use stanchion_stock::command::{Action, Command};
+use stanchion_stock::{Adjust, Configure, Count, Counted, Outcome, Refusal, StockError, Transfer};
 use stanchion_store::StoreError;
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -62,19 +59,14 @@ fn check_response(
         Response::Error(StockError::Refused(refusal)) => outcomes
             .any(|outcome| matches!(outcome, Outcome::Refused(decided) if decided == refusal)),
         Response::Reservation(response) => outcomes.any(|outcome| match outcome {
-            Outcome::Reserved(decided) | Outcome::Amended(decided) | Outcome::Settled(decided) => {
-                decided == response
-            }
+            Outcome::Reserved(decided) | Outcome::Updated(decided) => decided == response,
             _ => false,
         }),
         Response::Row(response) => outcomes
             .any(|outcome| matches!(outcome, Outcome::Changed(decided) if decided == response)),
         Response::Counts(results) => {
             let decided: Vec<&Outcome> = outcomes.collect();
-            let Change::Count(counts) = &request.change else {
-                return Err("the request has no counts");
-            };
-            let told: Vec<_> = counts.iter().zip(results).filter_map(counted).collect();
+            let told: Vec<_> = results.iter().filter_map(counted).collect();
             told.len() == decided.len() && told.iter().all(|entry| decided.contains(&entry))
         }
         Response::Error(StockError::Contended { rows: response }) => meanwhile
@@ -96,19 +88,12 @@ fn check_response(
 }
 
 /// The outcome that the result of a count reports; `None` if it was not decided.
-fn counted((count, result): (&Count, &Counted)) -> Option<Outcome> {
+fn counted(result: &Counted) -> Option<Outcome> {
     Some(match result.clone() {
         Counted::Changed(row) => Outcome::Changed(row),
         Counted::Unchanged(row) => Outcome::Unchanged(row),
         Counted::Conflict(current) => Outcome::Refused(Refusal::CountConflict { current }),
-        Counted::BelowReserved(current) => Outcome::Refused(Refusal::OutOfBounds {
-            current,
-            location: count
-                .location
-                .as_deref()
-                .unwrap_or(DEFAULT_LOCATION)
-                .to_owned(),
-        }),
+        Counted::Superseded => Outcome::Refused(Refusal::Superseded),
         Counted::Refused(refusal) => Outcome::Refused(refusal),
         Counted::Locked | Counted::Invalid(_) => return None,
     })
@@ -140,7 +125,7 @@ fn outcomes<'a>(
 }
 
 fn names(request: &Request, reservation: &stanchion_kernel::Uuid) -> bool {
-    matches!(&request.change, Change::Amend { id, .. } | Change::Commit { id, .. } | Change::Release { id } if id == reservation)
+    matches!(&request.change, Change::Update { id, .. } if id == reservation)
 }
 
 fn was_made(history: &History, id: &stanchion_kernel::Uuid) -> bool {
@@ -181,44 +166,24 @@ fn is_action_of(action: &Action, request: &Request) -> bool {
             },
         ) => (lines, locations) == (asked, listed) && ttl.as_micros() == u128::from(*ttl_us),
         (
-            Action::Amend {
+            Action::Update {
                 seen,
-                lines,
-                ttl,
-                if_version,
-                ..
-            },
-            Change::Amend {
-                id,
-                lines: asked,
-                ttl_us,
-                if_version: version,
-            },
-        ) => {
-            (seen.id, lines, if_version) == (*id, asked, version)
-                && *ttl == ttl_us.map(Duration::from_micros)
-        }
-        (
-            Action::Settle {
-                seen,
-                end,
+                step,
                 if_version,
             },
-            Change::Commit {
+            Change::Update {
                 id,
-                lines,
+                step: asked,
                 if_version: version,
             },
-        ) => (seen.id, if_version) == (*id, version) && *end == End::Commit(lines.clone()),
-        (Action::Settle { seen, end, .. }, Change::Release { id }) => {
-            seen.id == *id && *end == End::Release
-        }
-        (Action::Count { count, reason }, Change::Count(counts)) => {
+        ) => (seen.id, step, if_version) == (*id, asked, version),
+        (Action::Count { count, reason, .. }, Change::Count(counts)) => {
             let values = |count: &Count| {
                 (
                     count.sku.clone(),
                     count.location.clone(),
                     count.on_hand,
+                    count.counted_at,
                     count.expected,
                 )
             };

@@ -1,8 +1,8 @@
 use std::collections::BTreeSet;
 
 use stanchion_sim::stock::{Change, Decision, Event, Response, Simulation};
-use stanchion_stock::command::{Action, End};
-use stanchion_stock::{Counted, Outcome, Refusal, State, StockError};
+use stanchion_stock::command::{Action, Step};
+use stanchion_stock::{Counted, Outcome, Refusal, Reservation, State, StockError};
 use stanchion_store::StoreError;
 
 /// Number of seeds within which every listed event must happen.
@@ -10,28 +10,35 @@ const SEEDS: u64 = 400;
 
 const EVENTS: &[&str] = &[
     "adjusted at a version",
+    "already shipped",
     "ambiguous count",
-    "amendment after a commit",
+    "amendment after a confirmation",
     "amendment after a release",
     "amendment after an amendment",
     "amendment after the expiry",
     "amendment refused",
     "backorder amended",
+    "backorder shipped",
     "backorder sold",
     "batch",
     "bundle amended",
     "bundle edited",
     "bundle sold",
     "busy",
-    "commit after an amendment",
+    "cart shipped",
+    "confirmation after an amendment",
+    "confirmation moves units",
+    "confirmation of lost units refused",
+    "confirmation repeated",
     "conflict",
     "contended",
     "count",
     "count as expected",
-    "count below reserved",
+    "count causes a shortage",
     "count conflict",
+    "count from the future",
     "count of a locked row",
-    "count of owed units",
+    "count superseded",
     "count unchanged",
     "counted line ends after the switch",
     "crash",
@@ -40,25 +47,39 @@ const EVENTS: &[&str] = &[
     "insufficient",
     "key reused",
     "late commit",
+    "late confirmation",
+    "late confirmation refused",
+    "late count",
     "late statement",
-    "limit below the shortfall",
+    "limit causes a shortage",
     "locked row",
     "lost commit",
     "lost response",
     "lost statement",
     "low stock set",
     "more than reserved",
+    "more than shipped",
     "no reservation",
     "no response",
+    "only for a held cart",
     "only uncounted lines",
+    "order canceled",
+    "order moved",
+    "order reduced",
     "out of bounds",
-    "partial commit",
+    "partial confirmation",
+    "partial shipment",
     "release after an amendment",
     "released",
     "reservation changed",
+    "return not restocked",
+    "return restocked",
     "several lines",
     "several short lines",
     "shared component",
+    "shipment after an amendment",
+    "shipment from a named location",
+    "shipment refused",
     "short component",
     "split line amended",
     "split line sold",
@@ -71,6 +92,8 @@ const EVENTS: &[&str] = &[
     "unknown components",
     "unknown location",
     "unreachable",
+    "unsellable location",
+    "unsellable units",
     "version conflict",
 ];
 
@@ -120,8 +143,15 @@ fn decided(decision: &Decision) -> Vec<&'static str> {
     for (command, outcome) in &decision.decided {
         met.extend(decision_of(&command.action, outcome));
         met.extend(race(&command.action, outcome));
-        met.extend(contents(outcome));
-        if let Outcome::Settled(ended) = outcome {
+        met.extend(contents(&command.action, outcome));
+        if let (Action::Update { seen, step, .. }, Outcome::Updated(now)) =
+            (&command.action, outcome)
+        {
+            met.extend(taken(seen, step, now));
+        }
+        if let Outcome::Updated(ended) = outcome
+            && !ended.state.is_open()
+        {
             for line in &ended.lines {
                 match (line.counted, decision.uncounted.contains(&line.sku)) {
                     (true, true) => met.push("counted line ends after the switch"),
@@ -138,9 +168,15 @@ fn decided(decision: &Decision) -> Vec<&'static str> {
 }
 
 /// Names the kinds of lines that were amended or sold.
-fn contents(outcome: &Outcome) -> Vec<&'static str> {
-    let (reservation, names) = match outcome {
-        Outcome::Amended(reservation) => (
+fn contents(action: &Action, outcome: &Outcome) -> Vec<&'static str> {
+    let (reservation, names) = match (action, outcome) {
+        (
+            Action::Update {
+                step: Step::Amend { .. },
+                ..
+            },
+            Outcome::Updated(reservation),
+        ) => (
             reservation,
             [
                 "backorder amended",
@@ -149,7 +185,7 @@ fn contents(outcome: &Outcome) -> Vec<&'static str> {
                 "shared component",
             ],
         ),
-        Outcome::Settled(reservation) if reservation.state == State::Committed => (
+        (_, Outcome::Updated(reservation)) if reservation.confirmed_at.is_some() => (
             reservation,
             [
                 "backorder sold",
@@ -183,39 +219,82 @@ fn contents(outcome: &Outcome) -> Vec<&'static str> {
 
 /// Names a command whose reservation was changed by another one, between its read and its decision.
 fn race(action: &Action, outcome: &Outcome) -> Option<&'static str> {
-    Some(match (action, outcome) {
-        (Action::Amend { seen, .. }, Outcome::Amended(now)) if now.version > seen.version + 1 => {
-            "amendment after an amendment"
-        }
-        (Action::Amend { seen, .. }, Outcome::Refused(Refusal::Settled { reservation }))
-            if seen.state == State::Held =>
-        {
+    let Action::Update { seen, step, .. } = action else {
+        return None;
+    };
+    Some(match (step, outcome) {
+        _ if seen.state != State::Held => return None,
+        (Step::Amend { .. }, Outcome::Refused(Refusal::Settled { reservation })) => {
             match reservation.state {
-                State::Committed => "amendment after a commit",
+                State::Confirmed | State::Fulfilled => "amendment after a confirmation",
                 State::Released => "amendment after a release",
                 State::Expired | State::Held => "amendment after the expiry",
             }
         }
-        (Action::Settle { seen, end, .. }, Outcome::Settled(now))
-            if now.version > seen.version + i64::from(now.state != State::Held) =>
+        (_, Outcome::Updated(now))
+            if now.held_version.unwrap_or(now.version - 1) > seen.version =>
         {
-            match end {
-                End::Commit(_) => "commit after an amendment",
-                End::Release => "release after an amendment",
-                End::Expire => "expiry after an amendment",
+            match step {
+                Step::Amend { .. } => "amendment after an amendment",
+                Step::Confirm { .. } => "confirmation after an amendment",
+                Step::Fulfill { .. } => "shipment after an amendment",
+                Step::Release => "release after an amendment",
+                Step::Expire => "expiry after an amendment",
+                Step::Return { .. } => return None,
             }
         }
         _ => return None,
     })
 }
 
+/// Names a step that has succeeded.
+fn taken(seen: &Reservation, step: &Step, now: &Reservation) -> Option<&'static str> {
+    let backordered = |order: &Reservation| order.parts().map(|part| part.backordered).sum::<i64>();
+    let has_moved = now.version == seen.version + 1 && now.lines != seen.lines;
+    Some(match (step, seen.state) {
+        (
+            Step::Amend {
+                locations: Some(_), ..
+            },
+            State::Confirmed,
+        ) if has_moved => "order moved",
+        (Step::Amend { .. }, State::Confirmed) if has_moved => "order reduced",
+        (Step::Confirm { .. }, State::Expired) => "late confirmation",
+        (Step::Confirm { lines: Some(_), .. }, State::Held) => "partial confirmation",
+        (Step::Confirm { .. }, State::Held) if has_moved => "confirmation moves units",
+        (Step::Confirm { .. }, State::Confirmed | State::Fulfilled) => "confirmation repeated",
+        (Step::Fulfill { .. }, State::Held | State::Expired) => "cart shipped",
+        (Step::Fulfill { .. }, _) if backordered(now) < backordered(seen) => "backorder shipped",
+        (
+            Step::Fulfill {
+                location: Some(_), ..
+            },
+            _,
+        ) => "shipment from a named location",
+        (Step::Fulfill { .. }, _) if now.state == State::Confirmed => "partial shipment",
+        (
+            Step::Return {
+                location: Some(_), ..
+            },
+            _,
+        ) => "return restocked",
+        (Step::Return { .. }, _) => "return not restocked",
+        (Step::Release, State::Confirmed) => "order canceled",
+        (Step::Release, _) => "released",
+        (Step::Expire, _) => "swept",
+        _ => return None,
+    })
+}
+
 fn decision_of(action: &Action, outcome: &Outcome) -> Option<&'static str> {
     Some(match (action, outcome) {
-        (Action::Amend { .. }, Outcome::Refused(Refusal::Insufficient { .. })) => {
-            "amendment refused"
-        }
-        (Action::Count { .. }, Outcome::Refused(Refusal::OutOfBounds { .. })) => {
-            "count below reserved"
+        (Action::Update { seen, step, .. }, Outcome::Refused(Refusal::Insufficient { .. })) => {
+            match step {
+                Step::Amend { .. } => "amendment refused",
+                Step::Confirm { .. } if seen.state == State::Expired => "late confirmation refused",
+                Step::Confirm { .. } => "confirmation of lost units refused",
+                _ => "shipment refused",
+            }
         }
         (_, Outcome::Refused(refusal)) => return refused(refusal),
         (_, Outcome::Stale) => "stale",
@@ -223,20 +302,19 @@ fn decision_of(action: &Action, outcome: &Outcome) -> Option<&'static str> {
         (_, Outcome::Reserved(made)) if made.lines.iter().all(|line| !line.counted) => {
             "only uncounted lines"
         }
+        (Action::Count { .. }, Outcome::Changed(row)) if row.shortage() > 0 => {
+            "count causes a shortage"
+        }
+        (Action::Count { count, .. }, _) if count.counted_at.is_some() => "late count",
         (Action::Count { count, .. }, _) => count.expected.map_or("count", |_| "count as expected"),
         (_, Outcome::Unexpanded(_)) => "unknown components",
-        (Action::Configure(_), Outcome::Changed(row)) if row.accepted_shortfall > 0 => {
-            "limit below the shortfall"
+        (Action::Configure(_), Outcome::Changed(row)) if -row.available() > row.backorder_limit => {
+            "limit causes a shortage"
         }
         (Action::Configure(_), _) => "low stock set",
+        (_, Outcome::Changed(row)) if !row.unsellable.is_empty() => "unsellable units",
         (Action::Transfer(_), _) => "transfer",
         (Action::SetComponents { .. }, _) => "bundle edited",
-        (Action::Settle { end, .. }, Outcome::Settled(_)) => match end {
-            End::Commit(Some(_)) => "partial commit",
-            End::Release => "released",
-            End::Expire => "swept",
-            End::Commit(None) => return None,
-        },
         _ => return None,
     })
 }
@@ -247,7 +325,12 @@ fn refused(refusal: &Refusal) -> Option<&'static str> {
         Refusal::Insufficient { lines } if lines[0].component.is_some() => "short component",
         Refusal::Insufficient { .. } => "insufficient",
         Refusal::AmbiguousCount { .. } => "ambiguous count",
-        Refusal::Owed { .. } => "count of owed units",
+        Refusal::Superseded => "count superseded",
+        Refusal::CountTime => "count from the future",
+        Refusal::AlreadyShipped { .. } => "already shipped",
+        Refusal::MoreThanShipped { .. } => "more than shipped",
+        Refusal::UnsellableLocations { .. } => "unsellable location",
+        Refusal::Expired { .. } => "only for a held cart",
         Refusal::UnknownLocations { .. } => "unknown location",
         Refusal::CountConflict { .. } => "count conflict",
         Refusal::Settled { reservation } if reservation.state == State::Expired => {

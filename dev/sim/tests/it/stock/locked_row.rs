@@ -3,6 +3,7 @@ use std::collections::BTreeMap;
 use stanchion_sim::stock::{
     Change, Event, History, LOCKED_SKU, Request, Response, Simulation, check,
 };
+use stanchion_stock::command::Step;
 use stanchion_stock::{Counted, StockError};
 
 use crate::seeds::{assert_no_breach, on_each, seeds};
@@ -47,9 +48,14 @@ fn locked(results: &[Counted]) -> Option<usize> {
 fn needs(history: &History, request: &Request) -> bool {
     match &request.change {
         Change::Reserve { lines, .. } => lines.skus().any(|sku| sku == LOCKED_SKU),
-        Change::Amend { lines, .. } => lines.iter().any(|lines| lines.quantity_of(LOCKED_SKU) > 0),
         Change::Count(counts) => counts.iter().any(|count| count.sku == LOCKED_SKU),
-        Change::Commit { id, .. } | Change::Release { id } => {
+        Change::Update {
+            step: Step::Amend {
+                lines: Some(lines), ..
+            },
+            ..
+        } if lines.quantity_of(LOCKED_SKU) > 0 => true,
+        Change::Update { id, .. } => {
             let mut reservations = history.left.reservations.iter();
             let reservation = reservations.find(|one| one.id == *id);
             reservation.is_some_and(|one| one.lines.iter().any(|line| line.sku == LOCKED_SKU))
