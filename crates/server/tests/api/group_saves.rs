@@ -197,14 +197,18 @@ async fn a_quantity_cannot_undo_a_sale(shop: Shop) {
         )
     };
     let cart = shop.reserve("S").await;
-    count(1, 5).invalid_at("/variants/0/stock/on_hand").await;
-    shop.post(format!("{cart}/commit")).await;
+    let fulfill = shop.request(Method::POST, &format!("{cart}/fulfill"));
+    fulfill.header("idempotency-key", "1").fetch().ok().await;
     let told = count(8, 5).refused(409, "stock-changed").await;
     assert_eq!(told["stock"], json!([{"sku": "S", "on_hand": 3}]));
     assert_eq!(shop.read().await["name"], "Tee");
     let saved = count(6, 3).ok().await;
     let level = json!([{"location": "default", "on_hand": 6, "reserved": 0}]);
     assert_eq!(saved["variants"][0]["stock"], level);
+    // A cart does not keep the merchant from reporting a loss.
+    shop.reserve("S").await;
+    let saved = count(1, 6).ok().await;
+    assert_eq!(saved["variants"][0]["stock"][0]["on_hand"], 1);
 }
 
 async fn stock_and_private_fields_need_their_scopes(shop: Shop) {

@@ -89,6 +89,10 @@ fn valid_body(route: &str) -> (&'static str, serde_json::Value) {
             "application/json",
             json!({"lines": [{"sku": "A", "quantity": 1}]}),
         ),
+        "POST /v1/reservations/{id}/returns" => (
+            "application/json",
+            json!({"lines": [{"sku": "A", "quantity": 1}], "restock": false}),
+        ),
         "POST /v1/stock/{sku}/adjustments" => {
             ("application/json", json!({"delta": 1, "reason": "count"}))
         }
@@ -116,7 +120,7 @@ async fn read_only_rejects_every_write_of_the_shop() {
     let writes: Vec<_> = writes
         .filter(|route| route.access.scope().is_some_and(is_of_shop))
         .collect();
-    assert_eq!(writes.len(), 26);
+    assert_eq!(writes.len(), 28);
     for (route, has_key) in writes
         .iter()
         .flat_map(|route| [(route, false), (route, true)])
@@ -131,7 +135,7 @@ async fn read_only_rejects_every_write_of_the_shop() {
             .overwrite(route.method.parse().unwrap(), &path)
             .bearer_auth(&key)
             .header("content-type", media_type);
-        if has_key {
+        if (has_key && route.has_idempotency_key) || path.ends_with("/fulfill") {
             request = request.header("idempotency-key", "1");
         }
         let response = request.body(body.to_string()).fetch().await;

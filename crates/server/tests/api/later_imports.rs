@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use stanchion_stock::Adjust;
 use stanchion_web::auth::Scope;
 
 use crate::world::{Fetch as _, FromWorld, Pending as _, World, id_of};
@@ -17,6 +18,12 @@ on_both_databases! {
     a_copy_in_another_batch_leaves_the_sku_to_the_original
     an_export_with_bundles_can_be_imported
     an_inventory_export_needs_the_right_to_change_stock
+    a_product_file_needs_that_right_to_change_existing_stock
+    an_edited_export_sets_only_the_edited_quantities
+    an_export_has_the_quantity_again_when_the_other_location_is_deleted
+    the_rows_of_a_sku_apply_in_every_batch
+    a_dry_run_lists_the_orders_that_it_would_replace
+    a_failed_rename_writes_off_nothing
 }
 
 struct Shop {
@@ -42,8 +49,8 @@ impl Shop {
         lines.collect()
     }
 
-    /// Returns the products by SKU, each with its `units`, those `at` each location, its `backorder_limit`, and the `listed` images of its
-    /// imports.
+    /// Returns the products by SKU, each with its `units`, those `at` each location, the `available`, `confirmed` and `unsellable` ones,
+    /// its `backorder_limit`, and the `listed` images of its imports.
     async fn products(&self) -> BTreeMap<String, Value> {
         let export = self.world.get_as(&self.key, "/v1/products/export");
         let mut products = BTreeMap::new();
@@ -63,7 +70,12 @@ impl Shop {
                 product["units"] = row.on_hand.into();
                 product["at"][location] = units.on_hand.into();
             }
-            if row.backorder_limit > 0 {
+            if row.has_units() {
+                product["available"] = row.available().into();
+                product["confirmed"] = row.confirmed.into();
+                product["unsellable"] = json!(row.unsellable);
+            }
+            if row.has_backorder_limit {
                 product["backorder_limit"] = row.backorder_limit.into();
             }
         }
@@ -75,13 +87,12 @@ impl Shop {
         let skus: Vec<_> = products.keys().map(String::as_str).collect();
         let stored = self.world.catalog.products_by_sku(&skus, 1 << 24).await;
         let mut stored: Vec<_> = stored.unwrap().into_iter().flatten().collect();
-        // Neither a component nor a product with backorders can be deleted.
+        // Neither a component nor a product with unshipped orders can be deleted.
+        for order in self.orders("").await {
+            self.post(&format!("{order}/release"), json!({})).await;
+        }
         stored.sort_by_key(|product| product.components.is_empty());
         for product in stored {
-            if let Some(owed @ ..0) = products[&product.sku]["at"]["default"].as_i64() {
-                let path = format!("/v1/stock/{}/adjustments", product.sku);
-                self.post(&path, json!({"delta": -owed})).await;
-            }
             self.delete(&format!("/v1/products/{}", product.id)).await;
         }
         assert!(self.products().await.is_empty());
@@ -123,13 +134,34 @@ impl Shop {
         assert_eq!(status, StatusCode::NO_CONTENT, "{path}");
     }
 
-    /// Sells the units of a line such as `2 MUG`.
+    /// Returns the paths of the confirmed reservations that match a filter.
+    async fn orders(&self, filter: &str) -> Vec<String> {
+        let path = format!("/v1/reservations?state=confirmed{filter}");
+        let page = self.world.get_as(&self.key, &path).read_json().await;
+        let orders = page["items"].as_array().unwrap().iter();
+        orders
+            .map(|order| format!("/v1/reservations/{}", id_of(order)))
+            .collect()
+    }
+
+    async fn fulfill(&self, order: &str) {
+        let request = self.world.post_as(&self.key, &format!("{order}/fulfill"));
+        let request = request.header("idempotency-key", order).json(&json!({}));
+        request.fetch().ok().await;
+    }
+
+    /// Sells and ships the units of a line such as `2 MUG`. With `unshipped` after the SKU, it only confirms them.
     async fn sell(&self, line: &str) {
-        let (quantity, sku) = line.split_once(' ').unwrap();
-        let cart = json!({"lines": [{"sku": sku, "quantity": quantity.parse::<i64>().unwrap()}]});
-        let order = self.post("/v1/reservations", cart).await;
-        let commit = format!("/v1/reservations/{}/commit", id_of(&order));
-        self.post(&commit, json!({})).await;
+        let words: Vec<_> = line.split(' ').collect();
+        let quantity: i64 = words[0].parse().unwrap();
+        let cart = json!({"lines": [{"sku": words[1], "quantity": quantity}]});
+        let cart = self.post("/v1/reservations", cart).await;
+        let path = format!("/v1/reservations/{}", id_of(&cart));
+        match words[2..] {
+            [] => self.fulfill(&path).await,
+            ["unshipped"] => drop(self.post(&format!("{path}/confirm"), json!({})).await),
+            _ => panic!("{line}"),
+        }
     }
 
     /// Sends a request such as `PUT /v1/locations/rome {"name": "Rome"}`.
@@ -172,6 +204,12 @@ impl Shop {
         for line in expected {
             let is_met = match line.split_once(' ').unwrap() {
                 ("=", expected) => counts.map(Value::to_string).join("/") == expected,
+                ("$", "imported") => {
+                    for order in self.orders("&imported=true").await {
+                        self.fulfill(&order).await;
+                    }
+                    continue;
+                }
                 ("$", sale) => {
                     self.sell(sale).await;
                     continue;
@@ -265,4 +303,100 @@ async fn an_inventory_export_needs_the_right_to_change_stock(shop: Shop) {
     let request = shop.world.post_as(&key, "/v1/products/import").body(file);
     request.fetch().refused(403, "forbidden").await;
     assert_eq!(shop.locations().await.as_array().unwrap().len(), 1);
+}
+
+async fn a_product_file_needs_that_right_to_change_existing_stock(shop: Shop) {
+    let key = shop.world.key(&[Scope::CatalogWrite]).await;
+    let header =
+        "Handle,Title,Option1 Name,Option1 Value,SKU,Price,Inventory quantity,Inventory policy";
+    let import = async |row: &str| {
+        let request = shop.world.post_as(&key, "/v1/products/import?currency=EUR");
+        request.body(format!("{header}\n{row}")).read_text().await
+    };
+    import("mug,Mug,Title,Default Title,,5,7,deny").await;
+    let before = shop.products().await;
+    assert_eq!(before["mug"]["units"], 7);
+    for row in [
+        "mug,Mug,Title,Default Title,,5,7,continue",
+        "mug,Mug,Color,Red,,5,1,deny",
+    ] {
+        let report = import(row).await;
+        assert!(report.contains("stock:write"), "{report}");
+        assert_eq!(shop.products().await, before, "{row}");
+    }
+}
+
+async fn an_edited_export_sets_only_the_edited_quantities(shop: Shop) {
+    let file = "sku,name,price,status,quantity\nA,Lamp,9,active,5\nB,Bowl,9,active,3";
+    shop.import("currency=EUR", file).await;
+    let export = shop
+        .world
+        .get_as(&shop.key, "/v1/products/export?format=csv");
+    let edited = export.read_text().await.replace(",EUR,3,,", ",EUR,3,8,");
+    shop.sell("5 A").await;
+    let report = shop.import("set_stock=true", &edited).await;
+    assert_eq!(report[0]["summary"]["failed"], 0, "{report:?}");
+    let products = shop.products().await;
+    assert_eq!(products["A"]["units"], Value::Null);
+    assert_eq!(products["B"]["units"], 8);
+}
+
+async fn an_export_has_the_quantity_again_when_the_other_location_is_deleted(shop: Shop) {
+    let export = async || {
+        let path = "/v1/products/export?format=csv";
+        shop.world.get_as(&shop.key, path).read_text().await
+    };
+    shop.import("currency=EUR", "sku,name,price,quantity\nA,Lamp,9,5")
+        .await;
+    shop.send(r#"PUT /v1/locations/depot {"name": "Depot"}"#)
+        .await;
+    let transfer = |from, to| json!({"from": from, "to": to, "quantity": 2});
+    for body in [transfer("default", "depot"), transfer("depot", "default")] {
+        shop.post("/v1/stock/A/transfers", body).await;
+        assert!(export().await.contains(",EUR,,,"));
+    }
+    shop.send("DELETE /v1/locations/depot").await;
+    assert!(export().await.contains(",EUR,5,,"));
+}
+
+async fn the_rows_of_a_sku_apply_in_every_batch(shop: Shop) {
+    shop.import("currency=EUR", "Handle,Title,SKU,Price\nmug,Mug,MUG,9")
+        .await;
+    let between = "gone,Gone,Title,Default Title,,Store,0,0,0,0\n".repeat(600);
+    let step = format!(
+        "\nHandle,Title,Option1 Name,Option1 Value,SKU,Location,Unavailable,Committed,Available,On hand\n\
+         mug,Mug,Title,Default Title,,Store,0,2,5,7\n\
+         {between}\
+         mug,Mug,Title,Default Title,,Depot,1,3,4,8\n\
+         = 0/2/0/600\n\
+         =MUG units 14; confirmed 5; unsellable/depot-unavailable 1"
+    );
+    assert_eq!(shop.step(&step).await, [""; 0]);
+}
+
+async fn a_dry_run_lists_the_orders_that_it_would_replace(shop: Shop) {
+    let file = |units| format!("Handle,Title,SKU,Price,Inventory quantity\nmug,Mug,MUG,9,{units}");
+    shop.import("currency=EUR", &file(-5)).await;
+    let query = "currency=EUR&set_stock=true&dry_run=true";
+    let report = shop.import(query, &file(0)).await;
+    assert_eq!(report[0]["summary"]["updated"], 1);
+    assert_eq!(
+        report[0]["changes"][0]["fields"],
+        json!([{"field": "confirmed", "old": 5, "new": 0}])
+    );
+}
+
+async fn a_failed_rename_writes_off_nothing(shop: Shop) {
+    let import = async |row: &str| {
+        let header = "Handle,Title,Option1 Name,Option1 Value,SKU,Price,Inventory quantity";
+        shop.import("currency=EUR", &format!("{header}\n{row}"))
+            .await
+    };
+    import("mug,Mug,Title,Default Title,,5,7").await;
+    // An import may not write off the units that the new SKU has without a product.
+    let orphans = shop.world.stock.adjust(Adjust::new("mug_Red", 2), None);
+    orphans.await.unwrap();
+    let report = import("mug,Mug,Color,Red,,5,1").await;
+    assert_eq!(report[1]["summary"]["failed"], 1, "{report:?}");
+    assert_eq!(shop.products().await["mug"]["units"], 7);
 }

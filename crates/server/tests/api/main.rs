@@ -38,6 +38,7 @@ mod groups;
 mod grpc;
 mod guard;
 mod http2;
+mod idempotency;
 mod jobs;
 mod json_types;
 mod keys;

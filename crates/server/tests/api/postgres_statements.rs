@@ -186,6 +186,9 @@ async fn main_routes_need_few_statements_and_no_planning() {
     // The reservation is read as well, first to learn its SKUs and then under their locks.
     shop.expect(8, |n| (Method::PATCH, path(n), cart(n + 1_000)))
         .await;
-    shop.expect(7, |n| (Method::POST, path(n) + "/commit", Value::Null))
+    shop.expect(7, |n| (Method::POST, path(n) + "/confirm", Value::Null))
+        .await;
+    // Each of the two reads of an order also looks for renamed SKUs.
+    shop.expect(9, |n| (Method::POST, path(n) + "/fulfill", Value::Null))
         .await;
 }

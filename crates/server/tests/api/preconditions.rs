@@ -115,7 +115,7 @@ async fn the_tag_of_one_cart_does_not_match_another() {
     let shop = Shop::from_world(World::start().await).await;
     let other = shop.request("POST", "/v1/reservations").json(&lines(4));
     let tag = header(&other.fetch().await, "etag");
-    assert_eq!(shop.end("commit", &tag).await.status(), 412);
+    assert_eq!(shop.end("confirm", &tag).await.status(), 412);
     assert_eq!(shop.units().await, json!([5, 5]));
 }
 
@@ -132,6 +132,7 @@ async fn no_route_ignores_a_precondition(shop: Shop) {
             (_, "/v1/stock/{sku}/transfers") => {
                 json!({"from": "default", "to": "a", "quantity": 1})
             }
+            (_, "/v1/reservations/{id}/returns") => merged(lines(1), &json!({"restock": false})),
             _ => json!({}),
         };
         let mut cases = vec![("If-Unmodified-Since", "Sat, 01 Jan 2000 00:00:00 GMT", 400)];
@@ -156,7 +157,10 @@ async fn no_route_ignores_a_precondition(shop: Shop) {
             cases.push(("If-Match", "*", 400));
         }
         for (name, value, expected) in cases {
-            let request = shop.request(&method, &route).header(name, value);
+            let mut request = shop.request(&method, &route).header(name, value);
+            if route.ends_with("/fulfill") {
+                request = request.header("idempotency-key", name);
+            }
             let request = if method == "GET" {
                 request
             } else {
@@ -185,7 +189,7 @@ async fn a_checkout_cannot_end_a_cart_that_another_tab_has_changed(shop: Shop) {
     let changed = header(&shop.amend(&seen, &lines(4)).await, "etag");
     assert_eq!(changed, shop.tag(&shop.cart).await);
     for response in [
-        shop.end("commit", &seen).await,
+        shop.end("confirm", &seen).await,
         shop.end("release", &seen).await,
         shop.amend(&seen, &lines(2)).await,
         shop.amend(&seen, &json!({"ttl_seconds": 900})).await,
@@ -196,17 +200,20 @@ async fn a_checkout_cannot_end_a_cart_that_another_tab_has_changed(shop: Shop) {
     }
     assert_eq!(shop.units().await, json!([5, 4]));
     // The other tab's sale must not look like the success of the first checkout.
-    shop.end("commit", &changed).ok().await;
-    problem(shop.end("commit", &seen).await, "precondition-failed").await;
-    problem(shop.end("release", &seen).await, "reservation-settled").await;
-    assert_eq!(shop.units().await, json!([1, 0]));
+    shop.end("confirm", &changed).ok().await;
+    problem(shop.end("confirm", &seen).await, "precondition-failed").await;
+    // A tab that gives up its cart must not cancel the paid order.
+    for tag in [&seen, &changed] {
+        problem(shop.end("release", tag).await, "precondition-failed").await;
+    }
+    assert_eq!(shop.units().await, json!([5, 4]));
 }
 
 async fn the_retry_of_a_conditional_change_succeeds(mut shop: Shop) {
     const CART: &str = "/v1/reservations/{id}";
     for (has_key, end) in [
-        (false, "commit"),
-        (true, "commit"),
+        (false, "confirm"),
+        (true, "confirm"),
         (false, "release"),
         (true, "release"),
     ] {
@@ -229,7 +236,7 @@ async fn the_retry_of_a_conditional_change_succeeds(mut shop: Shop) {
             let mut tags = Vec::new();
             for _ in 0..2 {
                 let mut request = shop.request(method, &format!("{resource}{action}"));
-                if has_key {
+                if has_key && resource == CART {
                     request = request.header("idempotency-key", format!("{end}-{number}"));
                 }
                 let response = request.header("if-match", &seen).json(&body).fetch().await;
@@ -240,7 +247,7 @@ async fn the_retry_of_a_conditional_change_succeeds(mut shop: Shop) {
             assert_eq!(tags[0], tags[1], "{method} {action} {body}");
         }
     }
-    assert_eq!(shop.units().await, json!([3, 1]));
+    assert_eq!(shop.units().await, json!([5, 3]));
 }
 
 async fn a_conditional_change_is_decided_again_after_a_shortage(shop: Shop) {

@@ -547,17 +547,20 @@ async fn a_mistaken_cost_is_bounded_and_can_be_undone() {
     let twice = json!({"checks": [charge(5), charge(5)]});
     let refund = "words/bucket/refund?key=a%2Fb";
     for (path, id, body, expected) in [
-        ("check", "1", charge(2), [1, 0]),
-        ("check", "2", twice, [0, 9]),
-        (refund, "2", json!({"tokens": 4}), [0, 5]),
-        ("check", "3", charge(1 << 50), [0, 8_640]),
-        ("words/bucket/reset?key=a%2Fb", "4", json!({}), [3, 0]),
-        ("check", "5", charge(9), [0, 6]),
+        ("check", Some("1"), charge(2), [1, 0]),
+        ("check", Some("2"), twice, [0, 9]),
+        (refund, Some("2"), json!({"tokens": 4}), [0, 5]),
+        ("check", Some("3"), charge(1 << 50), [0, 8_640]),
+        ("words/bucket/reset?key=a%2Fb", None, json!({}), [3, 0]),
+        ("check", Some("5"), charge(9), [0, 6]),
     ] {
         let path = format!("/v1/limits/{path}");
         for _attempt in 0..2 {
-            let request = server.world.post_as(&server.admin, &path).json(&body);
-            let response = request.header("idempotency-key", id).fetch().await;
+            let mut request = server.world.post_as(&server.admin, &path).json(&body);
+            if let Some(id) = id {
+                request = request.header("idempotency-key", id);
+            }
+            let response = request.fetch().await;
             assert_eq!(response.status(), StatusCode::OK, "{path}");
             assert_eq!(state().await, json!(expected), "{path} {body}");
         }

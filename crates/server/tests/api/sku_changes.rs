@@ -105,7 +105,7 @@ async fn a_sku_does_not_change_while_units_are_reserved(shop: Shop) {
         let response = shop.send(method, &shop.path, body);
         let refused = response.refused(409, "stock-reserved").await;
         assert_eq!(refused["sku"], "OLD");
-        assert_eq!(refused["reserved"], 1);
+        assert_eq!(refused["held"], 1);
         assert_eq!(refused["reserved_until"], made["expires_at"]);
     }
     // Other changes are possible.

@@ -2,11 +2,15 @@
 
 mod adjustments;
 mod bundles;
+mod count_retries;
 mod idempotency;
 mod lists;
 mod locations;
+mod orders;
 mod problems;
 mod products;
 mod reservations;
+mod shelf_rules;
+mod shelves;
 mod shop;
 mod thresholds;

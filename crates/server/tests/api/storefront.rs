@@ -534,7 +534,7 @@ async fn an_exported_sheet_changes_nothing_and_an_old_row_is_rejected(shop: Shop
     let file = export(&shop.key).await;
     assert!(
         file.contains(",'00123,'=1+1,active,")
-            && file.contains(",EUR,3,yes,")
+            && file.contains(",EUR,3,,yes,")
             && file.contains("private:cost"),
         "{file}"
     );

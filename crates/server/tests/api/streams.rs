@@ -54,12 +54,25 @@ async fn newer_exports_of_a_shop_update_in_place(world: World) {
         };
         if let Some((_, sku)) = step
             .lines()
-            .find_map(|line| line.split_once("from here on: "))
+            .find_map(|line| line.split_once("Reserved from here on: "))
         {
             let stock = &world.stock;
             stock.adjust(Adjust::new(sku, 2), None).await.unwrap();
             let hold = Reserve::new(Lines::one(sku, 2).unwrap());
             stock.reserve(hold, None).await.unwrap();
+        }
+        if let Some((_, sku)) = step
+            .lines()
+            .find_map(|line| line.split_once("At a depot from here on: "))
+        {
+            let put = world.request(reqwest::Method::PUT, "/v1/locations/depot");
+            let put = put.bearer_auth(&key).json(&json!({"name": "Depot"}));
+            assert_eq!(put.status().await, StatusCode::CREATED);
+            let delivery = Adjust {
+                location: Some("depot".to_owned()),
+                ..Adjust::new(sku, 2)
+            };
+            world.stock.adjust(delivery, None).await.unwrap();
         }
         let query = format!("?currency=EUR{query}");
         let body = format!("{HEADER}\n{}", rows.join("\n"));

@@ -20,22 +20,24 @@ const PEAK_BYTES: u64 = 96 << 20;
 const POSTGRES_PEAK_BYTES: u64 = 128 << 20;
 
 /// Inconsistencies that the files `breaches_*.sql` create.
-const EXPECTED: [(&str, &str); 12] = [
-    ("late_commit", "00000000-0000-0000-0000-00000000012d"),
+const EXPECTED: [(&str, &str); 14] = [
+    ("confirmed", "S-7"),
+    ("oversold", "S-6"),
     ("missing_product", "S-99"),
     (
         "overdue_reservation",
-        "00000000-0000-0000-0000-00000000015e",
+        "00000000-0000-0000-0000-000000000154",
     ),
     (
         "blocked_reservation",
-        "00000000-0000-0000-0000-000000000096",
+        "00000000-0000-0000-0000-00000000008c",
     ),
     ("bounds", "S-4"),
     ("held", "S-2"),
     ("held", "S-4"),
+    ("held", "S-7"),
     ("on_hand", "S-1"),
-    ("reservation", "00000000-0000-0000-0000-0000000000fc"),
+    ("reservation", "00000000-0000-0000-0000-0000000000fb"),
     ("reserved", "S-2"),
     ("reserved", "S-4"),
     ("versions", "S-3"),

@@ -158,8 +158,8 @@ async fn fill(server: &Server) -> Vec<String> {
     [tent, image].into_iter().chain(paths).collect()
 }
 
-/// Adds a location, a bundle, and a shortfall above its lowered limit. Returns the paths that show them.
-async fn fill_inventory(server: &Server) -> [String; 4] {
+/// Adds a location, a bundle, backorders above their lowered limit, and a short order of a renamed product. Returns the paths that show them.
+async fn fill_inventory(server: &Server) -> [String; 7] {
     server
         .put("/v1/locations/berlin", json!({"name": "Berlin"}))
         .await;
@@ -180,11 +180,70 @@ async fn fill_inventory(server: &Server) -> [String; 4] {
     let cart = json!({"lines": [{"sku": "KIT", "quantity": 3}], "ttl_seconds": 3600});
     server.post("/v1/reservations", cart).await;
     limit(0).await;
+
+    let mug = format!("/v1/products/{}", server.product("MUG").await);
+    server.adjust("MUG", 2).await;
+    let cart = json!({"lines": [{"sku": "MUG", "quantity": 2}]});
+    let cart = server.post("/v1/reservations", cart).await;
+    let confirm = format!("/v1/reservations/{}/confirm", id_of(&cart));
+    server.post(&confirm, json!({})).await;
+    let rename = server.request(Method::PATCH, &mug).header("if-match", "*");
+    send(rename.json(&json!({"sku": "CUP"}))).await;
+    let damaged = json!({"name": "Damaged", "sellable": false});
+    server.put("/v1/locations/damaged", damaged).await;
+    let transfer = json!({"from": "default", "to": "damaged", "quantity": 1});
+    server.post("/v1/stock/CUP/transfers", transfer).await;
+    // A write-off beyond the shelf is recorded as a count.
+    server.adjust("CUP", -5).await;
     [
+        "reservations?short=true",
+        "stock/CUP",
+        "stock/CUP/movements",
         "locations",
         "stock/KIT",
         "stock/LAMP",
         "stock/LAMP/movements",
+    ]
+    .map(|path| format!("/v1/{path}"))
+}
+
+/// Adds a partly shipped order with a damaged return. Its product then gets another SKU, and a count leaves it short. Returns the paths
+/// that show them.
+async fn fill_orders(server: &Server) -> [String; 4] {
+    let damaged = json!({"name": "Damaged", "sellable": false});
+    server.put("/v1/locations/damaged", damaged).await;
+    let product = format!("/v1/products/{}", server.product("POT").await);
+    server.adjust("POT", 6).await;
+    server
+        .ok(
+            Method::PATCH,
+            "/v1/stock/POT",
+            json!({"backorder_limit": 1}),
+        )
+        .await;
+    let pots = |quantity: i64| json!([{"sku": "POT", "quantity": quantity}]);
+    let order = server
+        .post("/v1/reservations", json!({"lines": pots(3)}))
+        .await;
+    server
+        .fulfill(id_of(&order), json!({"lines": pots(1)}))
+        .await;
+    let returns = format!("/v1/reservations/{}/returns", id_of(&order));
+    server
+        .post(&returns, json!({"lines": pots(1), "location": "damaged"}))
+        .await;
+    server
+        .ok(Method::PATCH, &product, json!({"sku": "PAN"}))
+        .await;
+    let count = server.request(Method::POST, "/v1/stock-counts");
+    let count = count.header("content-type", "application/x-ndjson");
+    let counted = send(count.body(r#"{"sku": "PAN", "on_hand": 1}"#)).await;
+    assert_eq!(counted["summary"]["updated"], 1);
+    [
+        "reservations?short=true",
+        "stock/PAN",
+        "stock/PAN/movements",
+        "stock/POT/movements",
     ]
     .map(|path| format!("/v1/{path}"))
 }
@@ -244,6 +303,7 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     let key = server.key.clone();
     let mut paths = fill(&server).await;
     paths.extend(fill_inventory(&server).await);
+    paths.extend(fill_orders(&server).await);
     let rare = include_str!("backup/rare_rows.sql");
     site.connect().execute_batch(rare).expect("rare rows");
     let before = state(&server, &paths).await;

@@ -40,6 +40,16 @@ async fn a_demo_start_creates_a_catalog_and_a_key() {
         );
     }
 
+    let orders = server.get("/v1/reservations?state=confirmed").await;
+    assert_eq!(
+        orders["items"].as_array().map(Vec::len),
+        Some(4),
+        "{orders}"
+    );
+    server
+        .wait_for_metric("\nstanchion_stock_oldest_unshipped_seconds ")
+        .await;
+
     // The images change the versions of the demo products.
     let path = format!("/v1/products/{}", server.product("MINE-1").await);
     let one = server.anonymous(Method::GET, &path).fetch().await;

@@ -21,6 +21,7 @@ mod import_export;
 mod incidents;
 mod jobs;
 mod limits;
+mod month;
 mod observed;
 mod open_files;
 mod permissions;

@@ -19,8 +19,9 @@ async fn client(server: &Server, number: usize) -> bool {
 
     let lines = json!({"lines": [{"sku": "HOT", "quantity": 1}], "ttl_seconds": 60});
     let reserved = server.post("/v1/reservations", lines).await;
-    let commit = format!("/v1/reservations/{}/commit", id_of(&reserved));
-    server.post(&commit, json!({})).await;
+    let confirm = format!("/v1/reservations/{}/confirm", id_of(&reserved));
+    server.post(&confirm, json!({})).await;
+    server.fulfill(id_of(&reserved), json!({})).await;
 
     let job = json!({"kind": "greet", "queue": "pool", "args": {}});
     server.post("/v1/jobs", job).await;

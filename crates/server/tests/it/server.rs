@@ -157,6 +157,14 @@ impl Server {
         self.post(&path, json!({"delta": delta})).await;
     }
 
+    /// Ships a reservation. Its id is the idempotency key, so this works once for each.
+    pub(crate) async fn fulfill(&self, id: &str, body: Value) {
+        let request = self.request(Method::POST, &format!("/v1/reservations/{id}/fulfill"));
+        let request = request.header("idempotency-key", id).json(&body);
+        let (status, body) = request.status_and_json().await;
+        assert_eq!(status, 200, "{body}");
+    }
+
     pub(crate) async fn set_switch(&self, name: &str, enabled: bool) {
         let path = format!("/v1/switches/{name}");
         self.put(&path, json!({"enabled": enabled})).await;

@@ -78,7 +78,7 @@ async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
 }
 
 #[tokio::test]
-async fn an_expired_reservation_is_released_and_cannot_be_committed() {
+async fn an_expired_reservation_is_released_and_confirmed_only_if_its_units_are_left() {
     let site = Site::new();
     let server = server_with_stock(&site).await;
     let line = json!({"lines": [{"sku": "A", "quantity": 3}], "ttl_seconds": 1});
@@ -87,11 +87,14 @@ async fn an_expired_reservation_is_released_and_cannot_be_committed() {
         available(&server, "A").await == 5
     })
     .await;
-    let path = format!("/v1/reservations/{}/commit", id_of(&reserved));
+    let path = format!("/v1/reservations/{}/confirm", id_of(&reserved));
+    server.adjust("A", -3).await;
     let (status, late) = post(&server, &path, json!({})).await;
     assert_eq!(status, 409);
-    assert_eq!(late["type"], "/problems/reservation-settled");
-    assert_eq!(late["reservation"]["state"], "expired");
+    assert_eq!(late["type"], "/problems/insufficient-stock");
+    server.adjust("A", 1).await;
+    assert_eq!(server.post(&path, json!({})).await["state"], "confirmed");
+    assert_eq!(available(&server, "A").await, 0);
     server.stop().await;
 }
 

@@ -146,12 +146,7 @@ async fn assert_can_be_sold(server: &Server) {
     let held = server
         .post("/v1/reservations", json!({"lines": [line("BAD-0")]}))
         .await;
-    server
-        .post(
-            &format!("/v1/reservations/{}/commit", id_of(&held)),
-            json!({}),
-        )
-        .await;
+    server.fulfill(id_of(&held), json!({})).await;
 }
 
 async fn unreadable_products_stop_no_start_list_or_sale_and_can_be_deleted(site: Site) {

@@ -31,25 +31,23 @@ async fn an_adjustment_requires_the_version_of_its_if_match_header(shop: Shop) {
 
 async fn each_count_is_applied_or_rejected_alone(shop: Shop) {
     shop.receive("LAMP", 3).await;
-    let held = shop.create_reservation("LAMP", 2).await;
+    shop.create_reservation("LAMP", 2).await;
     let mut lines = vec![
         json!({"sku": "LAMP"}),
         json!({"sku": "NONE", "on_hand": 1}),
         json!({"sku": "LAMP", "on_hand": 1}),
         json!({"sku": "LAMP", "on_hand": 9, "expected": 4}),
-        json!({"sku": "LAMP", "on_hand": 7.0, "expected": 3}),
+        json!({"sku": "LAMP", "on_hand": 7.0, "expected": 1}),
     ];
     // More than one transaction, with a repeated SKU.
     lines.extend(
         (0..=500).map(|n| json!({"sku": "VASE", "on_hand": n, "expected": (n - 1).max(0)})),
     );
-    let holds = json!([{"reservation_id": held.rsplit('/').next(), "quantity": 2}]);
     let expected = json!([
         {"line": 1, "reason": {"invalid": "/on_hand is required"}},
         {"line": 2, "reason": "unknown_sku"},
-        {"line": 3, "reason": {"below_reserved": {"reserved": 2, "holds": holds}}},
-        {"line": 4, "reason": {"conflict": {"on_hand": 3}}},
-        {"summary": {"updated": 501, "unchanged": 1, "failed": 4}},
+        {"line": 4, "reason": {"conflict": {"on_hand": 1}}},
+        {"summary": {"updated": 502, "unchanged": 1, "superseded": 0, "failed": 3}},
     ]);
     assert_eq!(shop.post_ndjson("/v1/stock-counts", &lines).await, expected);
     assert_eq!(shop.quantities("LAMP").await, (7, 2, 5));

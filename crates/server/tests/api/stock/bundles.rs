@@ -99,7 +99,7 @@ async fn a_kit_is_edited_renamed_and_deleted(shop: Shop) {
         .fetch()
         .ok()
         .await;
-    shop.settle(&order, "commit").ok().await;
+    shop.settle(&order, "fulfill").ok().await;
     assert_eq!(
         [shop.quantities("LAMP").await, shop.quantities("VASE").await],
         [(2, 0, 2), (4, 0, 4)]

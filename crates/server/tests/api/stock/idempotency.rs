@@ -42,7 +42,7 @@ async fn a_retry_shows_the_present_state_of_its_reservation(shop: Shop) {
     };
     let short = reserve("short", 1).await;
     let sold = reserve("sold", 600).await;
-    let path = format!("/v1/reservations/{}/commit", id_of(&sold));
+    let path = format!("/v1/reservations/{}/confirm", id_of(&sold));
     let sold = shop.post(&path, None, json!({})).ok().await;
     assert_eq!(reserve("sold", 600).await, sold);
     // No background task ends reservations here.
@@ -52,19 +52,19 @@ async fn a_retry_shows_the_present_state_of_its_reservation(shop: Shop) {
         again["state"] == "expired"
     })
     .await;
-    assert_eq!(shop.quantities("LAMP").await, (9, 0, 9));
+    assert_eq!(shop.quantities("LAMP").await, (10, 1, 9));
 }
 
 async fn all_but_the_first_response_are_marked_as_replayed(shop: Shop) {
     shop.receive("LAMP", 10).await;
-    let commit = format!("{}/commit", shop.create_reservation("LAMP", 1).await);
+    let confirm = format!("{}/confirm", shop.create_reservation("LAMP", 1).await);
     let release = format!("{}/release", shop.create_reservation("LAMP", 1).await);
     let order = |sku| json!({"lines": [{"sku": sku, "quantity": 1}]});
     for (key, path, body, status) in [
         ("a", "/v1/reservations", order("LAMP"), 201),
         ("b", "/v1/reservations", order("VASE"), 409),
         ("c", "/v1/stock/LAMP/adjustments", json!({"delta": 1}), 200),
-        ("d", &commit, json!({}), 200),
+        ("d", &confirm, json!({}), 200),
         ("e", &release, json!({}), 200),
     ] {
         let responses = join_all((0..3).map(|_| shop.post(path, Some(key), body.clone()))).await;

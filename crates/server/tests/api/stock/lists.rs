@@ -99,7 +99,7 @@ async fn fill_locations(shop: &Shop) {
         .ok()
         .await;
     }
-    shop.edit_product("OLD", json!({"track_stock": false}))
+    shop.edit_product("OLD", json!({"track_stock": false, "status": "draft"}))
         .ok()
         .await;
     for (sku, quantity) in [("KIT-4", 4), ("KIT-10", 10), ("KIT-11", 11)] {
@@ -134,7 +134,7 @@ async fn stock_is_sorted_and_filtered_at_each_location(shop: Shop) {
             ("location=1-b&sort=available", &["VASE", "LAMP"]),
             ("location=1-b&state=low", &["VASE"]),
             ("location=default&sort=-available", &["VASE", "LAMP", "OLD"]),
-            ("location=default&state=backorder", &["LAMP"]),
+            ("location=default&state=backorder", &[]),
         ],
     )
     .await;
@@ -189,21 +189,25 @@ async fn movements_and_reservations_are_listed_newest_first(shop: Shop) {
     for sku in ["LAMP", "VASE", "LAMP"] {
         made.push(shop.create_reservation(sku, 2).await);
     }
-    shop.settle(&made[0], "commit").ok().await;
+    shop.settle(&made[0], "fulfill").ok().await;
 
     let ledger = "/v1/stock/LAMP/movements?";
     assert_eq!(
         shop.list_field(ledger, "kind").await,
-        json!(["committed", "reserved", "reserved", "received"])
+        json!(["fulfilled", "confirmed", "reserved", "reserved", "received"])
     );
     assert_eq!(
         shop.list_field(ledger, "on_hand_delta").await,
-        json!([-2, 0, 0, 5])
+        json!([-2, 0, 0, 0, 5])
+    );
+    assert_eq!(
+        shop.list_field(ledger, "confirmed_delta").await,
+        json!([-2, 2, 0, 0, 0])
     );
     for (query, expected) in [
         ("", &[2, 1, 0][..]),
         ("state=held", &[2, 1]),
-        ("state=committed", &[0]),
+        ("state=fulfilled", &[0]),
         ("sku=LAMP", &[2, 0]),
         ("sku=LAMP&state=held", &[2]),
         ("sku=NONE", &[]),

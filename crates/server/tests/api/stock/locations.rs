@@ -31,7 +31,7 @@ async fn a_second_warehouse_is_opened_used_and_closed(shop: Shop) {
         shop.send(Method::PUT, BERLIN, berlin.clone()).ok().await,
         shop.get(BERLIN).ok().await
     );
-    let default = json!({"code": "default", "name": "Default", "priority": 0});
+    let default = json!({"code": "default", "name": "Default", "priority": 0, "sellable": true});
     assert_eq!(
         shop.get("/v1/locations").ok().await["items"],
         json!([berlin, default])
@@ -47,19 +47,21 @@ async fn a_second_warehouse_is_opened_used_and_closed(shop: Shop) {
             .await;
     }
     let order = shop.reserve(None, one_line("LAMP", 4)).created().await;
-    let allocations =
-        json!([{"location": "berlin", "quantity": 2}, {"location": "default", "quantity": 2}]);
+    let allocations = json!([
+        {"location": "berlin", "quantity": 2, "fulfilled": 0},
+        {"location": "default", "quantity": 2, "fulfilled": 0},
+    ]);
     assert_eq!(order["lines"][0]["allocations"], allocations);
     let before = shop.get("/v1/stock/LAMP").ok().await;
     assert_eq!(
         before["locations"][1],
-        json!({"location": "berlin", "on_hand": 2, "reserved": 2, "available": 0})
+        json!({"location": "berlin", "sellable": true, "on_hand": 2, "held": 2, "confirmed": 0, "reserved": 2, "available": 0})
     );
 
     send_invalid_requests(&shop).await;
     assert_eq!(shop.get("/v1/stock/LAMP").ok().await, before);
 
-    shop.settle(&format!("/v1/reservations/{}", id_of(&order)), "commit")
+    shop.settle(&format!("/v1/reservations/{}", id_of(&order)), "fulfill")
         .ok()
         .await;
     assert_eq!(
@@ -75,7 +77,8 @@ async fn a_second_warehouse_is_opened_used_and_closed(shop: Shop) {
     assert_eq!(
         ledger,
         json!([
-            "default", "berlin", "default", "berlin", "berlin", "default", "default"
+            "default", "berlin", "default", "berlin", "default", "berlin", "berlin", "default",
+            "default"
         ])
     );
     shop.assert_sound().await;
@@ -83,7 +86,7 @@ async fn a_second_warehouse_is_opened_used_and_closed(shop: Shop) {
 
 /// Expects a shop whose two lamps in Berlin are reserved.
 async fn send_invalid_requests(shop: &Shop) {
-    shop.post(TRANSFERS, None, transfer("berlin", "default", 1))
+    shop.post(TRANSFERS, None, transfer("berlin", "default", 3))
         .refused(409, "stock-out-of-bounds")
         .await;
     shop.post(TRANSFERS, None, transfer("berlin", "berlin", 1))
@@ -103,16 +106,12 @@ async fn send_invalid_requests(shop: &Shop) {
             .refused(status, problem)
             .await;
     }
-    let counts = [json!(null), json!("rome"), json!("berlin")]
+    let counts = [json!(null), json!("rome")]
         .map(|location| json!({"sku": "LAMP", "location": location, "on_hand": 1}));
     let counted = shop.post_ndjson("/v1/stock-counts", &counts).await;
     assert_eq!(
         [&counted[0]["reason"], &counted[1]["reason"]],
         ["ambiguous_location", "unknown_location"]
-    );
-    assert_eq!(
-        counted[2]["reason"]["below_reserved"]["holds"][0]["quantity"],
-        2
     );
     for path in [BERLIN, "/v1/locations/default"] {
         shop.send(Method::DELETE, path, Value::Null)
@@ -142,22 +141,21 @@ async fn a_backorder_is_sold_and_delivered(shop: Shop) {
     shop.assert_availability("LAMP", "backorder").await;
 
     let order = shop.create_reservation("LAMP", 3).await;
-    assert_eq!(
-        shop.settle(&order, "commit").ok().await["lines"][0]["backordered"],
-        3
-    );
-    assert_eq!(shop.quantities("LAMP").await, (-3, 0, -3));
+    let confirmed = shop.settle(&order, "confirm").ok().await;
+    assert_eq!(confirmed["lines"][0]["backordered"], 3);
+    assert_eq!(confirmed["lines"][0]["allocations"], json!([]));
+    assert_eq!(shop.quantities("LAMP").await, (0, 3, -3));
     shop.assert_availability("LAMP", "sold_out").await;
-    let counted = shop
-        .post_ndjson("/v1/stock-counts", &[json!({"sku": "LAMP", "on_hand": 0})])
+    let ledger = shop.get("/v1/stock/LAMP/movements").ok().await;
+    assert_eq!(ledger["items"][0].get("location"), Some(&Value::Null));
+    shop.post(&format!("{order}/fulfill"), Some("too-early"), json!({}))
+        .refused(409, "insufficient-stock")
         .await;
-    assert_eq!(counted[0]["reason"], json!({"owed": {"on_hand": -3}}));
-    assert_eq!(
-        shop.delete_product("LAMP").refused(409, "stock-owed").await["shortfall"],
-        3
-    );
 
-    assert_eq!(shop.receive("LAMP", 4).await["shortfall"], 0);
+    assert_eq!(shop.receive("LAMP", 4).await["backordered"], 3);
     shop.assert_availability("LAMP", "low").await;
+    let shipped = shop.settle(&order, "fulfill").ok().await;
+    assert_eq!(shipped["lines"][0]["backordered"], 0);
+    assert_eq!(shop.quantities("LAMP").await, (1, 0, 1));
     shop.assert_sound().await;
 }

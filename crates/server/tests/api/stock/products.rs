@@ -34,7 +34,7 @@ async fn an_untracked_product_is_always_available(shop: Shop) {
     shop.edit_product("LAMP", json!({"sku": "LIGHT"}))
         .ok()
         .await;
-    let sold = shop.settle(&held, "commit").ok().await;
+    let sold = shop.settle(&held, "confirm").ok().await;
     assert_eq!(sold["lines"][0]["counted"], false);
     assert_eq!(shop.world.stock.audit(10).await.unwrap(), []);
 }

@@ -2,7 +2,7 @@
 
 use futures_util::future::join_all;
 use reqwest::StatusCode;
-use serde_json::{Value, json};
+use serde_json::json;
 use stanchion_stock::Adjust;
 use stanchion_testkit::{Postgres, eventually};
 
@@ -26,15 +26,19 @@ async fn units_are_received_reserved_sold_and_released(shop: Shop) {
     let sold = shop.create_reservation("LAMP", 4).await;
     assert_eq!(shop.quantities("LAMP").await, (10, 4, 6));
     let part = json!({"lines": [{"sku": "LAMP", "quantity": 3}]});
-    let response = shop.post(&format!("{sold}/commit"), None, part).await;
-    let settled: Value = response.json().await.unwrap();
-    assert_eq!(settled["state"], "committed");
+    let order = shop.post(&format!("{sold}/confirm"), None, part).ok().await;
+    assert_eq!(order["state"], "confirmed");
     assert_eq!(
-        settled["lines"][0],
+        order["lines"][0],
         json!({
-            "sku": "LAMP", "quantity": 4, "counted": true, "backordered": 0, "committed": 3,
-            "allocations": [{"location": "default", "quantity": 4, "committed": 3}],
+            "sku": "LAMP", "quantity": 3, "counted": true, "backordered": 0, "fulfilled": 0, "returned": 0,
+            "allocations": [{"location": "default", "quantity": 3, "fulfilled": 0}],
         })
+    );
+    assert_eq!(shop.quantities("LAMP").await, (10, 3, 7));
+    assert_eq!(
+        shop.settle(&sold, "fulfill").ok().await["state"],
+        "fulfilled"
     );
     assert_eq!(shop.quantities("LAMP").await, (7, 0, 7));
     let returned = shop.create_reservation("LAMP", 7).await;
@@ -42,12 +46,12 @@ async fn units_are_received_reserved_sold_and_released(shop: Shop) {
     assert_eq!(shop.quantities("LAMP").await, (7, 0, 7));
     let shown = shop.get(&returned).ok().await;
     assert_eq!(shown["state"], "released");
-    // A commit without a body sells all units, and can be repeated.
-    let commit = format!("{}/commit", shop.create_reservation("LAMP", 2).await);
+    // A confirmation without a body sells all units, and can be repeated.
+    let confirm = format!("{}/confirm", shop.create_reservation("LAMP", 2).await);
     for _ in 0..2 {
-        shop.world.post_as(&shop.key, &commit).fetch().ok().await;
+        shop.world.post_as(&shop.key, &confirm).fetch().ok().await;
     }
-    assert_eq!(shop.quantities("LAMP").await, (5, 0, 5));
+    assert_eq!(shop.quantities("LAMP").await, (7, 2, 5));
     assert!(shop.world.stock.audit(10).await.unwrap().is_empty());
 }
 

@@ -51,16 +51,15 @@ impl Shop {
         self.post("/v1/reservations", key, body).await
     }
 
-    /// Sends a `PATCH`. Its body is also its idempotency key.
+    /// Sends a `PATCH`. For a reservation, its body is also its idempotency key.
     pub(super) async fn patch(&self, path: &str, body: Value) -> Response {
         let request = self.world.request(Method::PATCH, path);
-        let request = request.bearer_auth(&self.key).header("if-match", "*");
-        let key = stanchion_web::conditional::body_hash(body.to_string().as_bytes());
-        request
-            .header("idempotency-key", key.to_string())
-            .json(&body)
-            .fetch()
-            .await
+        let mut request = request.bearer_auth(&self.key).header("if-match", "*");
+        if path.starts_with("/v1/reservations") {
+            let key = stanchion_web::conditional::body_hash(body.to_string().as_bytes());
+            request = request.header("idempotency-key", key.to_string());
+        }
+        request.json(&body).fetch().await
     }
 
     pub(super) async fn send(&self, method: Method, path: &str, body: Value) -> Response {
@@ -131,10 +130,35 @@ impl Shop {
             .collect()
     }
 
-    /// Sends `commit` or `release` for the whole reservation at `path`.
+    /// Sends `confirm`, `fulfill` or `release` for the whole reservation at `path`. Only `fulfill` gets an idempotency key.
     pub(super) async fn settle(&self, path: &str, action: &str) -> Response {
         let path = format!("{path}/{action}");
-        self.post(&path, None, json!({})).await
+        let key = (action == "fulfill").then_some(&*path);
+        self.post(&path, key, json!({})).await
+    }
+
+    /// Reserves and confirms units of one SKU, and returns the path of the order.
+    pub(super) async fn create_order(&self, sku: &str, quantity: i64) -> String {
+        let path = self.create_reservation(sku, quantity).await;
+        self.settle(&path, "confirm").ok().await;
+        path
+    }
+
+    pub(super) async fn create_location(&self, code: &str, sellable: bool) {
+        let location = json!({"name": code, "priority": 1, "sellable": sellable});
+        let path = format!("/v1/locations/{code}");
+        self.send(Method::PUT, &path, location).created().await;
+    }
+
+    pub(super) async fn adjust_at(&self, sku: &str, location: &str, delta: i64) -> Value {
+        let path = format!("/v1/stock/{sku}/adjustments");
+        let body = json!({"delta": delta, "location": location});
+        self.post(&path, None, body).ok().await
+    }
+
+    /// Sends one count, and returns the first line of the response.
+    pub(super) async fn count(&self, line: Value) -> Value {
+        self.post_ndjson("/v1/stock-counts", &[line]).await[0].take()
     }
 
     /// Reserves units of one SKU, and returns the path of the reservation.

@@ -13,6 +13,12 @@ UPDATE stanchion_stock_locations SET imported_name = 'Berlin Store' WHERE code =
 INSERT INTO stanchion_stock_opening_balances (sku, location, on_hand, reserved, version, moved_at_us)
 SELECT sku, 'default', on_hand_delta, 0, version, at_us FROM stanchion_stock_stock_movements WHERE sku = 'LAMP' AND version = 1;
 DELETE FROM stanchion_stock_stock_movements WHERE sku = 'LAMP' AND version = 1;
+INSERT INTO stanchion_stock_opening_balances (sku, location, on_hand, reserved, confirmed, backorder_limit, version, moved_at_us)
+SELECT sku, 'default', sum(on_hand_delta), sum(reserved_delta), sum(confirmed_delta), sum(limit_delta), max(version), max(at_us)
+FROM stanchion_stock_stock_movements WHERE sku = 'POT' AND version <= 4 GROUP BY sku;
+DELETE FROM stanchion_stock_stock_movements WHERE sku = 'POT' AND version <= 4;
+UPDATE stanchion_stock_reservations SET imported = 1 WHERE lines ->> '$[0].sku' = 'POT';
+UPDATE stanchion_stock_stock SET imported_reservation = (SELECT id FROM stanchion_stock_reservations WHERE imported) WHERE sku = 'PAN';
 INSERT INTO stanchion_catalog_former_slugs (slug, product_id) SELECT 'alte-lampe', id FROM stanchion_catalog_products WHERE sku = 'LAMP';
 UPDATE stanchion_limiter_limits SET placement = '{"per":"client","callers":"all","routes":["GET /v1/changes"]}';
 INSERT INTO stanchion_stock_settings (id, low_stock, version, is_applied, recheck_at_us) VALUES (1, 0, 2, 1, 4102444800000000);

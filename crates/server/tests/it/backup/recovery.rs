@@ -79,6 +79,10 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
     let command = |arguments| process(site.path(), NEW, arguments);
     let rare = include_str!("rare_rows.sql");
     site.connect().execute_batch(rare).expect("rare rows");
+    let cart = json!({"lines": [{"sku": "TENT", "quantity": 1}]});
+    let cart = server.post("/v1/reservations", cart).await;
+    let confirm = format!("/v1/reservations/{}/confirm", crate::server::id_of(&cart));
+    server.post(&confirm, json!({})).await;
     for (name, switch) in [("calm", "search"), ("calmer", "renditions")] {
         let body =
             json!({"switch": switch, "enabled": false, "ttl_seconds": 600, "reason": "test"});
@@ -94,7 +98,8 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
         .collect::<Vec<_>>()
         .join(" ");
     let key = format!("keys {}", key["id"].as_str().expect("an id"));
-    let others = "mitigations calm,reservations held 1,jobs mail.send 1,schedules nightly of token:reports,\
+    let others = "mitigations calm,reservations held 1,orders confirmed 1 not shipped,\
+        jobs mail.send 1,schedules nightly of token:reports,\
         switches imports disabled,limits mails,overrides mails 1000 tokens in 1.0 s for vip,subscriptions shop";
     for item in others.split(',').chain([key.as_str()]) {
         assert_contains(&listed, &format!("valid again: {item}"));
@@ -107,7 +112,7 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
     let restored = serve(site.path(), NEW, &key).await;
     let with_old_key = restored.with(&server.key, Method::GET, "/v1/switches");
     assert_eq!(status(with_old_key).await, 401);
-    let is_released = |stock: &Value| stock["reserved"] == 0;
+    let is_released = |stock: &Value| stock["held"] == 0 && stock["confirmed"] == 1;
     restored.until("/v1/stock/TENT", is_released).await;
     for (path, name) in [("/v1/mitigations", "calm"), ("/v1/schedules", "nightly")] {
         assert_contains(&server.get(path).await.to_string(), name);

@@ -1,4 +1,4 @@
-//! Carts, bundles, transfers and counts at once, on two servers that are killed in turn.
+//! Carts, orders, returns, bundles, transfers and counts at once, on two servers that are killed in turn.
 //!
 //! The clients compute every location's units from the responses that they get, and the servers must end with the same numbers. Stock is
 //! scarce, so that most carts compete for the last units.
@@ -23,6 +23,8 @@ use crate::site::Site;
 const LOCATIONS: [&str; 3] = ["default", "berlin", "rome"];
 /// SKUs with stock, each with its backorder limit.
 const PARTS: [(&str, i64); 4] = [("A", 0), ("B", 0), ("C", 0), ("D", 6)];
+/// The parts that transfers and counts can leave short. The others must never be short.
+const LOSSY: [&str; 2] = ["B", "C"];
 const KITS: [&str; 2] = ["KIT", "SET"];
 /// Contents that a kit can have.
 const RECIPES: [&[(&str, i64)]; 3] = [&[("A", 1), ("B", 2)], &[("A", 2), ("D", 1)], &[("C", 1)]];
@@ -31,15 +33,21 @@ const KILLS: usize = 6;
 /// Number of actions before each kill.
 const ACTIONS: u64 = 100;
 /// Events without which a storm proves too little.
-const EVENTS: [&str; 11] = [
+const EVENTS: [&str; 17] = [
     "backorder",
     "bundle",
+    "cancellation",
     "change",
-    "commit",
+    "confirmation",
     "count",
     "edit",
+    "late confirmation",
+    "move",
+    "partial shipment",
     "refusal",
     "release",
+    "repeated count",
+    "return",
     "split",
     "transfer",
     "delivery",
@@ -60,6 +68,11 @@ fn components(recipe: &[(&str, i64)]) -> Value {
         .collect()
 }
 
+/// The SKU that only this client counts and delivers.
+fn own_sku(client: usize) -> String {
+    format!("OWN-{client}")
+}
+
 impl Storm {
     async fn open(shop: Arc<Shop>) -> Arc<Self> {
         let server = shop.servers[0].read().await;
@@ -73,6 +86,9 @@ impl Storm {
             let path = format!("/v1/stock/{sku}");
             let limit = json!({"backorder_limit": limit});
             server.ok(reqwest::Method::PATCH, &path, limit).await;
+        }
+        for client in 0..CLIENTS {
+            server.product(&own_sku(client)).await;
         }
         for (sku, recipe) in KITS.into_iter().zip(RECIPES) {
             let mut kit = product(sku);
@@ -128,13 +144,14 @@ async fn run(site: Site) {
     }
     for server in &storm.shop.servers {
         let server = server.read().await;
-        for (sku, limit) in PARTS {
+        let parts = PARTS.map(|(sku, _)| sku.to_owned());
+        for sku in parts.into_iter().chain((0..CLIENTS).map(own_sku)) {
             let path = format!("/v1/stock/{sku}");
             let stock = server
                 .with(&storm.shop.key, reqwest::Method::GET, &path)
                 .read_json()
                 .await;
-            storm.ledger().compare(&stock, limit);
+            storm.ledger().compare(&stock);
         }
         server.stop().await;
     }

@@ -117,6 +117,8 @@ async fn stock_changes_its_level(shop: &Shop, all: &Webhook, stock: &Webhook) {
         levels(),
         ["stock.available", "stock.low", "stock.out", "stock.low"]
     );
+    shop.adjust("A-1", -2).await;
+    stock.event("stock.short", "A-1").await;
 }
 
 async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl AsyncFn(&str) -> Shop) {

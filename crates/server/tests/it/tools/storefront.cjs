@@ -1,10 +1,10 @@
-// Uses `examples/storefront` like a shopper. Arguments: the origins of the API and of the shop.
+// Uses `examples/storefront` like a shopper. Arguments: the origins of the API and of the shop, and the path of `orders.js`.
 const assert = require("node:assert/strict");
-const { execSync } = require("node:child_process");
+const { execFileSync, execSync } = require("node:child_process");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { chromium } = require("playwright-core");
 
-const [api, shop] = process.argv.slice(2);
+const [api, shop, ordersScript] = process.argv.slice(2);
 const DEADLINE_MS = 60_000;
 const HOSTILE = `<img src=x onerror="window.injected=1"><script>window.injected=1</script>`;
 
@@ -137,6 +137,11 @@ async function pickVariant(shopper) {
   assert.deepEqual([shopper.requests, shopper.errors], [[], []]);
 }
 
+async function lampStock() {
+  const { on_hand, held, confirmed } = await read("/v1/stock/LAST-1");
+  return { on_hand, held, confirmed };
+}
+
 // Two shoppers have the last unit in their carts, and check out at the same time.
 async function compete(shoppers) {
   const price = { amount: 4900, currency: "EUR" };
@@ -157,9 +162,24 @@ async function compete(shoppers) {
   // The winner sends the order again, as after a lost response.
   await post("/v1/stock/LAST-1/adjustments", { delta: 5 });
   const again = await fetch(`${shop}/checkout`, { method: "POST", body: carts[messages.findIndex((it) => it.startsWith("Thank"))] });
-  const { on_hand, reserved } = await read("/v1/stock/LAST-1");
-  assert.deepEqual([again.status, on_hand, reserved], [200, 5, 0]);
+  assert.deepEqual([again.status, await lampStock()], [200, { on_hand: 6, held: 0, confirmed: 1 }]);
   assert.deepEqual(shoppers.flatMap((shopper) => [...shopper.requests, ...shopper.errors]), []);
+}
+
+// The winner's order ships and comes back, and a second order is canceled. Each command runs twice, as after a lost response.
+async function handleOrders() {
+  const order = { order: crypto.randomUUID(), lines: [{ sku: "LAST-1", quantity: 2 }] };
+  assert.ok((await fetch(`${shop}/checkout`, { method: "POST", body: JSON.stringify(order) })).ok);
+  const [first, second] = (await read("/v1/reservations?state=confirmed&sku=LAST-1")).items;
+  const env = { ...process.env, STANCHION_URL: api };
+  for (const [command, expected] of [
+    [["ship", first.id, "parcel-1"], { on_hand: 5, held: 0, confirmed: 2 }],
+    [["cancel", second.id], { on_hand: 5, held: 0, confirmed: 0 }],
+    [["return", first.id, "return-1", "LAST-1", "1"], { on_hand: 6, held: 0, confirmed: 0 }],
+  ]) {
+    for (let run = 0; run < 2; run += 1) execFileSync(process.execPath, [ordersScript, ...command], { env });
+    assert.deepEqual(await lampStock(), expected);
+  }
 }
 
 async function main() {
@@ -170,6 +190,7 @@ async function main() {
     for (const step of [browse, search, pickVariant]) await step(shopper);
     // Each page has a browser context of its own, and so a cart of its own.
     await compete([shopper, new Shopper(await browser.newPage())]);
+    await handleOrders();
   } finally {
     await browser.close();
   }

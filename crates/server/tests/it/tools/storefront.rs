@@ -33,6 +33,7 @@ async fn each_page_of_the_storefront_is_one_request_without_a_key() {
     let browser = Process::new("node")
         .arg(in_repository("crates/server/tests/it/tools/storefront.cjs"))
         .args([&server.base, &format!("http://{shop}")])
+        .arg(in_repository("examples/storefront/orders.js"))
         .env("NODE_PATH", packages)
         .env("STANCHION_KEY", &server.key)
         .start();

@@ -1,16 +1,16 @@
 //! A client that shops and keeps stock at random.
 
-use std::collections::BTreeMap;
+mod orders;
+
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
 use stanchion_kernel::Entropy;
-use stanchion_stock::HeldLine;
+use stanchion_stock::Reservation;
 
-use super::{KITS, LOCATIONS, PARTS, RECIPES, Storm, components};
-use crate::server::id_of;
+use super::{LOCATIONS, LOSSY, PARTS, RECIPES, Storm, components, own_sku};
 
 pub(super) struct Client {
     storm: Arc<Storm>,
@@ -18,14 +18,10 @@ pub(super) struct Client {
     dice: Entropy,
     /// Number of requests so far.
     sent: usize,
-    cart: Option<Cart>,
-}
-
-/// A held reservation.
-struct Cart {
-    path: String,
-    locations: Vec<&'static str>,
-    lines: Vec<HeldLine>,
+    /// The cart or order that it works on, as it is in the ledger of the clients.
+    order: Option<Reservation>,
+    /// A cart that is left to expire. It enters the ledger only if it is paid for.
+    forgotten: Option<Reservation>,
 }
 
 impl Client {
@@ -35,23 +31,26 @@ impl Client {
             number,
             dice,
             sent: 0,
-            cart: None,
+            order: None,
+            forgotten: None,
         }
     }
 
-    /// Acts until the storm is over. The last cart stays reserved.
+    /// Acts until the storm is over. The last cart or order stays open.
     pub(super) async fn run(mut self) {
         while !self.storm.is_over.load(Ordering::Relaxed) {
-            match (self.dice.below(16), self.cart.is_some()) {
-                (0..=2, _) => self.deliver().await,
-                (3..=4, _) => self.transfer().await,
-                (5, _) => self.count().await,
-                (6, _) => self.edit_kit().await,
-                (7..=9, true) | (_, false) => self.fill_cart().await,
-                (10, true) => self.settle("release").await,
-                (_, true) => self.settle("commit").await,
+            match self.dice.below(24) {
+                0..=2 => self.deliver().await,
+                3..=4 => self.transfer().await,
+                5 => self.count().await,
+                6 => self.repeat_count().await,
+                7 => self.edit_kit().await,
+                _ => self.shop().await,
             }
             self.storm.ledger().note("action");
+        }
+        if let Some(cart) = self.forgotten.take() {
+            self.give_up(&cart).await;
         }
     }
 
@@ -69,8 +68,13 @@ impl Client {
         (!is_refused).then_some(response)
     }
 
+    /// Restocks a part that is running out. Regular deliveries would outgrow the sales, and no cart would be refused or backordered.
     async fn deliver(&mut self) {
         let (sku, _) = self.pick(&PARTS);
+        let available = |location| self.storm.ledger().level(sku, location).units.available();
+        if LOCATIONS.into_iter().map(available).sum::<i64>() > 2 {
+            return;
+        }
         let location = self.pick(&LOCATIONS);
         let delta = self.pick(&[1, 2, 5]);
         let path = format!("/v1/stock/{sku}/adjustments");
@@ -86,7 +90,7 @@ impl Client {
     }
 
     async fn transfer(&mut self) {
-        let (sku, _) = self.pick(&PARTS);
+        let sku = self.pick(&LOSSY);
         let from = self.pick(&LOCATIONS);
         let quantity = self.pick(&[1, 2]);
         let to = self.pick(
@@ -114,7 +118,12 @@ impl Client {
         let (sku, _) = self.pick(&PARTS);
         let location = self.pick(&LOCATIONS);
         let expected = self.storm.ledger().level(sku, location).units.on_hand;
-        let on_hand = (expected + self.pick(&[-2, -1, 1])).max(0);
+        let differences: &[i64] = if LOSSY.contains(&sku) {
+            &[-2, -1, 1]
+        } else {
+            &[1]
+        };
+        let on_hand = (expected + self.pick(differences)).max(0);
         let line =
             json!({"sku": sku, "location": location, "on_hand": on_hand, "expected": expected});
         let complete = |request: RequestBuilder| {
@@ -155,120 +164,47 @@ impl Client {
         }
     }
 
-    /// Reserves a cart, or changes the one that it has.
-    async fn fill_cart(&mut self) {
-        let skus: Vec<_> = PARTS.map(|(sku, _)| sku).into_iter().chain(KITS).collect();
-        let line = |_| (self.pick(&skus), self.pick(&[1, 1, 2, 3]));
-        let wanted: BTreeMap<_, _> = (0..self.pick(&[1, 2, 3])).map(line).collect();
-        let wanted: Vec<_> = wanted.into_iter().collect();
-        let mut body = json!({"lines": components(&wanted), "ttl_seconds": 3600});
-        let (method, path, locations) = match &self.cart {
-            Some(cart) => (Method::PATCH, cart.path.clone(), cart.locations.clone()),
-            None => {
-                let locations = self.pick(&[
-                    &LOCATIONS[..],
-                    &LOCATIONS,
-                    &LOCATIONS[1..],
-                    &["rome", "default"],
-                ]);
-                body["locations"] = json!((locations != LOCATIONS).then_some(locations));
-                body.as_object_mut()
-                    .expect("an object")
-                    .retain(|_, value| !value.is_null());
-                (
-                    Method::POST,
-                    "/v1/reservations".to_owned(),
-                    locations.to_vec(),
-                )
-            }
-        };
-        let Some(held) = self.send((method, &path), body, "insufficient-stock").await else {
-            return self.storm.ledger().note("refusal");
-        };
-        let lines = lines_of(&held);
-        assert_eq!(
-            lines
-                .iter()
-                .map(|line| (&*line.sku, line.quantity))
-                .collect::<Vec<_>>(),
-            wanted
-        );
+    /// Counts its own SKU with an idempotency key, receives a unit, and sends the count again, which must not undo the delivery.
+    async fn repeat_count(&mut self) {
+        let sku = own_sku(self.number);
+        let on_hand = self.pick(&[3, 5, 8]);
+        let line = json!({"sku": sku, "on_hand": on_hand});
+        let key = format!("count-{}-{}", self.number, self.sent);
+        self.send_count(&key, &line).await;
+        let path = format!("/v1/stock/{sku}/adjustments");
+        let stock = self
+            .send((Method::POST, &path), json!({"delta": 1}), "")
+            .await;
+        assert_eq!(stock.expect("a delivery")["on_hand"], on_hand + 1);
+        assert_eq!(self.send_count(&key, &line).await["superseded"], 1);
         let mut ledger = self.storm.ledger();
-        lines
-            .iter()
-            .flat_map(|line| check_line(line, &locations))
-            .for_each(|event| ledger.note(event));
-        ledger.hold(&lines, 1);
-        let path = format!("/v1/reservations/{}", id_of(&held));
-        if let Some(old) = self.cart.replace(Cart {
-            path,
-            locations,
-            lines,
-        }) {
-            ledger.hold(&old.lines, -1);
-            ledger.note("change");
-        }
+        ledger.level(&sku, "default").units.on_hand = on_hand + 1;
+        ledger.note("repeated count");
     }
 
-    /// Ends the cart. A commit must take the units from where they were held, whatever has happened to the kits since.
-    async fn settle(&mut self, end: &'static str) {
-        let cart = self.cart.take().expect("a cart");
-        self.send(
-            (Method::POST, &format!("{}/{end}", cart.path)),
-            json!({}),
-            "",
-        )
-        .await;
-        let mut ledger = self.storm.ledger();
-        ledger.hold(&cart.lines, -1);
-        for part in cart
-            .lines
-            .iter()
-            .flat_map(HeldLine::parts)
-            .filter(|_| end == "commit")
-        {
-            for allocation in &part.allocations {
-                ledger.level(&part.sku, &allocation.location).units.on_hand -= allocation.quantity;
+    /// Sends a count to both servers in turn until one of them accepts it, and returns the summary.
+    async fn send_count(&self, key: &str, line: &Value) -> Value {
+        let complete = |request: RequestBuilder| {
+            request
+                .header("content-type", "application/x-ndjson")
+                .header("idempotency-key", key)
+                .body(line.to_string())
+        };
+        let mut server = self.sent;
+        loop {
+            server += 1;
+            match self
+                .storm
+                .shop
+                .attempt(server, (Method::POST, "/v1/stock-counts"), complete)
+                .await
+            {
+                Some((200, mut end)) if end["summary"]["failed"] == 0 && end["error"].is_null() => {
+                    return end["summary"].take();
+                }
+                Some((status @ 400..500, problem)) if status != 409 => panic!("{line}: {problem}"),
+                _ => {}
             }
         }
-        ledger.note(end);
     }
-}
-
-fn lines_of(reservation: &Value) -> Vec<HeldLine> {
-    serde_json::from_value(reservation["lines"].clone()).expect("lines")
-}
-
-/// Checks that a line holds all its units at permitted locations, and returns the events that it shows.
-fn check_line(line: &HeldLine, locations: &[&str]) -> Vec<&'static str> {
-    let mut events = Vec::new();
-    if KITS.contains(&&*line.sku) {
-        let recipe = line
-            .components
-            .iter()
-            .map(|component| (&*component.sku, component.quantity / line.quantity));
-        assert!(RECIPES.contains(&&*recipe.collect::<Vec<_>>()), "{line:?}");
-        events.push("bundle");
-    }
-    for part in line.parts() {
-        let allocations = || part.allocations.iter();
-        assert_eq!(
-            allocations()
-                .map(|allocation| allocation.quantity)
-                .sum::<i64>(),
-            part.quantity,
-            "{line:?}"
-        );
-        assert!(
-            allocations().all(|allocation| locations.contains(&&*allocation.location)),
-            "{line:?}"
-        );
-        assert!(
-            part.backordered == 0 || !PARTS.contains(&(&part.sku, 0)),
-            "{line:?}"
-        );
-        events.extend((part.allocations.len() > 1).then_some("split"));
-        events.extend((part.backordered > 0).then_some("backorder"));
-    }
-    events
 }

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use stanchion_stock::{HeldLine, Units};
+use stanchion_stock::{BACKORDER, Reservation, State, Units};
 
-use super::LOCATIONS;
+use super::{LOCATIONS, LOSSY};
 
 #[derive(Debug, Default)]
 pub(super) struct Ledger {
@@ -17,7 +17,7 @@ pub(super) struct Ledger {
 #[derive(Debug, Default)]
 pub(super) struct Level {
     pub(super) units: Units,
-    /// The differences of counts without a response. A count has no idempotency key, so each may or may not have been applied.
+    /// The differences of counts without a response. These have no idempotency key, so each may or may not have been applied.
     pub(super) unknown: Vec<i64>,
 }
 
@@ -36,18 +36,25 @@ impl Ledger {
         self.events.get(event).copied().unwrap_or_default()
     }
 
-    /// Adds the units that a reservation holds, or removes them if `sign` is -1.
-    pub(super) fn hold(&mut self, lines: &[HeldLine], sign: i64) {
-        for part in lines.iter().flat_map(HeldLine::parts) {
+    /// Books the promises and shipments of a reservation, or takes them back if `sign` is -1.
+    pub(super) fn book(&mut self, reservation: &Reservation, sign: i64) {
+        for part in reservation.parts() {
+            for (place, quantity) in part.unshipped().filter(|_| reservation.state.is_open()) {
+                let units = &mut self.level(&part.sku, place).units;
+                units.reserved += sign * quantity;
+                if reservation.state == State::Confirmed {
+                    units.confirmed += sign * quantity;
+                }
+            }
             for allocation in &part.allocations {
-                self.level(&part.sku, &allocation.location).units.reserved +=
-                    sign * allocation.quantity;
+                self.level(&part.sku, &allocation.location).units.on_hand -=
+                    sign * allocation.fulfilled;
             }
         }
     }
 
     /// Checks the server's stock of a SKU against this ledger and against its bounds.
-    pub(super) fn compare(&mut self, stock: &Value, backorder_limit: i64) {
+    pub(super) fn compare(&mut self, stock: &Value) {
         let sku = stock["sku"].as_str().expect("a SKU");
         let levels = stock["locations"].as_array().expect("locations");
         for location in LOCATIONS {
@@ -66,15 +73,20 @@ impl Ledger {
                 );
             }
             assert!(
-                possible.contains(&found.on_hand) && found.reserved == ours.units.reserved,
+                possible.contains(&found.on_hand)
+                    && (found.reserved, found.confirmed)
+                        == (ours.units.reserved, ours.units.confirmed),
                 "{sku} at {location}: the server has {found:?}, and the clients have {ours:?}"
             );
-            let limit = if location == "default" {
-                backorder_limit
-            } else {
-                0
-            };
-            assert!(found.available() >= -limit, "oversold: {stock}");
         }
+        assert_eq!(
+            stock["backordered"],
+            self.level(sku, BACKORDER).units.reserved,
+            "{stock}"
+        );
+        assert!(
+            LOSSY.contains(&sku) || stock["shortage"] == 0,
+            "oversold: {stock}"
+        );
     }
 }

@@ -98,6 +98,9 @@ class User {
       authorization: `Bearer ${this.key}`,
       "content-type": type,
       ...(method === "PATCH" && { "if-match": "*" }),
+      ...(route.endsWith("/fulfill") && {
+        "idempotency-key": crypto.randomUUID(),
+      }),
     };
     const response = await fetch(new URL(route, this.base), {
       method,
@@ -108,6 +111,21 @@ class User {
     assert.ok(response.ok, `${method} ${route}: ${text}`);
     return text && JSON.parse(text);
   }
+
+  /** Creates a paid order, which is not shipped yet. */
+  async order(sku, quantity, reference) {
+    const { id } = await this.api("POST", "/v1/reservations", {
+      lines: [{ sku, quantity }],
+      reference,
+    });
+    return this.api("POST", `/v1/reservations/${id}/confirm`, {});
+  }
+
+  /** Lets the next request for a URL reach the server, and drops its response. */
+  loseResponse = (url) =>
+    this.page.route(url, (route) => route.fetch().then(() => route.abort()), {
+      times: 1,
+    });
 
   /** Repeats a GET until `find` returns something, and returns that. */
   async until(route, find) {

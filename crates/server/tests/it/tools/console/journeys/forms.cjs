@@ -181,7 +181,7 @@ exports.leaving = async (user) => {
   await page.locator("[type=file]").setInputFiles({
     name: "stock.csv",
     mimeType: "text/csv",
-    buffer: Buffer.from("sku,quantity\nMUG-1,3"),
+    buffer: Buffer.from("sku,exported_quantity,quantity\nMUG-1,1,3"),
   });
   await page.getByLabel("Also overwrite my stock").check();
   await user.answers("accept", back);

@@ -160,8 +160,7 @@ exports.delivery = async (user) => {
   await user.answers("dismiss", () => page.locator(".back").click());
 
   // The server applies one line, but its response is lost.
-  const lose = (route) => route.fetch().then(() => route.abort());
-  await page.route("**/P-0/adjustments", lose, { times: 1 });
+  await user.loseResponse("**/P-0/adjustments");
   await user.press("Receive");
   await user.sees("1 line not saved: Bowl 0.");
   await user.sees("Not confirmed", line(user, "P-0"));
@@ -175,40 +174,49 @@ exports.delivery = async (user) => {
 
 exports.count = async (user) => {
   for (const n of [0, 1, 2]) await create(user, n, `Bowl ${n}`, 5);
-  const sell = async (sku, quantity) => {
-    const { id } = await user.api("POST", "/v1/reservations", {
-      lines: [{ sku, quantity }],
-    });
-    await user.api("POST", `/v1/reservations/${id}/commit`, {});
-  };
   await user.signIn();
   await user.open("inventory");
 
   await user.completes("count a shelf", { clicks: 2, fields: 1 }, async () => {
     await user.link("Count").click();
     await isReady(user);
+    await user.sees("sold but not shipped yet");
     await scan(user, ...[0, 1, 0, 2, 0, 1].map(barcode));
     await user.press("Save count");
     await user.sees("Counted 6 units of 3 products.");
   });
   assert.deepEqual(await onHand(user), [3, 2, 1]);
 
-  // A count neither undoes a sale nor erases backorders.
-  await user.api("PATCH", "/v1/stock/P-2", { backorder_limit: 5 });
-  await sell("P-2", 3);
+  // A count does not undo a shipment, and is saved even if it leaves an order short.
+  await user.api("PATCH", "/v1/stock/P-2", { backorder_limit: 1 });
+  await user.order("P-1", 2);
+  await user.order("P-2", 2);
   await scan(user, ...[0, 1, 2].map(barcode));
   await user.sees("3 products, 3 units");
-  await sell("P-0", 1);
+  await user.sees("1 short for orders and carts", line(user, "P-1"));
+  const { id } = await user.order("P-0", 1);
+  await user.api("POST", `/v1/reservations/${id}/fulfill`, {});
   await user.press("Save count");
-  await user.sees("2 lines not saved: Bowl 0; Bowl 2.");
+  await user.sees("1 line not saved: Bowl 0.");
   await user.sees("changed from 3 to 2", line(user, "P-0"));
-  await user.sees("Customers are owed 2 units", line(user, "P-2"));
-  assert.deepEqual(await onHand(user), [2, 1, -2]);
+  assert.deepEqual(await onHand(user), [2, 1, 1]);
   await user.audit();
-  await user.press("Remove Bowl 2");
   await user.press("Save count");
   await line(user, "P-0").waitFor({ state: "detached" });
-  assert.deepEqual(await onHand(user), [1, 1, -2]);
+  assert.deepEqual(await onHand(user), [1, 1, 1]);
+
+  // A retry does not bring back a unit that has left since the first attempt, although the stock is as expected again.
+  await scan(user, barcode(0), barcode(0));
+  await user.sees("1 product, 2 units");
+  await user.loseResponse("**/stock-counts");
+  await user.press("Save count");
+  await user.sees("Not confirmed", line(user, "P-0"));
+  await user.api("POST", "/v1/stock/P-0/adjustments", { delta: -1 });
+  await user.press("Save count");
+  await user.sees("Counted 2 units of 1 product.");
+  assert.deepEqual(await onHand(user), [1, 1, 1]);
+  await user.open("inventory/short");
+  await lists(user, "P-1");
 };
 exports.count.options = { viewport: { width: 375, height: 700 } };
 
@@ -230,7 +238,7 @@ exports.locations = async (user) => {
   await isReady(user);
   await scan(user, "P-1", "P-1", "P-2", "P-2");
   await user.press("Transfer");
-  await user.sees("Not enough to move: 1 unit available.", line(user, "P-2"));
+  await user.sees("Not enough to move: 1 unit on hand.", line(user, "P-2"));
   await user.audit();
   await user.fill({ [`To move: Cup ${HOSTILE}`]: 1 });
   await user.press("Transfer");
@@ -238,7 +246,7 @@ exports.locations = async (user) => {
   await user.open("inventory?sort=available");
   await page.getByLabel("Location").selectOption("koln");
   await lists(user, "P-2", "P-1");
-  await user.row(/Teapot.*2\s*0\s*2/).waitFor();
+  await user.row(/Teapot.*2\s*0\s*0\s*2/).waitFor();
   await user.link("Locations").click();
   await user.press("Delete");
   await user.press("Delete", user.dialog);

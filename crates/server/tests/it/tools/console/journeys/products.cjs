@@ -101,17 +101,13 @@ exports.shirt = async (user) => {
   await user.link("Edit").waitFor();
   assert.equal((await user.api("GET", `/v1/stock/${first.sku}`)).on_hand, 9);
 
-  // Neither are the backorders of a variant.
-  await user.api("PATCH", `/v1/stock/${first.sku}`, { backorder_limit: 2 });
-  const order = await user.api("POST", "/v1/reservations", {
-    lines: [{ sku: first.sku, quantity: 11 }],
-  });
-  await user.api("POST", `/v1/reservations/${order.id}/commit`, {});
+  // A new quantity does not put the units of an unshipped order back on sale.
+  await user.order(first.sku, 9);
   await user.link("Edit").click();
   await user.fill({ "Quantity of S / Red": 10 });
   await user.press("Save changes");
-  await user.sees("Customers are owed 2 units", user.row("S / Red"));
-  await user.answers("accept", () => user.link("Cancel").click());
+  await user.link("Edit").waitFor();
+  assert.equal((await user.api("GET", `/v1/stock/${first.sku}`)).available, 1);
   await user.button("Archive").waitFor();
 
   await user.completes(

@@ -267,7 +267,7 @@ async function retryAdjustments(user) {
   await user.open("inventory/stock/MUG-1");
   await user.sees("Backorder limit");
   await user.press("Adjust");
-  await user.fill({ "Units to add": -99 });
+  await user.fill({ "Units to add": 1_000_000_000_000 });
   await user.press("Adjust", user.dialog);
   await user.dialog.locator(".notice.bad").waitFor();
   await adjustWithLostResponse(user);
@@ -309,10 +309,141 @@ async function showLocationsAndBundles(user) {
   await user.open("inventory?state=backorder");
   await user.link("Product TENT-1").click();
   // Only the row of the location: a movement also names it, followed by a random ID that can contain these digits.
-  await user.row(/^Berlin store\D*0\s*5\s*5/).waitFor();
+  await user.row(/^Berlin store\D*0\s*5\s*0\s*5/).waitFor();
   await user.sees("5 from berlin");
   await user.sees("2 backordered");
   await user.audit();
+}
+
+/** Returns the units of the lamp: on hand, confirmed and not sellable. */
+async function lamps(user) {
+  const stock = await user.api("GET", "/v1/stock/LAMP");
+  return [stock.on_hand, stock.confirmed, stock.unsellable];
+}
+
+/** Submits a dialog whose request arrives, but whose response is lost. */
+async function submitWithLostResponse(user, url, action) {
+  await user.loseResponse(url);
+  await user.press(action, user.dialog);
+  await user.sees("cannot be reached", user.dialog);
+}
+
+async function shipAndReturn(user) {
+  await user.api("POST", "/v1/products", product("LAMP", "Lamp"));
+  await user.api("POST", "/v1/stock/LAMP/adjustments", { delta: 9 });
+  await user.order("LAMP", 5, "order-1");
+  await user.order("LAMP", 2, "order-2");
+  await user.order("LAMP", 2, "order-3");
+  await user.open("inventory/locations");
+  await user.press("Add location");
+  await user.dialog.getByLabel("Not sellable").check();
+  await user.confirm("Save", { Name: "Damaged" });
+  await user.sees("Not sellable", user.row("Damaged"));
+
+  await user.link("To ship").click();
+  await user.sees("order-1", user.row("LAMP").first());
+  await user.press("Ship", user.row("order-1"));
+  await user.fill({ "Units to ship: LAMP": 2 });
+  await user.audit();
+  await submitWithLostResponse(user, "**/fulfill", "Ship");
+  await user.confirm("Ship");
+  await user.sees("2 shipped", user.row("order-1"));
+  assert.deepEqual(await lamps(user), [7, 7, 0]);
+
+  await user.press("Return", user.row("order-1"));
+  await user.fill({ "Units returned: LAMP": 1 });
+  await user.dialog.getByLabel("Restock at").selectOption("damaged");
+  await submitWithLostResponse(user, "**/returns", "Save return");
+  await user.confirm("Save return");
+  await user.sees("1 returned", user.row("order-1"));
+  await user.press("Return", user.row("order-1"));
+  await user.dialog.getByLabel("Restock at").selectOption("Do not restock");
+  await user.confirm("Save return", { "Units returned: LAMP": 1 });
+  await user.sees("2 returned", user.row("order-1"));
+  assert.deepEqual(await lamps(user), [7, 7, 1]);
+}
+
+async function resolveShortage(user) {
+  await user.api("POST", "/v1/stock/LAMP/transfers", {
+    from: "default",
+    to: "berlin",
+    quantity: 5,
+  });
+  await user.link("Short").click();
+  await user.sees("5 short at Default");
+  await user.sees("order-3", user.row("order-").first());
+  await user.audit();
+  await user.press("Cancel order", user.row("order-3"));
+  await user.confirm("Cancel order");
+  await user.sees("3 short");
+  await user.press("Move", user.row("order-2"));
+  await user.dialog.getByLabel("Move to").selectOption("berlin");
+  await user.confirm("Move");
+  await user.sees("1 short");
+  await user.press("Ship", user.row("order-1"));
+  await user.dialog.getByLabel("Ship from").selectOption("berlin");
+  await user.confirm("Ship");
+  await user.sees("Nothing is short");
+  assert.deepEqual(await lamps(user), [4, 2, 1]);
+}
+
+async function refuseDeletion(user) {
+  await user.open("inventory/stock/LAMP");
+  await user.link("Product").click();
+  await user.press("Delete");
+  await user.sees("4 units in stock and 1 unsellable unit will", user.dialog);
+  await user.press("Delete", user.dialog);
+  await user.sees("LAMP has orders that are not shipped", user.dialog);
+  await user.confirm("Cancel");
+}
+
+/** Imports 2 sold bowls and 3 sold plates, of which one plate is missing. */
+async function shipImportedOrders(user) {
+  for (const sku of ["BOWL", "PLATE"])
+    await user.api(
+      "POST",
+      "/v1/products",
+      product(sku, sku, { slug: sku.toLowerCase() }),
+    );
+  const rows = [
+    "Handle,Title,Option1 Name,Option1 Value,SKU,Location,Unavailable,Committed,Available,On hand",
+    "bowl,Bowl,Title,Default Title,BOWL,Store,0,2,7,9",
+    "plate,Plate,Title,Default Title,PLATE,Store,0,3,-1,2",
+  ];
+  await user.link("Catalog").first().click();
+  await user.press("Import");
+  await user.dialog.locator("[type=file]").setInputFiles({
+    name: "inventory.csv",
+    mimeType: "text/csv",
+    buffer: Buffer.from(rows.join("\n")),
+  });
+  await user.press("Import now");
+  await user.press("Done");
+
+  await user.open("inventory/orders");
+  await user.press("Ship all imported orders");
+  await user.sees("5 units of 2 products", user.dialog);
+  await submitWithLostResponse(user, "**/fulfill", "Ship all");
+  await user.confirm("Ship all");
+  await user.sees("1 imported order could not ship completely");
+  await user.sees("2 shipped", user.row("PLATE"));
+  assert.equal(await user.row("BOWL").count(), 0);
+  const units = ["BOWL", "PLATE", "LAMP"].map(async (sku) => {
+    const { on_hand, confirmed } = await user.api("GET", `/v1/stock/${sku}`);
+    return `${on_hand} on hand, ${confirmed} confirmed`;
+  });
+  assert.deepEqual(await Promise.all(units), [
+    "7 on hand, 0 confirmed",
+    "0 on hand, 1 confirmed",
+    "4 on hand, 2 confirmed",
+  ]);
+}
+
+async function followRename(user) {
+  const { product } = await user.api("GET", "/v1/stock/MUG-1");
+  await user.api("PATCH", `/v1/products/${product.id}`, { sku: "MUG-2" });
+  await user.open("inventory/stock/MUG-2");
+  await user.row(/Received.*Former SKU MUG-1.*\+50/).waitFor();
 }
 
 exports.inventory = async (user) => {
@@ -352,4 +483,9 @@ exports.inventory = async (user) => {
   assert.equal((await user.api("GET", "/v1/stock/TENT-1")).available, 12);
   await retryAdjustments(user);
   await showLocationsAndBundles(user);
+  await shipAndReturn(user);
+  await resolveShortage(user);
+  await refuseDeletion(user);
+  await shipImportedOrders(user);
+  await followRename(user);
 };

@@ -109,18 +109,26 @@ exports.table = async (user) => {
   assert.equal(await onHand(user, "MUG-00"), 15);
   assert.equal((await bySku(user, "MUG-02")).price.amount, 700);
 
-  // Saving again after a conflict does not erase backorders.
-  await user.api("PATCH", "/v1/stock/MUG-01", { backorder_limit: 2 });
-  const order = await user.api("POST", "/v1/reservations", {
-    lines: [{ sku: "MUG-01", quantity: 6 }],
-  });
-  await user.api("POST", `/v1/reservations/${order.id}/commit`, {});
-  await user.fill({ "On hand of MUG-01": 10 });
+  // A quantity includes the unshipped units, and is saved even if it is too low for them.
+  await user.order("MUG-01", 4);
+  await user.fill({ "On hand of MUG-01": 3 });
   await user.press("Save");
-  await user.row(/MUG-01.*from 4 to -2/).waitFor();
+  await user.sees("Saved 1 change");
+  const { on_hand, confirmed, shortage } = await user.api(
+    "GET",
+    "/v1/stock/MUG-01",
+  );
+  assert.deepEqual([on_hand, confirmed, shortage], [3, 4, 1]);
+
+  // A retry does not bring back the units that have left since the first attempt.
+  await user.fill({ "On hand of MUG-00": 20 });
+  await user.loseResponse("**/stock-counts");
   await user.press("Save");
-  await user.row(/MUG-01.*Customers are owed 2 units/).waitFor();
-  assert.equal(await onHand(user, "MUG-01"), -2);
+  await user.row(/MUG-00.*cannot be reached/).waitFor();
+  await user.api("POST", "/v1/stock/MUG-00/adjustments", { delta: -5 });
+  await user.press("Save");
+  await page.getByText("unsaved change").waitFor({ state: "hidden" });
+  assert.equal(await onHand(user, "MUG-00"), 15);
 };
 exports.table.options = { locale: "de-DE" };
 
@@ -237,7 +245,10 @@ exports.bulk = async (user) => {
 
 exports.spreadsheet = async (user) => {
   const { page } = user;
-  await openShop(user, numbered(3));
+  await openShop(user, numbered(4));
+  const adjust = (sku, delta) =>
+    user.api("POST", `/v1/stock/${sku}/adjustments`, { delta });
+  await adjust("MUG-00", 5);
   await user.open("catalog");
   await user.completes(
     "edit the catalog in a spreadsheet",
@@ -251,7 +262,12 @@ exports.spreadsheet = async (user) => {
       const rows = fs.readFileSync(await download.path(), "utf8").split("\n");
       rows[1] = rows[1].replace(",10.00,", ",12.50,");
       rows[2] = rows[2].replace("Mug 01", `"${HOSTILE.replaceAll('"', '""')}"`);
-      rows[3] = rows[3].replace(",EUR,0,", ",EUR,7,");
+      assert.match(rows[0], /,currency,exported_quantity,quantity,/);
+      for (const row of [3, 4])
+        rows[row] = rows[row].replace(",EUR,0,,", ",EUR,0,7,");
+      // The file must undo neither change, although only the second row has a new quantity.
+      await adjust("MUG-00", -5);
+      await adjust("MUG-03", 2);
 
       await user.press("Import");
       const [chooser] = await Promise.all([
@@ -268,6 +284,7 @@ exports.spreadsheet = async (user) => {
       assert.equal(await user.row("MUG-02").count(), 0);
       await page.getByLabel("Also overwrite my stock").check();
       await user.row(/Mug 02.*Quantity\s*0 → 7/).waitFor();
+      await user.row(/^5.*changed since the export and is now 2/).waitFor();
       await user.audit();
       assert.equal((await bySku(user, "MUG-00")).price.amount, 1000);
       await user.press("Import now");
@@ -277,7 +294,12 @@ exports.spreadsheet = async (user) => {
   await user.press("Done");
   await user.sees("€12.50", page.locator(".products"));
   assert.equal((await bySku(user, "MUG-01")).name, HOSTILE);
-  assert.equal(await onHand(user, "MUG-02"), 7);
+  for (const [sku, units] of Object.entries({
+    "MUG-00": 0,
+    "MUG-02": 7,
+    "MUG-03": 2,
+  }))
+    assert.equal(await onHand(user, sku), units, sku);
 
   const [unedited] = await Promise.all([
     page.waitForEvent("download"),
