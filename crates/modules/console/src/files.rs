@@ -85,6 +85,7 @@ const FILES: &[(&str, &str)] = embed![
     "screens/inventory/locations.js",
     "screens/inventory/movements.js",
     "screens/inventory/operations.js",
+    "screens/inventory/orders.js",
     "screens/inventory/parts.js",
     "screens/inventory/reservations.js",
     "screens/inventory/scanner.js",

@@ -159,10 +159,11 @@ export function dialog({ title, wide }, ...content) {
 }
 
 /** Opens a form in a dialog; without fields, it asks for a confirmation. Resolves to whether `submit` has succeeded.
- * @param {{ title: string, action: string, danger?: boolean, wide?: boolean, submit: Submit }} options @param {Child[]} content
+ * @param {{ title: string, action: string, dismiss?: string, danger?: boolean, wide?: boolean, submit: Submit }} options
+ * @param {Child[]} content
  * @returns {Promise<boolean>} */
 export function formDialog(
-  { title, action, danger, wide, submit },
+  { title, action, dismiss = "Cancel", danger, wide, submit },
   ...content
 ) {
   /** @param {Parameters<Submit>} input */
@@ -171,7 +172,7 @@ export function formDialog(
     element.close("submitted");
   }
   const footer = [
-    button("Cancel", () => element.close()),
+    button(dismiss, () => element.close()),
     submitButton(action, danger ? "danger" : "primary"),
   ];
   const element = dialog(

@@ -1,5 +1,5 @@
-// Stock levels at `#/inventory`, one SKU at `#/inventory/stock/SKU`, and the sections `reservations`, `locations`, `delivery`, `count`
-// and `transfer`.
+// Stock levels at `#/inventory`, one SKU at `#/inventory/stock/SKU`, and the sections `orders`, `short`, `reservations`, `locations`,
+// `delivery`, `count` and `transfer`.
 import { api, can } from "../lib/api.js";
 import { href } from "../lib/router.js";
 import { linkButton, page, tabs } from "../lib/ui.js";
@@ -7,7 +7,11 @@ import { batchPage } from "./inventory/batch.js";
 import { levelList } from "./inventory/levels.js";
 import { locationList } from "./inventory/locations.js";
 import { OPERATIONS } from "./inventory/operations.js";
-import { reservations } from "./inventory/reservations.js";
+import {
+  ordersToShip,
+  reservations,
+  shortages,
+} from "./inventory/reservations.js";
 import { skuPage } from "./inventory/sku.js";
 
 const LEVELS = {
@@ -16,7 +20,12 @@ const LEVELS = {
   backorder: "On backorder",
   sold_out: "Sold out",
 };
-const SECTIONS = { reservations: "Reservations", locations: "Locations" };
+const SECTIONS = {
+  orders: "To ship",
+  short: "Short",
+  reservations: "Reservations",
+  locations: "Locations",
+};
 
 /** @param {View} view */
 export async function render(view) {
@@ -37,7 +46,9 @@ export async function render(view) {
   const element = page(
     header,
     navigation(view),
-    section === "reservations" && reservations(view),
+    section === "orders" && ordersToShip(view, locations),
+    section === "short" && shortages(view, locations),
+    section === "reservations" && reservations(view, locations),
     section === "locations" && locationList(view, locations),
     !section && levelList(view, locations, updateLinks),
   );

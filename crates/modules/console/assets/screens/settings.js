@@ -35,7 +35,7 @@ const SCOPES = {
   "catalog:read": "Read active products",
   "catalog:write": "Change the catalog",
   "stock:read": "Read stock",
-  "stock:write": "Adjust and reserve stock",
+  "stock:write": "Adjust, reserve and ship stock",
   "jobs:read": "Read queues",
   "jobs:enqueue": "Enqueue jobs",
   "jobs:work": "Claim and run jobs",

@@ -5,7 +5,7 @@ import { plural } from "../../lib/format.js";
 import { formDialog } from "../../lib/forms.js";
 import { go, href } from "../../lib/router.js";
 import { button, linkButton, toast } from "../../lib/ui.js";
-import { loadGroup, someOf, variantName } from "./group.js";
+import { loadGroup, someOf, unitsToWriteOff, variantName } from "./group.js";
 
 /** @param {View} view @param {import("./group.js").Group} group @param {Schemas["Product"]} product The variant that the page shows. */
 export function productActions(view, { slug, variants }, { id, name, sku }) {
@@ -50,6 +50,8 @@ export function productActions(view, { slug, variants }, { id, name, sku }) {
     } catch (error) {
       if (error instanceof Problem && error.kind === "stock-reserved")
         error.message = `${Object(error.details).sku} is in a customer’s cart, so nothing was deleted. Archive the product now, and delete it later.`;
+      if (error instanceof Problem && error.kind === "stock-unshipped")
+        error.message = `${Object(error.details).sku} has orders that are not shipped, so nothing was deleted. Ship or cancel them in Inventory, or archive the product.`;
       if (hasStatus(error, 412) && attempts > 1) return deleteAll(attempts - 1);
       throw hasStatus(error, 412) ? changed : error;
     }
@@ -57,11 +59,11 @@ export function productActions(view, { slug, variants }, { id, name, sku }) {
     go(["catalog"]);
   }
 
-  /** @param {string} action @param {() => unknown} submit @param {string} text */
-  const confirmed = (action, submit, text) =>
+  /** @param {string} action @param {() => unknown} submit @param {() => string | Promise<string>} explain */
+  const confirmed = (action, submit, explain) =>
     button(
       action,
-      () =>
+      async () =>
         formDialog(
           {
             title: `${action} ${name}?`,
@@ -69,30 +71,29 @@ export function productActions(view, { slug, variants }, { id, name, sku }) {
             danger: action !== "Publish",
             submit,
           },
-          h("p", {}, text),
+          h("p", {}, await explain()),
         ),
       { kind: action === "Delete" ? "danger" : undefined },
     );
-  const units = variants
-    .flatMap(({ stock }) => stock ?? [])
-    .reduce((sum, { on_hand }) => sum + on_hand, 0);
   return [
     confirmed(
       "Delete",
       () => deleteAll(),
-      `${all} will be deleted, including the images, and ${units > 0 ? `${plural(units, "unit")} in stock` : "any stock"} will be written off. This cannot be undone. If you only want to stop selling it, archive the product instead.`,
+      async () =>
+        `${all} will be deleted, including the images, and ${(await unitsToWriteOff(variants)) ?? "any stock"} will be written off. This cannot be undone. If you only want to stop selling it, archive the product instead.`,
     ),
     (statuses.has("active") || statuses.has("draft")) &&
       confirmed(
         "Archive",
         () => setStatus("archived", "Product archived"),
-        `${all} will be hidden from customers and can no longer be sold. You can publish the product again at any time.`,
+        () =>
+          `${all} will be hidden from customers and can no longer be sold. You can publish the product again at any time.`,
       ),
     (statuses.has("archived") || statuses.has("draft")) &&
       confirmed(
         "Publish",
         () => setStatus("active", "Product published"),
-        `${all} will be visible to customers.`,
+        () => `${all} will be visible to customers.`,
       ),
     linkButton("Duplicate", href(["catalog", "new"], { from: id })),
     linkButton("Edit", href(["catalog", id, "edit"]), { kind: "primary" }),

@@ -158,7 +158,9 @@ async function loadCatalog(signal) {
       ]),
     ),
     locations: Object.fromEntries(
-      locations?.items.map(({ code, name }) => [code, name]) ?? [],
+      locations?.items
+        .filter(({ sellable }) => sellable)
+        .map(({ code, name }) => [code, name]) ?? [],
     ),
   };
 }

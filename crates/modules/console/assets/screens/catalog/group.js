@@ -2,6 +2,7 @@
 import { api, can, hasStatus } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { number, plural } from "../../lib/format.js";
+import { mapParallel } from "../../lib/parallel.js";
 import { button } from "../../lib/ui.js";
 
 /** @typedef {Schemas["Product"]} Product */
@@ -18,7 +19,11 @@ export async function loadGroup(id, signal) {
   const stock = can("stock:read")
     ? await api.get("/v1/stock/{sku}", { path: { sku: product.sku }, signal })
     : undefined;
-  return { variants: [{ product, stock: stock?.locations }] };
+  return {
+    variants: [
+      { product, stock: stock?.locations.filter(({ sellable }) => sellable) },
+    ],
+  };
 }
 
 /** @param {string} slug @param {AbortSignal} [signal] @returns {Promise<Group>} */
@@ -46,6 +51,31 @@ export const unlessMissing = (request) =>
     hasStatus(error, 404) ? undefined : Promise.reject(error),
   );
 
+/** Describes the units that deleting these variants writes off, or resolves to `undefined` if none are known. @param {Variant[]} variants */
+export async function unitsToWriteOff(variants) {
+  const unsellable = await unsellableUnits(variants);
+  const units = variants
+    .flatMap(({ stock }) => stock ?? [])
+    .reduce((sum, { on_hand }) => sum + on_hand, 0);
+  const parts = [
+    units > 0 && `${plural(units, "unit")} in stock`,
+    unsellable > 0 && plural(unsellable, "unsellable unit"),
+  ];
+  return parts.filter(Boolean).join(" and ") || undefined;
+}
+
+/** Reads the units that a variant's `stock` leaves out. That takes a request for each, which most shops do not need.
+ * @param {Variant[]} variants */
+async function unsellableUnits(variants) {
+  if (!can("stock:read")) return 0;
+  const { items: locations } = await api.get("/v1/locations");
+  if (locations.every(({ sellable }) => sellable)) return 0;
+  const stocks = await mapParallel(variants, ({ product: { sku } }) =>
+    unlessMissing(api.get("/v1/stock/{sku}", { path: { sku } })),
+  );
+  return stocks.reduce((sum, stock) => sum + (stock?.unsellable ?? 0), 0);
+}
+
 /** Returns "S / Red", or the SKU of a variant without options. @param {Pick<Product, "sku" | "options" | "attributes">} product */
 export const variantName = ({ sku, options = [], attributes }) =>
   options.map((name) => attributes[name]).join(" / ") || sku;
@@ -67,11 +97,6 @@ export function optionsOf(variants) {
 export const someOf = (names, limit = 8) =>
   names.slice(0, limit).join(", ") +
   (names.length > limit ? ` and ${number(names.length - limit)} more` : "");
-
-/** Explains why a negative quantity cannot be replaced. The server would allow it, because the count names that quantity.
- * @param {number} units */
-export const owedMessage = (units) =>
-  `Customers are owed ${plural(-units, "unit")}, which a new quantity would erase. Receive new units as a delivery in Inventory.`;
 
 /** Identifies an image across variants. Equal files have the same renditions; until they exist, the size has to do.
  * @param {Schemas["Image"]} image */

@@ -19,10 +19,11 @@ import { locationSelect, nameOf, titleOf } from "./parts.js";
 
 /** @param {View} view @param {import("./operations.js").Operation} operation @param {Schemas["Location"][]} locations */
 export function batchPage(view, operation, locations) {
-  const { title, hasDestination } = operation;
+  const { title, subtitle, hasDestination } = operation;
   /** @type {Parameters<typeof page>[0]} */
   const header = {
     title,
+    subtitle,
     back: [
       "Inventory",
       href(["inventory"], { location: view.query.get("location") }),

@@ -31,10 +31,10 @@ export function adjust(stock, locations, refresh, location) {
   }
   const hint = h("span");
   function describe() {
-    const { on_hand, reserved } = unitsAt(stock, place.value);
+    const { on_hand, held, confirmed } = unitsAt(stock, place.value);
     fill(
       hint,
-      `${number(on_hand)} on hand, of which ${number(reserved)} reserved. A negative number removes units.`,
+      `${number(on_hand)} on hand, ${number(held)} held and ${number(confirmed)} confirmed. A negative number removes units, down to 0.`,
     );
   }
   place.onchange = describe;
@@ -56,7 +56,7 @@ export function adjust(stock, locations, refresh, location) {
     field(
       "Reason",
       input("reason", {
-        placeholder: "Return, damage, theft…",
+        placeholder: "Damage, theft, correction…",
         maxlength: 200,
       }),
     ),
@@ -74,7 +74,7 @@ export async function editSettings(stock, refresh) {
       : null;
     const backorder_limit = values.backorder_limit.trim()
       ? integerIn(values, "backorder_limit")
-      : 0;
+      : null;
     // An untouched field must not undo the change of a colleague.
     const body = {
       ...(low_stock !== own && { low_stock }),

@@ -10,8 +10,10 @@ import {
   item,
   levelBadge,
   locationNames,
+  nameOf,
   PAGE_SIZE,
   rowAction,
+  sellable,
   unitsAt,
 } from "./parts.js";
 
@@ -79,7 +81,7 @@ export function levelList(view, locations, onFilter) {
     load,
     render: ({ items }) =>
       table(
-        columns(place.value, (stock) =>
+        columns(locations, place.value, (stock) =>
           adjust(stock, locations, list.refresh, place.value),
         ),
         items,
@@ -125,9 +127,52 @@ export function levelList(view, locations, onFilter) {
   ];
 }
 
-/** @param {string} location @param {(stock: Schemas["Stock"]) => unknown} onAdjust @returns {Columns<Schemas["Stock"]>} */
-function columns(location, onAdjust) {
-  /** @param {"reserved" | "on_hand"} field @returns {(stock: Schemas["Stock"]) => string} */
+/** Lists the SKUs of which more is promised than there is. @param {View} view @param {Schemas["Location"][]} locations
+ * @param {() => unknown} onChange */
+export function shortLevels(view, locations, onChange) {
+  /** @param {Schemas["Stock"]} stock */
+  const onAdjust = (stock) =>
+    adjust(
+      stock,
+      locations,
+      () => Promise.all([list.refresh(), onChange()]),
+      stock.locations.find(({ available }) => available < 0)?.location,
+    );
+  /** @type {ReturnType<typeof paged>} */
+  const list = paged(view, {
+    load: (cursor, signal) =>
+      api.get("/v1/stock", {
+        query: { short: true, cursor, limit: 10 },
+        signal,
+      }),
+    render: ({ items }) =>
+      table(
+        columns(locations, "", onAdjust),
+        items,
+        empty({ icon: "check", title: "Nothing is short" }),
+      ),
+  });
+  list.classList.add("stock-levels");
+  return list;
+}
+
+/** Names the location that has the whole shortage, because the totals can look sufficient while one location lacks units.
+ * @param {Schemas["Stock"]} stock @param {Schemas["Location"][]} locations */
+function shortageBadge(stock, locations) {
+  const short = stock.locations.find(
+    ({ available }) => available === -stock.shortage,
+  );
+  const where =
+    short && sellable(locations).length > 1
+      ? ` at ${nameOf(locations, short.location)}`
+      : "";
+  return badge(`${number(stock.shortage)} short${where}`, "bad");
+}
+
+/** @param {Schemas["Location"][]} locations @param {string} location @param {(stock: Schemas["Stock"]) => unknown} onAdjust
+ * @returns {Columns<Schemas["Stock"]>} */
+function columns(locations, location, onAdjust) {
+  /** @param {"held" | "confirmed" | "on_hand"} field @returns {(stock: Schemas["Stock"]) => string} */
   const units = (field) => (stock) =>
     number(stock.components ? null : unitsAt(stock, location)[field]);
   return [
@@ -142,6 +187,18 @@ function columns(location, onAdjust) {
         levelBadge(stock),
         " ",
         stock.components && badge("Bundle"),
+        // These numbers are totals, so they would not match the other cells of one location.
+        !location && [
+          stock.shortage > 0 && [" ", shortageBadge(stock, locations)],
+          stock.backordered > 0 && [
+            " ",
+            badge(`${number(stock.backordered)} backordered`),
+          ],
+          stock.unsellable > 0 && [
+            " ",
+            badge(`${number(stock.unsellable)} not sellable`),
+          ],
+        ],
       ],
     },
     {
@@ -149,7 +206,8 @@ function columns(location, onAdjust) {
       kind: "number",
       cell: (stock) => h("strong", {}, availableUnits(stock, location)),
     },
-    { title: "Reserved", kind: "number", cell: units("reserved") },
+    { title: "Held", kind: "number", cell: units("held") },
+    { title: "Confirmed", kind: "number", cell: units("confirmed") },
     { title: "On hand", kind: "number", cell: units("on_hand") },
     {
       title: "Actions",

@@ -1,7 +1,7 @@
 // The places that keep stock.
 import { api, can, hasStatus, Problem } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { field, formDialog, input } from "../../lib/forms.js";
+import { checkbox, field, formDialog, input } from "../../lib/forms.js";
 import { integerIn, integerInput } from "../../lib/numbers.js";
 import { href } from "../../lib/router.js";
 import { badge, button, card, table, toast } from "../../lib/ui.js";
@@ -16,10 +16,11 @@ export function locationList(view, locations) {
     {
       title: "Location",
       kind: "wide",
-      cell: ({ code, name }) => [
+      cell: ({ code, name, sellable }) => [
         h("a", { href: href(["inventory"], { location: code }) }, name),
         " ",
         code === "default" && badge("Main"),
+        !sellable && badge("Not sellable"),
       ],
     },
     { title: "Code", cell: ({ code }) => h("code", {}, code) },
@@ -38,7 +39,7 @@ export function locationList(view, locations) {
     {
       title: "Where you keep stock",
       subtitle:
-        "An order ships from the first location that can fill it completely. Backorders are recorded at the main location.",
+        "An order ships from the first location that can fill it completely.",
       actions:
         can("stock:write") &&
         button("Add location", () => edit(view, locations), { icon: "plus" }),
@@ -69,10 +70,18 @@ async function edit(view, locations, location) {
     const body = {
       name: values.name.trim(),
       priority: integerIn(values, "priority", { min: -Infinity }),
+      sellable: !("unsellable" in values),
     };
     // A colleague may have added a location since. The code is chosen once, so that a retry does not add a second one.
     code ??= newCode(body.name, (await api.get("/v1/locations")).items);
-    await api.put("/v1/locations/{code}", { path: { code }, body });
+    try {
+      await api.put("/v1/locations/{code}", { path: { code }, body });
+    } catch (error) {
+      if (error instanceof Problem && error.kind === "location-in-use")
+        error.message =
+          "A location must have no stock and no reservations before you can change whether it is sellable.";
+      throw error;
+    }
     toast("Location saved");
   }
   const priority =
@@ -98,6 +107,11 @@ async function edit(view, locations, location) {
       integerInput("priority", { value: priority, required: true }),
       "Orders try locations with a lower number first.",
     ),
+    code !== "default" &&
+      checkbox(
+        "Not sellable: it holds damaged, quarantined or incoming units",
+        { name: "unsellable", checked: location?.sellable === false },
+      ),
   );
   if (isSaved) view.reload();
 }
@@ -110,7 +124,7 @@ async function remove(view, { code, name }) {
     } catch (error) {
       if (hasStatus(error, 409))
         throw new Problem(409, {
-          detail: `${name} still has stock. Transfer it to another location first.`,
+          detail: `${name} still has stock or reservations. Move them to another location first.`,
         });
       if (!hasStatus(error, 404)) throw error;
     }

@@ -1,20 +1,34 @@
-// The ledger of one SKU.
+// The ledger of one SKU, which continues under the former SKUs of its product.
 import { api } from "../../lib/api.js";
+import { h } from "../../lib/dom.js";
 import { words } from "../../lib/format.js";
 import { badge, empty, paged, table, time } from "../../lib/ui.js";
 import { change, nameOf, REFRESH_MS, shortId } from "./parts.js";
 
+/** The kinds whose names in the API would not be clear to a merchant. @type {Record<string, string>} */
+const KINDS = {
+  configured: "Settings changed",
+  renamed: "SKU changed",
+  reserved: "Held",
+  amended: "Reservation changed",
+  reallocated: "Reservation moved",
+  imported: "Orders imported",
+  fulfilled: "Shipped",
+};
+
 /** @param {View} view @param {string} sku @param {Schemas["Location"][]} locations */
 export function movementList(view, sku, locations) {
-  /** @type {Columns<Result<"get", "/v1/stock/{sku}/movements">["items"][number]>} */
+  /** @type {Columns<Awaited<ReturnType<typeof loadHistory>>["items"][number]>} */
   const columns = [
     { title: "When", cell: ({ at }) => time(at) },
-    { title: "Kind", cell: ({ kind }) => badge(words(kind)) },
+    { title: "Kind", cell: ({ kind }) => badge(KINDS[kind] ?? words(kind)) },
     {
       title: "Reason",
       kind: "wide",
-      cell: ({ reason, reservation_id: id }) =>
+      cell: ({ reason, reservation_id: id, sku: name }) => [
         reason ?? (id ? ["Reservation ", shortId(id)] : "–"),
+        name !== sku && h("div", { class: "muted" }, `Former SKU ${name}`),
+      ],
     },
     {
       title: "On hand",
@@ -22,25 +36,50 @@ export function movementList(view, sku, locations) {
       cell: ({ on_hand_delta }) => change(on_hand_delta),
     },
     {
-      title: "Reserved",
+      title: "Held",
       kind: "number",
-      cell: ({ reserved_delta }) => change(reserved_delta),
+      cell: ({ reserved_delta, confirmed_delta }) =>
+        change(reserved_delta - confirmed_delta),
+    },
+    {
+      title: "Confirmed",
+      kind: "number",
+      cell: ({ confirmed_delta }) => change(confirmed_delta),
     },
   ];
   if (locations.length > 1)
     columns.splice(2, 0, {
       title: "Location",
-      cell: ({ location }) => nameOf(locations, location),
+      cell: ({ location }) =>
+        location ? nameOf(locations, location) : "Backorder",
     });
   return paged(view, {
-    load: (cursor, signal) =>
-      api.get("/v1/stock/{sku}/movements", {
-        path: { sku },
-        query: { cursor, limit: 10 },
-        signal,
-      }),
+    load: (cursor, signal) => loadHistory(sku, cursor, signal),
     render: ({ items }) =>
       table(columns, items, empty({ title: "No movements yet" })),
     every: REFRESH_MS,
   });
+}
+
+/** Reads a page of a product's history. Its cursor is the JSON of the SKUs that are left to read, each with its own cursor.
+ * @param {string} present @param {string | undefined} position @param {AbortSignal} signal */
+async function loadHistory(present, position, signal) {
+  /** @type {{ sku: string, cursor?: string }[]} */
+  const [{ sku, cursor }, ...rest] = position
+    ? JSON.parse(position)
+    : [{ sku: present }];
+  const page = await api.get("/v1/stock/{sku}/movements", {
+    path: { sku },
+    query: { cursor, limit: 10 },
+    signal,
+  });
+  if (page.next_cursor) rest.unshift({ sku, cursor: page.next_cursor });
+  // A product can get the same SKU twice. Each SKU is read back to its first movement, so once is enough.
+  for (const former of (sku === present && page.former_skus) || [])
+    if (former.sku !== present && !rest.some(({ sku }) => sku === former.sku))
+      rest.push(former);
+  return {
+    items: page.items.map((item) => ({ ...item, sku })),
+    next_cursor: rest.length > 0 ? JSON.stringify(rest) : null,
+  };
 }

@@ -19,6 +19,7 @@ import { change, unitsAt } from "./parts.js";
  * @property {string} quantityLabel
  * @property {number} min
  * @property {string} hint
+ * @property {string} [subtitle] An instruction that stays visible after the first scan.
  * @property {string} [reason] The start of the reason in the history, if the operation takes one.
  * @property {boolean} [hasDestination]
  * @property {(stock: Schemas["Stock"], location: string, quantity: number) => Child} describe
@@ -54,9 +55,11 @@ export const OPERATIONS = {
     done: "Counted",
     quantityLabel: "Counted",
     min: 0,
-    hint: "Count all units of a product at this location, including those set aside for orders. Products that you do not add stay as they are.",
+    subtitle:
+      "Count every unit at this location, including those that are sold but not shipped yet, even if they are packed.",
+    hint: "Scan each unit, or scan one and type the quantity. Products that you do not add stay as they are.",
     describe(stock, location, quantity) {
-      const { on_hand } = unitsAt(stock, location);
+      const { on_hand, reserved } = unitsAt(stock, location);
       const difference = quantity - on_hand;
       return [
         `${number(on_hand)} expected `,
@@ -66,6 +69,7 @@ export const OPERATIONS = {
             { class: difference < 0 && "toned bad" },
             change(difference),
           ),
+        shortage(reserved - quantity),
       ];
     },
     send: count,
@@ -76,20 +80,32 @@ export const OPERATIONS = {
     done: "Transferred",
     quantityLabel: "To move",
     min: 1,
-    hint: "Scan each unit, or scan one and type the quantity. Reserved units stay where they are.",
+    hint: "Scan each unit, or scan one and type the quantity. Orders and carts stay at their location, so leave enough units for them.",
     reason: "Transfer",
     hasDestination: true,
     describe(stock, location, quantity) {
-      const { available } = unitsAt(stock, location);
-      return h(
-        "span",
-        { class: quantity > available && "toned bad" },
-        `${number(available)} available`,
-      );
+      const { on_hand, reserved } = unitsAt(stock, location);
+      return [
+        h(
+          "span",
+          { class: quantity > on_hand && "toned bad" },
+          `${number(on_hand)} on hand`,
+        ),
+        shortage(reserved - Math.max(0, on_hand - quantity)),
+      ];
     },
     send: transfer,
   },
 };
+
+/** Warns that a line leaves fewer units than are promised. @param {number} missing */
+const shortage = (missing) =>
+  missing > 0 &&
+  h(
+    "div",
+    { class: "toned bad" },
+    `${number(missing)} short for orders and carts`,
+  );
 
 /** @param {string} detail */
 const refusal = (detail) => new Problem(409, { detail });
@@ -115,7 +131,7 @@ async function transfer(entry) {
       throw error;
     await reread(line);
     throw refusal(
-      `Not enough to move: ${plural(Math.max(0, unitsAt(line.stock, from).available), "unit")} available.`,
+      `Not enough to move: ${plural(unitsAt(line.stock, from).on_hand, "unit")} on hand.`,
     );
   }
 }
@@ -128,30 +144,31 @@ const COUNT_REFUSALS = {
   locked: "Someone else is changing this product’s stock. Try again.",
 };
 
-/** Saves a count, unless units were sold or received since the first scan. @param {Entry} entry */
-async function count({ line, quantity, location }) {
+/** Saves a count, unless units were shipped or received since the first scan. @param {Entry} entry */
+async function count(entry) {
+  const { line, quantity, location } = entry;
   const expected = unitsAt(line.stock, location).on_hand;
-  // Naming a negative quantity would permit the count to erase the units that are owed.
   const json = JSON.stringify({
     sku: line.stock.sku,
     location,
     on_hand: quantity,
-    expected: expected < 0 ? undefined : expected,
+    expected,
   });
   const response = await send("post", "/v1/stock-counts", {
     body: new Blob([json], { type: "application/x-ndjson" }),
+    onceFor: entry,
   });
   const [first] = (await response.text().catch(() => "")).split("\n");
-  const { reason, summary, error } = JSON.parse(first || "{}");
+  const { warning, reason, summary, error } = JSON.parse(first || "{}");
+  // An earlier attempt has saved this count, or a more recent one has replaced it already.
+  if (warning === "superseded") return;
   if (summary && !error) return;
   if (!reason)
     throw new Problem(
       0,
       error ?? { detail: "The connection was interrupted." },
     );
-  const { conflict, owed, below_reserved, invalid } = reason;
-  // An earlier attempt has arrived, or a colleague has counted the same.
-  if (conflict?.on_hand === quantity) return;
+  const { conflict, invalid } = reason;
   if (conflict) {
     await reread(line);
     const now = unitsAt(line.stock, location).on_hand;
@@ -159,13 +176,5 @@ async function count({ line, quantity, location }) {
       `The stock changed from ${number(expected)} to ${number(now)} while you were counting. Check the shelf, then save again.`,
     );
   }
-  if (owed)
-    throw refusal(
-      `Customers are owed ${plural(-owed.on_hand, "unit")}, which a count would erase. Receive new units as a delivery.`,
-    );
-  if (below_reserved)
-    throw refusal(
-      `Checkouts have reserved ${plural(below_reserved.reserved, "unit")}. Release their reservations first.`,
-    );
   throw refusal(invalid ?? COUNT_REFUSALS[reason] ?? "The count was refused.");
 }

@@ -78,6 +78,8 @@ export const unitsAt = (stock, code) =>
   code
     ? (stock.locations.find(({ location }) => location === code) ?? {
         on_hand: 0,
+        held: 0,
+        confirmed: 0,
         reserved: 0,
         available: 0,
       })
@@ -99,7 +101,16 @@ export const nameOf = (locations, code) =>
 
 /** @param {Schemas["Location"][]} locations */
 export const locationNames = (locations) =>
-  Object.fromEntries(locations.map(({ code, name }) => [code, name]));
+  Object.fromEntries(
+    locations.map(({ code, name, sellable }) => [
+      code,
+      sellable ? name : `${name} (not sellable)`,
+    ]),
+  );
+
+/** @param {Schemas["Location"][]} locations */
+export const sellable = (locations) =>
+  locations.filter((location) => location.sellable);
 
 /** @param {string} name @param {Schemas["Location"][]} locations @param {string | null} [code] */
 export const locationSelect = (name, locations, code) =>
@@ -116,3 +127,42 @@ export const change = (delta) =>
     delta > 0 && "+",
     delta ? number(delta) : "–",
   );
+
+/** Shows a line of a reservation, its progress, and where its units come from unless all are at `default`.
+ * @param {Schemas["HeldLine"]} line @returns {HTMLElement} */
+export function heldLine({
+  sku,
+  quantity,
+  counted,
+  backordered,
+  fulfilled,
+  returned,
+  allocations,
+  components,
+}) {
+  const isPlain = allocations.every(({ location }) => location === "default");
+  const notes = [
+    ...(isPlain
+      ? []
+      : allocations.map((it) => `${number(it.quantity)} from ${it.location}`)),
+    backordered > 0 && `${number(backordered)} backordered`,
+    fulfilled > 0 && `${number(fulfilled)} shipped`,
+    returned > 0 && `${number(returned)} returned`,
+    !counted && "not counted",
+  ].filter(Boolean);
+  const parts =
+    components &&
+    h(
+      "ul",
+      { class: "muted stock-components" },
+      components.map((part) => h("li", {}, heldLine(part))),
+    );
+  return h(
+    "div",
+    {},
+    `${number(quantity)} × `,
+    skuLink(sku),
+    notes.length > 0 && ` (${notes.join(", ")})`,
+    parts,
+  );
+}

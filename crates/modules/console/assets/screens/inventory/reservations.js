@@ -1,26 +1,109 @@
-// The list of reservations, for the whole shop or for one SKU.
-import { api, etagOf } from "../../lib/api.js";
+// The lists of reservations: all of them, the orders to ship, the short ones, and those of one SKU.
+import { api, can } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { number } from "../../lib/format.js";
-import { formDialog, input, select } from "../../lib/forms.js";
-import { empty, paged, stateBadge, table, time, toast } from "../../lib/ui.js";
-import { PAGE_SIZE, REFRESH_MS, rowAction, shortId, skuLink } from "./parts.js";
+import { input, select } from "../../lib/forms.js";
+import {
+  badge,
+  button,
+  card,
+  empty,
+  notice,
+  paged,
+  table,
+  time,
+  toast,
+} from "../../lib/ui.js";
+import { shortLevels } from "./levels.js";
+import {
+  move,
+  release,
+  returnable,
+  ship,
+  shipImported,
+  takeReturn,
+} from "./orders.js";
+import {
+  heldLine,
+  PAGE_SIZE,
+  REFRESH_MS,
+  rowAction,
+  sellable,
+  shortId,
+} from "./parts.js";
+
+/** @typedef {Schemas["Reservation"]} Reservation */
+/** @typedef {Schemas["Location"][]} Locations */
 
 const STATES = {
   "": "All states",
   held: "Held",
-  committed: "Committed",
-  released: "Released",
+  confirmed: "Confirmed",
+  fulfilled: "Shipped",
+  released: "Released or canceled",
   expired: "Expired",
 };
+/** @type {Record<string, Tone>} */
+const TONES = {
+  held: "info",
+  confirmed: "info",
+  fulfilled: "good",
+  expired: "warn",
+};
 
-/** @param {View} view */
-export function reservations(view) {
-  const list = reservationList(view, () =>
-    Object.fromEntries(
-      ["sku", "reference", "state"].map((name) => [name, view.query.get(name)]),
+/** @param {View} view @param {Locations} locations */
+export const ordersToShip = (view, locations) =>
+  reservationList(view, locations, {
+    filters: () => ({ state: "confirmed" }),
+    nothing: {
+      title: "Nothing to ship",
+      text: "An order is listed here from its payment until it has shipped, the oldest first.",
+    },
+    offersImported: true,
+  });
+
+/** @param {View} view @param {Locations} locations */
+export function shortages(view, locations) {
+  const products = shortLevels(view, locations, () => orders.refresh());
+  const orders = reservationList(view, locations, {
+    filters: () => ({ short: true }),
+    nothing: { title: "No order or cart is short" },
+    onChange: products.refresh,
+  });
+  return [
+    card(
+      {
+        title: "Short products",
+        subtitle:
+          "More units are promised than you have, in total or at one location, for example after a count.",
+      },
+      products,
     ),
-  );
+    card(
+      {
+        title: "Affected orders and carts",
+        subtitle:
+          "The newest orders come first. Receive more units, or move or cancel orders until the rest can ship.",
+      },
+      orders,
+    ),
+  ];
+}
+
+/** @param {View} view @param {Locations} locations */
+export function reservations(view, locations) {
+  const list = reservationList(view, locations, {
+    filters: () =>
+      Object.fromEntries(
+        ["sku", "reference", "state"].map((name) => [
+          name,
+          view.query.get(name),
+        ]),
+      ),
+    nothing: {
+      title: "No reservations",
+      text: "A checkout reserves units until they ship.",
+    },
+  });
   /** @param {{ target: HTMLInputElement }} event */
   function onchange({ target }) {
     view.setQuery({ [target.name]: target.value.trim() });
@@ -51,121 +134,111 @@ export function reservations(view) {
   ];
 }
 
-/** @param {View} view @param {() => Query} filters @param {() => unknown} [onReleased] */
-export function reservationList(view, filters, onReleased) {
-  /** @param {Schemas["Reservation"]} reservation */
-  async function release({ id }) {
-    const shown = await api.get("/v1/reservations/{id}", {
-      path: { id },
-      signal: view.signal,
-    });
-    /** @param {Values} _ @param {HTMLFormElement} form */
-    async function submit(_, form) {
-      await api.post("/v1/reservations/{id}/release", {
-        path: { id },
-        body: {},
-        ifMatch: etagOf(shown),
-        onceFor: form,
-      });
-      toast("Reservation released");
-      list.refresh();
-      onReleased?.();
-    }
-    return formDialog(
-      {
-        title: "Release this reservation?",
-        action: "Release",
-        danger: true,
-        submit,
-      },
-      h(
-        "p",
-        {},
-        "These units become available again, and the checkout that holds them can no longer buy them:",
-      ),
-      h("div", {}, shown.lines.map(heldLine)),
-    );
+/** @param {View} view @param {Locations} locations
+ * @param {{ filters: () => Query, nothing: Parameters<typeof empty>[0], offersImported?: boolean, onChange?: () => unknown }} options */
+export function reservationList(
+  view,
+  locations,
+  { filters, nothing, offersImported, onChange },
+) {
+  /** Follows every dialog, because even one that the user has canceled may have sent a request whose response was lost. */
+  function refresh() {
+    list.refresh();
+    onChange?.();
   }
-  /** @type {Columns<Schemas["Reservation"]>} */
+  /** @param {Reservation} row */
+  function actions({ id, state, lines }) {
+    /** @param {string} label @param {import("./orders.js").Dialog} dialog */
+    const action = (label, dialog) =>
+      rowAction(label, async () => {
+        const shown = await api.get("/v1/reservations/{id}", {
+          path: { id },
+          signal: view.signal,
+        });
+        // The cart that the user wants to release may be a paid order by now.
+        if (shown.state === state) await dialog(shown, locations);
+        else toast("The reservation has changed in the meantime.", "warn");
+        refresh();
+      });
+    return [
+      state === "held" && action("Release", release),
+      lines.some((line) => returnable(line) > 0) &&
+        action("Return", takeReturn),
+      state === "confirmed" && [
+        action("Cancel order", release),
+        sellable(locations).length > 1 && action("Move", move),
+        action("Ship", ship),
+      ],
+    ];
+  }
+  /** @type {Columns<Reservation>} */
   const columns = [
     {
       title: "Reservation",
-      cell: ({ id, reference }) => [
-        shortId(id),
+      cell: ({ id, reference, imported }) => [
         reference && h("div", {}, reference),
+        imported && h("div", {}, "Imported"),
+        h("div", { class: "muted" }, shortId(id)),
       ],
     },
-    {
-      title: "State",
-      cell: ({ state }) =>
-        stateBadge(state, { held: "info", committed: "good", expired: "warn" }),
-    },
-    { title: "Units", cell: ({ lines }) => lines.map(heldLine) },
-    { title: "Created", cell: ({ created_at }) => time(created_at) },
-    {
-      title: "Expires",
-      cell: ({ state, expires_at }) =>
-        time(state === "held" ? expires_at : null),
-    },
-    {
-      title: "Actions",
-      kind: "actions",
-      cell: (row) =>
-        row.state === "held" && rowAction("Release", () => release(row)),
-    },
+    { title: "State", cell: (row) => badge(stateName(row), TONES[row.state]) },
+    { title: "Units", kind: "wide", cell: ({ lines }) => lines.map(heldLine) },
+    { title: "When", cell: when },
+    { title: "Actions", kind: "actions", cell: actions },
   ];
+  const importNotice = () =>
+    notice(
+      "info",
+      h(
+        "div",
+        { class: "row" },
+        h(
+          "span",
+          { class: "grow" },
+          "Imported orders stand for the units that your previous shop has sold but not shipped.",
+        ),
+        button(
+          "Ship all imported orders",
+          () => shipImported(view).then(refresh),
+          { small: true },
+        ),
+      ),
+    );
   const list = paged(view, {
     load: (cursor, signal) =>
       api.get("/v1/reservations", {
         query: { limit: PAGE_SIZE, ...filters(), cursor },
         signal,
       }),
-    render: ({ items }) =>
-      table(
-        columns,
-        items,
-        empty({
-          title: "No reservations",
-          text: "A checkout reserves units until the customer pays.",
-        }),
-      ),
+    render: ({ items }) => [
+      offersImported &&
+        can("stock:write") &&
+        items.some(({ imported }) => imported) &&
+        importNotice(),
+      table(columns, items, empty(nothing)),
+    ],
     every: REFRESH_MS,
-    paused: () => Object.values(filters()).some(Boolean),
+    // The orders to ship have an index of their own, so their list is no scan.
+    paused: () =>
+      Object.entries(filters()).some(
+        ([name, value]) =>
+          value && !(name === "state" && value === "confirmed"),
+      ),
   });
+  list.classList.add("stock-orders");
   return list;
 }
 
-/** Shows a line, and where its units come from unless all are in stock at `default`. @param {Schemas["HeldLine"]} line
- * @returns {HTMLElement} */
-function heldLine({
-  sku,
-  quantity,
-  counted,
-  backordered,
-  allocations,
-  components,
-}) {
-  const isPlain = allocations.every(({ location }) => location === "default");
-  const notes = [
-    ...(isPlain
-      ? []
-      : allocations.map((it) => `${number(it.quantity)} from ${it.location}`)),
-    backordered > 0 && `${number(backordered)} backordered`,
-    !counted && "not counted",
-  ].filter(Boolean);
-  const parts =
-    components &&
-    h(
-      "ul",
-      { class: "muted" },
-      components.map((part) => h("li", {}, heldLine(part))),
-    );
-  return h(
-    "div",
-    {},
-    `${number(quantity)} × `,
-    skuLink(sku),
-    notes.length > 0 && ` (${notes.join(", ")})`,
-    parts,
-  );
+/** @param {Reservation} reservation */
+function when({ state, created_at, expires_at, confirmed_at, imported }) {
+  if (state === "held") return ["Expires ", time(expires_at)];
+  return confirmed_at && !imported
+    ? ["Paid ", time(confirmed_at)]
+    : ["Created ", time(created_at)];
+}
+
+/** @param {Reservation} reservation */
+function stateName({ state, confirmed_at }) {
+  if (state !== "released") return STATES[state];
+  return confirmed_at ? "Canceled" : "Released";
 }

@@ -4,6 +4,7 @@ import { h } from "../../lib/dom.js";
 import { number } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
 import {
+  badge,
   button,
   card,
   linkButton,
@@ -66,11 +67,13 @@ export async function skuPage(view, sku, locations) {
         }),
       ],
   ];
-  const held = reservationList(
-    view,
-    () => ({ sku, state: "held", limit: 10 }),
-    refresh,
-  );
+  /** @param {string} state @param {string} title What an empty list says. */
+  const reservations = (state, title) =>
+    reservationList(view, locations, {
+      filters: () => ({ sku, state, limit: 10 }),
+      nothing: { title },
+      onChange: refresh,
+    });
   return page(
     {
       title: titleOf(stock),
@@ -83,22 +86,32 @@ export async function skuPage(view, sku, locations) {
     },
     levels,
     card({ title: "Movements" }, movements),
-    card({ title: "Held reservations" }, held),
+    card(
+      { title: "Orders to ship" },
+      reservations("confirmed", "Nothing to ship"),
+    ),
+    card(
+      { title: "Held in carts" },
+      reservations("held", "No cart holds this product"),
+    ),
   );
 }
 
 /** @param {Schemas["Stock"]} stock */
 function figures(stock) {
-  const counts = {
-    ...(!stock.components && {
-      "On hand": stock.on_hand,
-      Reserved: stock.reserved,
-      [stock.has_own_low_stock ? "Low at" : "Low at (shop-wide)"]:
-        stock.low_stock,
-      "Backorder limit": stock.backorder_limit,
-    }),
-    ...(stock.shortfall > 0 && { "Owed to customers": stock.shortfall }),
-  };
+  const counts = stock.components
+    ? {}
+    : {
+        "On hand": stock.on_hand,
+        Held: stock.held,
+        Confirmed: stock.confirmed,
+        ...(stock.backordered > 0 && { Backordered: stock.backordered }),
+        ...(stock.shortage > 0 && { Short: stock.shortage }),
+        ...(stock.unsellable > 0 && { "Not sellable": stock.unsellable }),
+        [stock.has_own_low_stock ? "Low at" : "Low at (shop-wide)"]:
+          stock.low_stock,
+        "Backorder limit": stock.backorder_limit,
+      };
   return h(
     "div",
     { class: "columns narrow" },
@@ -112,16 +125,25 @@ function figures(stock) {
 
 /** @param {Schemas["Stock"]} stock @param {Schemas["Location"][]} locations */
 function locationCard(stock, locations) {
-  /** @param {"available" | "reserved" | "on_hand"} field @returns {(location: Schemas["Location"]) => string} */
+  /** @param {"available" | "held" | "confirmed" | "on_hand"} field @returns {(location: Schemas["Location"]) => string} */
   const units =
     (field) =>
     ({ code }) =>
       number(unitsAt(stock, code)[field]);
   /** @type {Columns<Schemas["Location"]>} */
   const columns = [
-    { title: "Location", kind: "wide", cell: ({ name }) => name },
+    {
+      title: "Location",
+      kind: "wide",
+      cell: ({ name, sellable }) => [
+        name,
+        " ",
+        !sellable && badge("Not sellable"),
+      ],
+    },
     { title: "Available", kind: "number", cell: units("available") },
-    { title: "Reserved", kind: "number", cell: units("reserved") },
+    { title: "Held", kind: "number", cell: units("held") },
+    { title: "Confirmed", kind: "number", cell: units("confirmed") },
     { title: "On hand", kind: "number", cell: units("on_hand") },
   ];
   return card(

@@ -43,6 +43,7 @@ const GROUPS = [
       "stock.low": "Low stock",
       "stock.backorder": "On backorder",
       "stock.out": "Sold out",
+      "stock.short": "More promised than in stock",
       "reservation.expired": "Reservation expired",
     },
   },

@@ -1,7 +1,6 @@
 // Turns the draft into the body of `PUT /v1/groups/{slug}`, which contains only what the user has changed.
 import { can, Problem } from "../../../lib/api.js";
 import { amountIn, integerIn } from "../../../lib/numbers.js";
-import { owedMessage } from "../group.js";
 import { valuesOf } from "./draft.js";
 import { inheritedImages } from "./media.js";
 import { isCounted } from "./variants.js";
@@ -193,11 +192,6 @@ function countOf(row, attempt) {
     const expected = row.expected[location] ?? 0;
     if (kind !== "quantity" || !text.trim() || text === String(expected))
       return [];
-    if (expected < 0)
-      attempt(cell, () => {
-        const message = owedMessage(expected);
-        throw new Problem(422, { errors: [{ pointer: "", message }] });
-      });
     return [
       {
         location,

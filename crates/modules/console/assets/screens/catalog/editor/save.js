@@ -7,6 +7,7 @@ import {
   loadGroup,
   loadSlug,
   someOf,
+  unitsToWriteOff,
   unlessMissing,
   variantName,
 } from "../group.js";
@@ -181,9 +182,7 @@ const removedOf = (draft) =>
 async function mayRemove(draft) {
   const removed = removedOf(draft);
   if (removed.length === 0) return true;
-  const units = removed
-    .flatMap(({ stock }) => stock ?? [])
-    .reduce((sum, { on_hand }) => sum + on_hand, 0);
+  const units = await unitsToWriteOff(removed);
   return formDialog(
     {
       title: `Delete ${plural(removed.length, "variant")}?`,
@@ -195,9 +194,7 @@ async function mayRemove(draft) {
       "p",
       {},
       `Saving deletes ${someOf(removed.map(({ product }) => variantName(product)))}`,
-      units > 0
-        ? `, and writes off ${plural(units, "unit")} in stock.`
-        : ", with any stock.",
+      units ? `, and writes off ${units}.` : ", with any stock.",
       " This cannot be undone.",
     ),
   );
@@ -205,7 +202,7 @@ async function mayRemove(draft) {
 
 /** Finds the cells that a refusal is about. @param {Problem} error @param {Entry[]} entries @param {boolean} isUnknown @returns {Mistake[]} */
 function mistakesOf(error, entries, isUnknown) {
-  const { sku, stock, reserved } = /** @type {Record<string, any>} */ (
+  const { sku, stock, held } = /** @type {Record<string, any>} */ (
     error.details
   );
   const earlier = isUnknown
@@ -231,7 +228,9 @@ function mistakesOf(error, entries, isUnknown) {
       },
     ];
   if (error.kind === "stock-reserved")
-    error.message = `${sku} has ${plural(reserved, "unit")} in customers’ carts, so it cannot be deleted or get another SKU yet. Nothing was saved.`;
+    error.message = `${sku} has ${plural(held, "unit")} in customers’ carts, so it cannot be deleted or get another SKU yet. Nothing was saved.`;
+  if (error.kind === "stock-unshipped")
+    error.message = `${sku} has orders that are not shipped, so it cannot be deleted yet. Ship or cancel them in Inventory. Nothing was saved.`;
   if (error.kind === "options-taken")
     error.message = `${sku ?? "Another variant"} has these option values already. To swap two values, save one under a temporary name first.`;
   if (error.kind === "stock-changed")

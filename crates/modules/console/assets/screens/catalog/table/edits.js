@@ -9,13 +9,12 @@ import {
   toMajor,
 } from "../../../lib/numbers.js";
 import { mapParallel } from "../../../lib/parallel.js";
-import { owedMessage } from "../group.js";
 import { reasonOf } from "./parts.js";
 import { Conflict, fieldsOf, writeCount, writeFields } from "./writes.js";
 
 /** @typedef {keyof typeof COLUMNS} Column */
 /** @typedef {{ product: Schemas["Product"], location: string, units: number }} Seen The values that an edit replaces. */
-/** @typedef {Seen & { column: Column, text: string, error?: string }} Edit */
+/** @typedef {Seen & { column: Column, text: string, error?: string, sent?: import("./writes.js").Count }} Edit */
 
 export const COLUMNS = {
   amount: "Price",
@@ -41,14 +40,15 @@ function parse({ product, column, text }) {
 async function write(edit) {
   const { product, column, location, units } = edit;
   if (column === "units") {
-    if (units < 0) throw new Problem(409, { detail: owedMessage(units) });
     const count = {
       sku: product.sku,
       location,
       on_hand: Number(parse(edit)),
       expected: units,
     };
-    const present = await writeCount(count);
+    if (!edit.sent || JSON.stringify(edit.sent) !== JSON.stringify(count))
+      edit.sent = count;
+    const present = await writeCount(edit.sent);
     if (present === undefined) return;
     edit.units = present;
     const detail = `The stock has changed from ${number(units)} to ${number(present)} in the meantime. Check your quantity, and save again.`;

@@ -76,7 +76,7 @@ const productCell = (product) =>
     ),
   );
 
-/** Units can be edited if they are at one place. @param {Row} row @param {Edits} edits */
+/** Units can be edited if they are at one sellable location. @param {Row} row @param {Edits} edits */
 function stockCell({ product, stock }, edits) {
   if (!stock)
     return h(
@@ -88,11 +88,10 @@ function stockCell({ product, stock }, edits) {
     h("a", { href: href(["inventory", "stock", product.sku]) }, text);
   if (stock.components?.length)
     return link(`Bundle, ${number(stock.available)} available`);
-  if (stock.locations.length > 1)
-    return link(
-      `${number(stock.on_hand)} in ${stock.locations.length} locations`,
-    );
+  const places = stock.locations.filter(({ sellable }) => sellable);
+  if (places.length > 1)
+    return link(`${number(stock.on_hand)} in ${places.length} locations`);
   if (!can("stock:write")) return number(stock.on_hand);
-  const location = stock.locations[0]?.location ?? "default";
+  const location = places[0]?.location ?? "default";
   return edits.cell({ product, location, units: stock.on_hand }, "units");
 }

@@ -7,7 +7,6 @@ import {
   Problem,
   send,
 } from "../../../lib/api.js";
-import { number, plural } from "../../../lib/format.js";
 
 /** @typedef {Schemas["Product"]} Product */
 /** @typedef {Partial<import("./pricing.js").Offer & Pick<Product, "status" | "category">>} Fields */
@@ -81,13 +80,16 @@ export async function writeFields(seen, fields) {
 }
 
 /** Sets the units of a SKU. Returns nothing if that has worked, or else the units that it has instead of the expected ones.
- * @param {Count} count */
+ * Sending the same object again has no second effect. @param {Count} count */
 export async function writeCount(count) {
   requireKey();
   const body = new Blob([JSON.stringify(count)], {
     type: "application/x-ndjson",
   });
-  const response = await send("post", "/v1/stock-counts", { body });
+  const response = await send("post", "/v1/stock-counts", {
+    body,
+    onceFor: count,
+  });
   /** @type {Schemas["CountLine"]} */
   const line = await response
     .text()
@@ -101,10 +103,12 @@ export async function writeCount(count) {
     if (line.error) throw new Problem(line.error.status, line.error);
     return undefined;
   }
+  // No quantity is negative, so the warning is `superseded`: an earlier attempt has saved this count, or a more recent one exists.
+  if ("warning" in line) return undefined;
   const { reason } = line;
   if (typeof reason === "string" || !("conflict" in reason))
     throw new Problem(409, { detail: describe(reason) });
-  // An earlier attempt whose response was lost has set the same units.
+  // Someone else has set the same units.
   return reason.conflict.on_hand === count.on_hand
     ? undefined
     : reason.conflict.on_hand;
@@ -116,10 +120,6 @@ function describe(reason) {
     return "It has been deleted, or its SKU has changed.";
   if (reason === "locked")
     return "Someone else is changing its stock. Try again.";
-  if (typeof reason === "object" && "below_reserved" in reason) {
-    const { reserved } = reason.below_reserved;
-    return `Customers have reserved ${plural(reserved, "unit")}, so the quantity must be at least ${number(reserved)}.`;
-  }
   if (typeof reason === "object" && "invalid" in reason) return reason.invalid;
   return "Its quantity cannot be set here. Change it in Inventory.";
 }

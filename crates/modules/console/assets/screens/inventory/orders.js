@@ -1,0 +1,284 @@
+// The dialogs that ship, move, release or take back a reservation.
+import { api, etagOf, hasStatus, Problem } from "../../lib/api.js";
+import { h } from "../../lib/dom.js";
+import { number, plural } from "../../lib/format.js";
+import { field, formDialog, select } from "../../lib/forms.js";
+import { integerIn, integerInput } from "../../lib/numbers.js";
+import { mapParallel } from "../../lib/parallel.js";
+import { toast } from "../../lib/ui.js";
+import { heldLine, locationNames, sellable } from "./parts.js";
+
+/** @typedef {Schemas["Reservation"]} Reservation */
+/** @typedef {Schemas["HeldLine"]} Line */
+/** @typedef {(shown: Reservation, locations: Schemas["Location"][]) => Promise<boolean>} Dialog */
+
+/** @param {Line} line */
+const unshipped = ({ quantity, fulfilled }) => quantity - fulfilled;
+/** @param {Line} line */
+export const returnable = ({ fulfilled, returned }) => fulfilled - returned;
+
+/**
+ * Opens a dialog that changes the reservation as it is shown. If a response is lost and the user submits again, the idempotency key
+ * repeats the first result. If the user has changed the form in between, `If-Match` rejects the second request.
+ * @param {Reservation} shown
+ * @param {{ title: string, action: string, done: string, danger?: boolean, dismiss?: string,
+ *   send(values: Values, options: { path: { id: string }, ifMatch?: string, onceFor: object }): Promise<unknown> }} options
+ * @param {Child[]} content
+ */
+function stepDialog(shown, { done, send, ...options }, ...content) {
+  /** @param {Values} values @param {HTMLFormElement} form */
+  async function submit(values, form) {
+    try {
+      await send(values, {
+        path: { id: shown.id },
+        ifMatch: etagOf(shown),
+        onceFor: form,
+      });
+    } catch (error) {
+      if (error instanceof Problem)
+        error.message = reword(error) ?? error.message;
+      throw error;
+    }
+    toast(done);
+  }
+  return formDialog(
+    { ...options, submit },
+    shown.reference && h("p", {}, h("strong", {}, shown.reference)),
+    content,
+  );
+}
+
+/** @param {Problem} error */
+function reword(error) {
+  const { sku, lines } = Object(error.details);
+  if (hasStatus(error, 412) || error.kind === "reservation-settled")
+    return "The reservation has changed in the meantime. Close this dialog, and check it before you try again.";
+  if (error.kind === "insufficient-stock") {
+    const each = lines.map(
+      (
+        /** @type {{ sku: string, requested: number, available: number }} */ line,
+      ) =>
+        `${number(line.available)} of ${number(line.requested)} × ${line.sku}`,
+    );
+    return `There are only enough units for ${each.join(", ")}. Nothing was changed.`;
+  }
+  if (error.kind === "not-restockable")
+    return `${sku} has been deleted or is a bundle now, so it cannot be restocked. Choose “Do not restock”.`;
+  if (error.kind === "unknown-location" || error.kind === "unsellable-location")
+    return "This location has been deleted or is no longer sellable. Reload the page.";
+}
+
+/** Creates a field for each line that has units left for a step.
+ * @param {Reservation} order @param {(line: Line) => number} left @param {{ label: string, startsFull: boolean }} options */
+function quantities(order, left, { label, startsFull }) {
+  const lines = order.lines.filter((line) => left(line) > 0);
+  const fields = lines.map((line, index) =>
+    field(
+      `${label}: ${line.sku}`,
+      integerInput(`units-${index}`, {
+        value: startsFull ? left(line) : null,
+        placeholder: "0",
+      }),
+      heldLine(line),
+    ),
+  );
+  /** @param {Values} values */
+  function read(values) {
+    const entered = lines.flatMap((line, index) => {
+      const name = `units-${index}`;
+      const quantity = values[name].trim()
+        ? integerIn(values, name, { max: left(line) })
+        : 0;
+      return quantity > 0 ? { sku: line.sku, quantity } : [];
+    });
+    if (entered.length === 0)
+      throw new Problem(422, { detail: "Enter at least one unit." });
+    return entered;
+  }
+  return { fields, read };
+}
+
+/** @type {Dialog} */
+export function ship(order, locations) {
+  const { fields, read } = quantities(order, unshipped, {
+    label: "Units to ship",
+    startsFull: true,
+  });
+  const places = sellable(locations);
+  return stepDialog(
+    order,
+    {
+      title: "Ship this order",
+      action: "Ship",
+      done: "Shipment recorded",
+      send: (values, options) =>
+        api.post("/v1/reservations/{id}/fulfill", {
+          ...options,
+          body: { lines: read(values), location: values.location || undefined },
+        }),
+    },
+    h(
+      "p",
+      { class: "muted" },
+      "Enter the units that are in the parcel. Any others stay in the order, and can ship later.",
+    ),
+    fields,
+    places.length > 1 &&
+      field(
+        "Ship from",
+        select(
+          "location",
+          { "": "Where the units are reserved", ...locationNames(places) },
+          "",
+        ),
+      ),
+  );
+}
+
+/** @type {Dialog} */
+export const move = (order, locations) =>
+  stepDialog(
+    order,
+    {
+      title: "Move this order",
+      action: "Move",
+      done: "Order moved",
+      send: ({ location }, options) =>
+        api.patch("/v1/reservations/{id}", {
+          ...options,
+          body: { locations: [location] },
+        }),
+    },
+    h("div", {}, order.lines.map(heldLine)),
+    field(
+      "Move to",
+      select(
+        "location",
+        { "": "Choose a location", ...locationNames(sellable(locations)) },
+        "",
+        { required: true },
+      ),
+      "All unshipped units are reserved at this location instead, so it must have enough of them available.",
+    ),
+  );
+
+/** No location can have this code. */
+const NO_RESTOCK = "(none)";
+
+/** @type {Dialog} */
+export function takeReturn(order, locations) {
+  const { fields, read } = quantities(order, returnable, {
+    label: "Units returned",
+    startsFull: false,
+  });
+  const places = {
+    ...locationNames(locations),
+    [NO_RESTOCK]: "Do not restock",
+  };
+  return stepDialog(
+    order,
+    {
+      title: "Take a return",
+      action: "Save return",
+      done: "Return recorded",
+      send: (values, options) =>
+        api.post("/v1/reservations/{id}/returns", {
+          ...options,
+          body: {
+            lines: read(values),
+            ...(values.location === NO_RESTOCK
+              ? { restock: false }
+              : { location: values.location }),
+          },
+        }),
+    },
+    fields,
+    field(
+      "Restock at",
+      select("location", places, "default"),
+      "Units at a sellable location go on sale at once. A return does not refund the payment.",
+    ),
+  );
+}
+
+/** Releases a cart, or cancels the unshipped units of an order. @type {Dialog} */
+export function release(shown) {
+  const { text, ...labels } =
+    shown.state === "confirmed"
+      ? {
+          title: "Cancel this order?",
+          action: "Cancel order",
+          dismiss: "Keep order",
+          done: "Order canceled",
+          text: "The units that have not shipped become available again. This does not refund the payment, and cannot be undone.",
+        }
+      : {
+          title: "Release this reservation?",
+          action: "Release",
+          done: "Reservation released",
+          text: "These units become available again, and the checkout that holds them can no longer buy them:",
+        };
+  return stepDialog(
+    shown,
+    {
+      ...labels,
+      danger: true,
+      send: (_, options) =>
+        api.post("/v1/reservations/{id}/release", { ...options, body: {} }),
+    },
+    h("p", {}, text),
+    h("div", {}, shown.lines.map(heldLine)),
+  );
+}
+
+/** Ships the orders that an import has taken over from another shop system, as far as their units are on the shelf. @param {View} view */
+export async function shipImported({ signal }) {
+  /** @type {Reservation[]} */
+  const orders = [];
+  /** @type {string | null | undefined} */
+  let cursor;
+  do {
+    const query = { state: "confirmed", imported: true, limit: 100, cursor };
+    const page = await api.get("/v1/reservations", { query, signal });
+    orders.push(...page.items);
+    cursor = page.next_cursor;
+  } while (cursor);
+
+  /** Returns whether the order is still open. @param {Reservation} order */
+  async function shipOne(order) {
+    try {
+      const { state } = await api.post("/v1/reservations/{id}/fulfill", {
+        path: { id: order.id },
+        body: {},
+        onceFor: order,
+        signal,
+      });
+      return state === "confirmed";
+    } catch (error) {
+      const kind = error instanceof Problem && error.kind;
+      if (kind === "insufficient-stock") return true;
+      if (kind === "reservation-settled") return false;
+      throw error;
+    }
+  }
+  async function submit() {
+    const open = (await mapParallel(orders, shipOne)).filter(Boolean).length;
+    if (open === 0) toast("Imported orders shipped");
+    else
+      toast(
+        `${plural(open, "imported order")} could not ship completely, because units are missing. Everything else has shipped.`,
+        "warn",
+      );
+  }
+  const units = orders
+    .flatMap(({ lines }) => lines)
+    .reduce((sum, line) => sum + unshipped(line), 0);
+  return formDialog(
+    { title: "Ship all imported orders?", action: "Ship all", submit },
+    h(
+      "p",
+      {},
+      `This records the shipment of ${plural(units, "unit")} of ${plural(orders.length, "product")} that your previous shop has sold. Do it once those parcels have left. Units that are not on the shelf stay in their orders.`,
+    ),
+  );
+}
