@@ -17,21 +17,8 @@ CLIENTS = Path(__file__).resolve().parent
 DOCUMENT = CLIENTS.parent / "docs/openapi.json"
 NOTICE = "Generated from docs/openapi.json by `cargo xtask openapi`. Do not edit."
 
-# Writes without an idempotency key whose repetition has no further effect and gets an equivalent response. Other such writes are never
-# retried, and that includes new ones. A DELETE is not here because its repetition gets 404, nor is `put_subscription`, whose repetition
-# lacks the secret. A write with `If-Match` would mistake its own success for a conflict.
-REPEATABLE = {
-    "cancel_job",
-    "complete_job",
-    "complete_jobs",
-    "discard_job",
-    "extend_job_lease",
-    "put_schedule",
-    "replace_category",
-    "replace_location",
-    "replace_stock_settings",
-    "set_override",
-}
+# Writes that honor an idempotency key only for some bodies, and reject it for others. They are retried only if the caller passes one.
+OPT_IN = {"check_limits"}
 # Responses with the arguments or the result of a job, whose numbers can have any number of digits.
 EXACT = {"claim_jobs", "get_job", "list_jobs"}
 # Responses that are streams of NDJSON, with the schemas of a line and of the report that the clients make of all lines. OpenAPI 3.1 can
@@ -46,23 +33,27 @@ def name_of(schema: Json) -> str:
 
 
 def add_reports(schemas: Json) -> None:
-    """A report has the fields of the last line, except for the error that the clients raise, and all earlier lines as `rejected`."""
+    """A report has the fields of the last line, except for the error that the clients raise, and the earlier lines in lists."""
     for line, report in LINES.values():
         assert report not in schemas, f"the API has its own {report}"
-        earlier, last = schemas[line]["oneOf"]
+        rejected, *warned, last = schemas[line]["oneOf"]
         fields = {name: field for name, field in last["properties"].items() if name != "error"}
+        fields["rejected"] = {"type": "array", "items": rejected, "description": "The lines that were not applied."}
+        if warned:
+            fields["warnings"] = {"type": "array", "items": warned[0], "description": "The lines with a warning, if there are any."}
         schemas[report] = {
             "type": "object",
             "description": "The outcome of a file that was processed to its end.",
             "required": [*last["required"], "rejected"],
-            "properties": {**fields, "rejected": {"type": "array", "items": earlier, "description": "The lines that were not applied."}},
+            "properties": fields,
         }
 
 
 class Operation:
     """The facts about an operation that both languages need."""
 
-    def __init__(self, method: str, path: str, operation: Json, schemas: Json) -> None:
+    def __init__(self, method: str, path: str, operation: Json, document: Json) -> None:
+        schemas = document["components"]["schemas"]
         self.id: str = operation["operationId"]
         self.method, self.path = method.upper(), path
         self.text = f"{operation['summary']} (`{self.method} {path}`).\n\n{operation.get('description', '')}".strip()
@@ -71,8 +62,11 @@ class Operation:
         self.query = [parameter for parameter in parameters if parameter["in"] == "query"]
         headers = {parameter["name"]: parameter for parameter in parameters if parameter["in"] == "header"}
         self.if_match = headers.get("If-Match") if self.method != "GET" else None
-        is_safe = self.method == "GET" or self.id in REPEATABLE
-        self.retry = "keyed" if "Idempotency-Key" in headers else "safe" if is_safe else "never"
+        self.has_key = "Idempotency-Key" in headers
+        if self.has_key:
+            self.retry = "opt-in" if self.id in OPT_IN else "keyed"
+        else:
+            self.retry = "safe" if self.method == "GET" or self.id in document["x-repeatable"] else "never"
         self.read_body(operation.get("requestBody", {}))
         self.is_cart = name_of(schemas.get(self.body, {}).get("properties", {}).get("lines", {}).get("items", {})) == "Line"
         self.read_responses(operation["responses"])
@@ -122,7 +116,7 @@ def typescript_method(operation: Operation) -> str:
     options = ["RequestOptions"]
     if operation.query:
         options.append(f'Query<"{operation.id}">')
-    if operation.retry == "keyed":
+    if operation.has_key:
         options.append("Idempotent")
     if operation.if_match:
         options.append("Conditional" if operation.if_match.get("required") else "Partial<Conditional>")
@@ -193,7 +187,7 @@ def python_method(operation: Operation, is_async: bool) -> str:
     names = [query["name"] for query in operation.query]
     if names:
         fields.append(f"query={{{', '.join(f'{name!r}: {name}' for name in names)}}}")
-    if operation.retry == "keyed":
+    if operation.has_key:
         keywords.append(keyword("idempotency_key", "str", False))
         fields.append("idempotency_key=idempotency_key")
     if operation.if_match:
@@ -247,8 +241,8 @@ def files(directory: Path) -> dict[str, str]:
     add_reports(schemas)
     extended = directory / DOCUMENT.name
     extended.write_text(json.dumps(document, ensure_ascii=False), "utf-8")
-    operations = [Operation(method, path, each, schemas) for path, item in document["paths"].items() for method, each in item.items()]
-    unknown = {*REPEATABLE, *EXACT, *LINES} - {operation.id for operation in operations}
+    operations = [Operation(method, path, each, document) for path, item in document["paths"].items() for method, each in item.items()]
+    unknown = {*OPT_IN, *EXACT, *LINES} - {operation.id for operation in operations}
     assert not unknown, f"the API no longer has {unknown}"
     options = ["--default-non-nullable=false", "--empty-objects-unknown", "--root-types", "--root-types-no-schema-prefix"]
     schema = run("openapi-typescript", extended, *options)

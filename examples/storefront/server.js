@@ -1,26 +1,26 @@
 // The backend of the shop. It serves the files, and checks out with an API key that the browser never sees.
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
+import { API, post } from "./backend.js";
 import { API as CONFIGURED_API } from "./config.js";
 
-const { STANCHION_KEY: KEY, STANCHION_URL: API = CONFIGURED_API, PORT = 3000 } = process.env;
+const { PORT = 3000 } = process.env;
 const TYPES = { html: "text/html", css: "text/css", js: "text/javascript" };
 const MAX_BODY_BYTES = 20_000;
-if (!KEY) throw new Error("Set STANCHION_KEY to a key with the scope stock:write.");
 
-// Reserves the whole cart, and then sells it. The browser chooses the id of the order, so a retry after a lost response buys nothing twice.
+// Reserves the whole cart, and confirms it. The browser chooses the id of the order, so a retry after a lost response buys nothing twice.
 async function checkout({ order, lines }) {
-  const reservation = await post("/v1/reservations", `reserve-${order}`, { lines, reference: order });
-  if (!reservation.ok) return reservation;
-  // A real shop reads the prices from /v1/availability and takes the payment here, and releases the reservation if that fails.
-  return post(`/v1/reservations/${reservation.body.id}/commit`, `commit-${order}`, {});
+  const cart = await post("/v1/reservations", { lines, reference: order }, { "idempotency-key": `reserve-${order}` });
+  if (!cart.ok) return cart;
+  // A real shop reads the prices from /v1/availability, starts the payment here, and does the rest in its webhook. See docs/payments.md.
+  const path = `/v1/reservations/${cart.body.id}`;
+  const confirmation = await post(`${path}/confirm`, {}, { "if-match": cart.etag });
+  if (confirmation.ok) console.log(`Order ${cart.body.id} is confirmed.`);
+  else if (isShort(confirmation.body)) await post(`${path}/release`, {}, { "if-match": cart.etag });
+  return confirmation;
 }
 
-async function post(path, idempotencyKey, body) {
-  const headers = { authorization: `Bearer ${KEY}`, "content-type": "application/json", "idempotency-key": idempotencyKey };
-  const response = await fetch(API + path, { method: "POST", headers, body: JSON.stringify(body), signal: AbortSignal.timeout(10_000) });
-  return { ok: response.ok, body: await response.json() };
-}
+const isShort = (problem) => problem.type.endsWith("/insufficient-stock");
 
 // Returns the status and the JSON for the browser. The problem of the API stays here, because it has quantities and can name drafts.
 async function respondToCheckout(request) {
@@ -28,7 +28,7 @@ async function respondToCheckout(request) {
   if (!/^[0-9a-f-]{36}$/.test(cart?.order)) return [400, {}];
   const { ok, body } = await checkout(cart);
   if (ok) return [200, { order: cart.order }];
-  if (body.type.endsWith("/insufficient-stock")) return [409, { unavailable: body.lines.map((line) => line.sku) }];
+  if (isShort(body)) return [409, { unavailable: body.lines.map((line) => line.sku) }];
   console.error(body);
   return [502, {}];
 }

@@ -124,7 +124,7 @@ def test_mistakes_are_rejected_and_not_ignored(connect):
     failure(TypeError, etag_of, {})
     failure(ValueError, client.check_limit, {"limit": "api", "key": "ann", "cost": float("nan")})
     assert "secret" not in str(failure(ValueError, connect, api_key="secret\n"))
-    failure(TypeError, client.count_stock, "", idempotency_key="count-1")
+    failure(TypeError, client.import_products, "", idempotency_key="import-1")
     failure(TypeError, client.search_products, instock=True)
 
 
@@ -134,7 +134,7 @@ def test_a_local_mistake_names_its_option_and_sends_nothing(connect, faults):
     for name, value in [*(("idempotency_key", key) for key in ["a ", "ü", 7, uuid.uuid4()]), ("timeout", -1)]:
         assert f"{name} must" in str(failure((TypeError, ValueError), client.adjust_stock, "A", {"delta": 1}, **{name: value}))
     assert "x-note" in str(failure(ValueError, client.adjust_stock, "A", {"delta": 1}, headers={"x-note": "a\n"}))
-    assert "if_match" in str(failure(TypeError, client.commit_reservation, "id", if_match=1))
+    assert "if_match" in str(failure(TypeError, client.confirm_reservation, "id", if_match=1))
     assert "body must" in str(failure(TypeError, client.count_stock, io.BytesIO(b"{}")))
     assert "sku must" in str(failure(TypeError, client.get_availability, sku=iter(["A"])))
     assert proxy.seen() == []
@@ -166,11 +166,25 @@ def test_a_sale_happens_once_although_its_responses_are_lost(connect, direct, fa
     client = connect(proxy.url)
     cart = client.create_reservation(cart_of(sku))
     assert headers_of(cart)["idempotent-replayed"] == "true"
-    assert client.commit_reservation(cart["id"], if_match=etag_of(cart))["state"] == "committed"
+    assert client.confirm_reservation(cart["id"], if_match=etag_of(cart))["state"] == "confirmed"
     keys = [request["key"] for request in proxy.seen()]
     assert [keys.index(key) for key in keys] == [0, 0, 0, 0, 4, 4]
     stock = direct.get_stock(sku)
-    assert (stock["on_hand"], stock["reserved"]) == (3, 0)
+    assert (stock["on_hand"], stock["confirmed"]) == (5, 2)
+
+
+def test_a_shipment_a_cancellation_and_a_return_happen_once_although_their_responses_are_lost(connect, direct, faults, stocked):
+    (_, sku), proxy = stocked(), faults("POST", *["lose", "pass"] * 3)
+    client, id = connect(proxy.url), direct.create_reservation(cart_of(sku, 3))["id"]
+    direct.confirm_reservation(id)
+    assert client.fulfill_reservation(id, cart_of(sku, 1))["state"] == "confirmed"
+    assert client.release_reservation(id)["state"] == "released"
+    assert direct.get_stock(sku)["on_hand"] == 4
+    returned = {**cart_of(sku, 1), "location": "default"}
+    (line,) = client.return_reservation(id, returned)["lines"]
+    assert (line["fulfilled"], line["returned"], len(proxy.seen())) == (1, 1, 6)
+    assert failure(api.ProblemError, client.return_reservation, id, returned).type == "more-than-shipped"
+    assert direct.get_stock(sku)["available"] == 5
 
 
 @pytest.mark.parametrize("refusal", ["429", "401"])
@@ -180,40 +194,45 @@ def test_a_refusal_after_a_lost_response_leaves_the_outcome_unknown_and_its_key_
     assert direct.adjust_stock(sku, {"delta": 1}, idempotency_key=error.idempotency_key)["on_hand"] == 6
 
 
-def test_a_count_an_api_key_and_a_webhook_are_never_sent_twice(connect, faults, stocked):
+def test_an_import_an_api_key_and_a_webhook_are_never_sent_twice(connect, faults, stocked):
     (_, sku), proxy = stocked(), faults("", "cut", "lose", "gateway", "503")
     client = connect(proxy.url)
-    failure(api.UnknownOutcomeError, client.count_stock, json.dumps({"sku": sku, "on_hand": 1}))
+    failure(api.UnknownOutcomeError, client.import_products, json.dumps({"sku": sku, "name": "Tent"}))
     failure(api.UnknownOutcomeError, client.create_key, {"name": unique(), "scopes": ["stock:read"]})
     failure(api.UnknownOutcomeError, client.put_subscription, unique(), {"url": "https://erp.example/", "types": ["job.dead"]})
-    assert failure(api.ProblemError, client.count_stock, "").type == "overloaded"
+    assert failure(api.ProblemError, client.import_products, "").type == "overloaded"
     assert len(proxy.seen()) == 4
 
 
+def test_a_limit_check_is_retried_only_with_the_idempotency_key_of_its_caller(connect, direct, faults):
+    check, proxy = {"limit": unique(), "key": "ann"}, faults("", "lose", "lose")
+    direct.update_limit(check["limit"], {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 5})
+    client = connect(proxy.url)
+    failure(api.UnknownOutcomeError, client.check_limit, check)
+    assert client.check_limit({**check, "postpaid": True}, idempotency_key="cost-1")["remaining"] == 3
+    assert [request.get("key") for request in proxy.seen()] == [None, "cost-1", "cost-1"]
+
+
 def test_a_count_that_ends_early_has_an_unknown_outcome(connect, faults):
-    error = failure(api.UnknownOutcomeError, connect(faults("", "break").url).count_stock, "nonsense\n")
+    # The response begins only after the first 256 KiB, by which the server recognizes a retry.
+    error = failure(api.UnknownOutcomeError, connect(faults("", "break").url).count_stock, "nonsense\n".ljust(300_000))
+    assert error.idempotency_key
     assert (error.__cause__.type, error.__cause__.problem["summary"]["failed"]) == ("bad-request", 1)
 
 
 def test_the_writes_that_are_declared_repeatable_succeed_when_repeated(direct, faults):
     """The worker's tests repeat the completions."""
-    name, rate = unique(), {"rate": {"tokens": 1, "period_seconds": 60}, "burst": 1}
-    direct.update_limit(name, rate)
+    name = unique()
     direct.enqueue_job({"queue": name, "kind": "test"})
     (job,) = direct.claim_jobs(name, {"worker": name, "lease_seconds": 600})["jobs"]
     lease = {"attempt": job["attempt"], "lease": job["lease"]}
-    proxy = faults("", *["lose", "pass"] * 8)
+    proxy = faults("", *["lose", "pass"] * 3)
     with Stanchion(proxy.url, api_key=KEY) as client:
         client.extend_job_lease(job["id"], lease)
         direct.fail_job(job["id"], {**lease, "reason": "permanent"})
         assert client.discard_job(job["id"])["state"] == "cancelled"
         assert client.cancel_job(direct.enqueue_job({"queue": name, "kind": "test"})["id"])["state"] == "cancelled"
-        client.put_schedule(name, {"cron": "0 0 1 1 *", "job": {"queue": name, "kind": "test"}})
-        client.replace_category(name, {})
-        client.replace_location("berlin", {"name": "Berlin"})
-        client.replace_stock_settings({"low_stock": 0})
-        client.set_override(name, rate, key="ann")
-    assert len(proxy.seen()) == 16
+    assert len(proxy.seen()) == 6
 
 
 def test_retries_honor_retry_after_and_are_bounded(connect, faults):
@@ -267,22 +286,25 @@ def test_an_update_starts_again_after_a_conflict_but_not_after_a_lost_response(c
     assert client.modify_reservation(cart["id"], lambda cart: cart_of(sku, cart["lines"][0]["quantity"] + 1))["lines"][0]["quantity"] == 3
 
 
-def test_the_commit_of_a_changed_cart_is_not_repeated(connect, direct, faults, stocked):
+def test_the_confirmation_of_a_changed_cart_is_not_repeated(connect, direct, faults, stocked):
     (_, sku), proxy = stocked(), faults("", "cut")
     cart, client = direct.create_reservation(cart_of(sku)), connect(proxy.url)
     direct.update_reservation(cart["id"], cart_of(sku, 4))
-    changed = failure(api.PreconditionFailedError, client.commit_reservation, cart["id"], if_match=etag_of(cart))
+    changed = failure(api.PreconditionFailedError, client.confirm_reservation, cart["id"], if_match=etag_of(cart))
     assert changed.reservation["lines"][0]["quantity"] == 4
     assert len(proxy.seen()) == 2
     assert client.release_reservation(cart["id"])["state"] == "released"
-    assert failure(api.ReservationSettledError, client.commit_reservation, cart["id"]).reservation["state"] == "released"
+    assert failure(api.ReservationSettledError, client.confirm_reservation, cart["id"]).reservation["state"] == "released"
 
 
 def test_files_streams_text_and_redirects_work(connect, faults, stocked):
     slug, client = unique(), connect()
     id, sku = stocked(slug=slug)
     counts = client.count_stock(json.dumps({"sku": sku, "on_hand": 9}) + '\n{"sku":"unknown","on_hand":1}\n')
-    assert counts == {"rejected": [{"line": 2, "reason": "unknown_sku"}], "summary": {"updated": 1, "unchanged": 0, "failed": 1}}
+    summary = {"updated": 1, "unchanged": 0, "superseded": 0, "failed": 1}
+    assert counts == {"rejected": [{"line": 2, "reason": "unknown_sku"}], "summary": summary}
+    negative = client.count_stock(json.dumps({"sku": sku, "on_hand": -1}))
+    assert (negative["rejected"], negative["warnings"]) == ([], [{"line": 1, "warning": "negative"}])
     report = client.import_products(json.dumps({"sku": sku, "slug": f"{slug}-new"}) + '\n{"sku":"odd","a\u2028b":1}')
     assert (report["summary"]["updated"], [line["line"] for line in report["rejected"]]) == (1, [2])
     eventually(lambda: client.get_group(slug)["slug"] == f"{slug}-new")

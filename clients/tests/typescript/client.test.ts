@@ -100,7 +100,7 @@ test("mistakes are rejected and not ignored", async () => {
     (error) => !`${error}`.includes("secret"),
   );
   // @ts-expect-error
-  await failure(TypeError, direct.countStock("", { idempotencyKey: "count-1" }));
+  await failure(TypeError, direct.importProducts("", { idempotencyKey: "import-1" }));
   // @ts-expect-error
   await failure(TypeError, direct.searchProducts({ inStock: true }));
   // @ts-expect-error
@@ -112,7 +112,7 @@ test("a local mistake names its option and sends nothing", async () => {
   const adjust = (options: object) => client.adjustStock("A", { delta: 1 }, options);
   const mistakes: [RegExp, () => unknown][] = [
     [/"api_key"/, () => new Stanchion(BASE, { api_key: "key" } as never)],
-    [/"if_match"/, () => client.commitReservation("id", {}, { if_match: "*" } as never)],
+    [/"if_match"/, () => client.confirmReservation("id", {}, { if_match: "*" } as never)],
     [/"idempotency_key"/, () => adjust({ idempotency_key: "a" })],
     [/"ifMatch"/, () => client.modifyProduct("id", () => ({}), { ifMatch: "*" } as never)],
     [/"lease_seconds"/, () => new Worker(client, { queue: "q", handlers: {}, lease_seconds: 1 } as never)],
@@ -150,14 +150,29 @@ test("a sale happens once although its responses are lost", async () => {
   const { client, seen } = await faulty("POST", "lose", "cut", "gateway", "pass", "lose");
   const cart = await client.createReservation({ lines });
   assert.equal(headersOf(cart).get("idempotent-replayed"), "true");
-  assert.equal((await client.commitReservation(cart.id, {}, { ifMatch: etagOf(cart) })).state, "committed");
+  assert.equal((await client.confirmReservation(cart.id, {}, { ifMatch: etagOf(cart) })).state, "confirmed");
   const keys = (await seen()).map(({ key }) => key);
   assert.deepEqual(
     keys.map((key) => keys.indexOf(key)),
     [0, 0, 0, 0, 4, 4],
   );
-  const { on_hand, reserved } = await direct.getStock(sku);
-  assert.deepEqual([on_hand, reserved], [3, 0]);
+  const { on_hand, confirmed } = await direct.getStock(sku);
+  assert.deepEqual([on_hand, confirmed], [5, 2]);
+});
+
+test("a shipment, a cancellation and a return happen once although their responses are lost", async () => {
+  const { sku } = await stocked();
+  const { client, seen } = await faulty("POST", "lose", "pass", "lose", "pass", "lose");
+  const { id } = await direct.createReservation({ lines: [{ sku, quantity: 3 }] });
+  await direct.confirmReservation(id);
+  const lines = [{ sku, quantity: 1 }];
+  assert.equal((await client.fulfillReservation(id, { lines })).state, "confirmed");
+  assert.equal((await client.releaseReservation(id)).state, "released");
+  assert.equal((await direct.getStock(sku)).on_hand, 4);
+  const [line] = (await client.returnReservation(id, { lines, location: "default" })).lines;
+  assert.deepEqual([line.fulfilled, line.returned, (await seen()).length], [1, 1, 6]);
+  assert.equal((await failure(api.ProblemError, client.returnReservation(id, { lines, location: "default" }))).type, "more-than-shipped");
+  assert.equal((await direct.getStock(sku)).available, 5);
 });
 
 test("a refusal after a lost response leaves the outcome unknown, and its key resolves it", async () => {
@@ -169,20 +184,33 @@ test("a refusal after a lost response leaves the outcome unknown, and its key re
   }
 });
 
-test("a count, an API key and a webhook are never sent twice", async () => {
+test("an import, an API key and a webhook are never sent twice", async () => {
   const { sku } = await stocked();
   const { client, seen } = await faulty("", "cut", "lose", "gateway", "503");
-  await failure(api.UnknownOutcomeError, client.countStock(JSON.stringify({ sku, on_hand: 1 })));
+  await failure(api.UnknownOutcomeError, client.importProducts(JSON.stringify({ sku, name: "Tent" })));
   await failure(api.UnknownOutcomeError, client.createKey({ name: unique(), scopes: ["stock:read"] }));
   await failure(api.UnknownOutcomeError, client.putSubscription(unique(), { url: "https://erp.example/", types: ["job.dead"] }));
-  assert.equal((await failure(api.ProblemError, client.countStock(""))).type, "overloaded");
+  assert.equal((await failure(api.ProblemError, client.importProducts(""))).type, "overloaded");
   assert.equal((await seen()).length, 4);
 });
 
+test("a limit check is retried only with the idempotency key of its caller", async () => {
+  const check = { limit: unique(), key: "ann" };
+  await direct.updateLimit(check.limit, { rate: { tokens: 1, period_seconds: 3600 }, burst: 5 });
+  const { client, seen } = await faulty("", "lose", "lose");
+  await failure(api.UnknownOutcomeError, client.checkLimit(check));
+  assert.equal((await client.checkLimit({ ...check, postpaid: true }, { idempotencyKey: "cost-1" })).remaining, 3);
+  const keys = (await seen()).map(({ key }) => key);
+  assert.deepEqual(keys, [undefined, "cost-1", "cost-1"]);
+});
+
 test("a count that ends early has an unknown outcome", async () => {
-  const { cause } = await failure(api.UnknownOutcomeError, (await faulty("", "break")).client.countStock("nonsense\n"));
+  // The response begins only after the first 256 KiB, by which the server recognizes a retry.
+  const body = "nonsense\n".padEnd(300_000);
+  const { cause, idempotencyKey } = await failure(api.UnknownOutcomeError, (await faulty("", "break")).client.countStock(body));
+  assert.ok(idempotencyKey);
   assert.ok(cause instanceof api.ProblemError, `${cause}`);
-  assert.deepEqual([cause.type, cause.problem.summary], ["bad-request", { updated: 0, unchanged: 0, failed: 1 }]);
+  assert.deepEqual([cause.type, cause.problem.summary], ["bad-request", { updated: 0, unchanged: 0, superseded: 0, failed: 1 }]);
 });
 
 test("retries honor Retry-After and are bounded", async () => {
@@ -238,23 +266,26 @@ test("an update starts again after a conflict, but not after a lost response", a
   assert.equal((await client.modifyReservation((await direct.createReservation({ lines })).id, oneMore)).lines[0].quantity, 3);
 });
 
-test("the commit of a changed cart is not repeated", async () => {
+test("the confirmation of a changed cart is not repeated", async () => {
   const { sku, lines } = await stocked();
   const cart = await direct.createReservation({ lines });
   await direct.updateReservation(cart.id, { lines: [{ sku, quantity: 4 }] });
   const { client, seen } = await faulty("", "cut");
-  const changed = await failure(api.PreconditionFailedError, client.commitReservation(cart.id, {}, { ifMatch: etagOf(cart) }));
+  const changed = await failure(api.PreconditionFailedError, client.confirmReservation(cart.id, {}, { ifMatch: etagOf(cart) }));
   assert.equal(changed.reservation?.lines[0].quantity, 4);
   assert.equal((await seen()).length, 2);
   assert.equal((await direct.releaseReservation(cart.id)).state, "released");
-  assert.equal((await failure(api.ReservationSettledError, direct.commitReservation(cart.id))).reservation.state, "released");
+  assert.equal((await failure(api.ReservationSettledError, direct.confirmReservation(cart.id))).reservation.state, "released");
 });
 
 test("files, streams, text and redirects work", async () => {
   const slug = unique();
   const { id, sku } = await stocked({ slug });
   const counts = await direct.countStock(new Blob([`${JSON.stringify({ sku, on_hand: 9 })}\n{"sku":"unknown","on_hand":1}\n`]));
-  assert.deepEqual(counts, { rejected: [{ line: 2, reason: "unknown_sku" }], summary: { updated: 1, unchanged: 0, failed: 1 } });
+  const summary = { updated: 1, unchanged: 0, superseded: 0, failed: 1 };
+  assert.deepEqual(counts, { rejected: [{ line: 2, reason: "unknown_sku" }], summary });
+  const negative = await direct.countStock(JSON.stringify({ sku, on_hand: -1 }));
+  assert.deepEqual([negative.rejected, negative.warnings], [[], [{ line: 1, warning: "negative" }]]);
   const report = await direct.importProducts(`${JSON.stringify({ sku, slug: `${slug}-new` })}\n{"sku":"odd","a\u2028b":1}`);
   assert.deepEqual([report.summary.updated, report.rejected.map(({ line }) => line)], [1, [2]]);
   await eventually(async () => (await direct.getGroup(slug)).slug === `${slug}-new`);

@@ -39,7 +39,7 @@ export class Stanchion extends Operations {
     return modify(() => this.getGroup(slug, fresh(options)), change, write, options?.signal);
   }
 
-  /** Like {@link modifyProduct}, for a cart. There is no such helper for a commit, because the customer must confirm a changed cart. */
+  /** Like {@link modifyProduct}, for a cart. A confirmation has no such helper, because the customer must accept a changed cart. */
   modifyReservation(id: string, change: Change<Reservation, ReservationPatch>, options?: RequestOptions): Promise<Reservation> {
     const write = (current: Reservation, patch: ReservationPatch) =>
       this.updateReservation(id, patch, { ...options, ifMatch: etagOf(current) });

@@ -52,7 +52,7 @@ export class ProblemError extends StanchionError {
   }
 }
 
-/** A line of a cart that cannot be reserved. */
+/** A line that cannot be reserved, confirmed or shipped. */
 export interface ShortLine {
   sku: string;
   requested: number;
@@ -62,14 +62,14 @@ export interface ShortLine {
   component?: string;
 }
 
-/** 409: the cart cannot be reserved, and nothing was changed. */
+/** 409: the units cannot be reserved, confirmed or shipped, and nothing was changed. */
 export class InsufficientStockError extends ProblemError {
   override name = "InsufficientStockError";
   /** Every line that cannot be served. */
   readonly lines = this.problem.lines as ShortLine[];
 }
 
-/** 409: the reservation is already committed, released or expired. */
+/** 409: the state of the reservation does not allow the call, for example because it was released. */
 export class ReservationSettledError extends ProblemError {
   override name = "ReservationSettledError";
   readonly reservation = this.problem.reservation as Reservation;

@@ -18,7 +18,7 @@ const NOT_PROCESSED = ["overloaded", "storage-full", "switched-off"];
 /** Codes of Node.js for a connection that was never established. Browsers do not reveal this. */
 const NOT_CONNECTED = ["EAI_AGAIN", "ECONNREFUSED", "ENOTFOUND", "UND_ERR_CONNECT_TIMEOUT"];
 /** Fields of a reservation's lines that only the server sets. */
-const HELD_FIELDS = ["allocations", "backordered", "committed", "components", "counted"];
+const HELD_FIELDS = ["allocations", "backordered", "components", "counted", "fulfilled", "returned"];
 const SHARED_OPTIONS = ["headers", "maxRetries", "timeoutMs"];
 
 /** Options of every call. */
@@ -43,7 +43,10 @@ export interface ClientOptions extends Omit<RequestOptions, "signal"> {
 
 /** Option of a write that the server applies only once. */
 export interface Idempotent {
-  /** The default is a random key for this call. Pass your own, such as an order number, if your application may repeat the call. */
+  /**
+   * The default is a random key for this call, except in a limit check. Pass your own, such as an order number, if your application may
+   * repeat the call.
+   */
   idempotencyKey?: string | undefined;
 }
 
@@ -59,7 +62,7 @@ export type FileBody = string | Blob | ArrayBuffer | Uint8Array;
 interface Route {
   method: string;
   path: string;
-  retry: "safe" | "keyed" | "never";
+  retry: "safe" | "keyed" | "opt-in" | "never";
   returns: "json" | "exact" | "lines" | "text" | "stream";
   body?: unknown;
   file?: FileBody;
@@ -105,8 +108,9 @@ export class Transport {
   }
 
   protected async send<T>(route: Route, options: RequestOptions & Idempotent & Partial<Conditional> = {}): Promise<T> {
+    const takesKey = route.retry === "keyed" || route.retry === "opt-in";
     // `fetch` reports a mistake like a network error, so it must be found before.
-    checkOptions(options, [...SHARED_OPTIONS, "signal", ...(route.retry === "keyed" ? ["idempotencyKey"] : []), ...(route.options ?? [])]);
+    checkOptions(options, [...SHARED_OPTIONS, "signal", ...(takesKey ? ["idempotencyKey"] : []), ...(route.options ?? [])]);
     if ("file" in route && !isFileBody(route.file)) throw new TypeError("the body must be a string, a Blob or bytes; read a stream first");
     const { timeoutMs, maxRetries, headers: _, signal, idempotencyKey, ifMatch, ...query } = options;
     const headers = this.#headers(route, options);
@@ -121,7 +125,8 @@ export class Transport {
     };
     const timeout = timeoutMs ?? this.#options.timeoutMs ?? (route.file === undefined ? TIMEOUT_MS : FILE_TIMEOUT_MS);
     if (!(timeout > 0)) throw new RangeError("timeoutMs must be more than 0");
-    const retries = route.retry === "never" ? 0 : (maxRetries ?? this.#options.maxRetries ?? MAX_RETRIES);
+    const mayRetry = route.retry === "opt-in" ? headers.has("idempotency-key") : route.retry !== "never";
+    const retries = mayRetry ? (maxRetries ?? this.#options.maxRetries ?? MAX_RETRIES) : 0;
     let isUnknown = false;
     for (let attempt = 0; ; attempt += 1) {
       signal?.throwIfAborted();
@@ -154,12 +159,8 @@ export class Transport {
     if (route.body !== undefined) headers.set("content-type", "application/json");
     new Headers(options.headers).forEach((value, name) => headers.set(name, value));
     if (options.ifMatch !== undefined) headers.set("if-match", headerValue("ifMatch", options.ifMatch));
-    if (route.retry === "keyed") {
-      headers.set(
-        "idempotency-key",
-        headerValue("idempotencyKey", options.idempotencyKey ?? headers.get("idempotency-key") ?? randomKey()),
-      );
-    }
+    const key = options.idempotencyKey ?? headers.get("idempotency-key") ?? (route.retry === "keyed" ? randomKey() : undefined);
+    if (key !== undefined) headers.set("idempotency-key", headerValue("idempotencyKey", key));
     headers.forEach((value, name) => value && headerValue(`the header ${name}`, value));
     return headers;
   }
@@ -173,7 +174,8 @@ export class Transport {
       const response = await (this.#options.fetch ?? fetch)(url, { ...request, signal: controller.signal });
       if (!response.ok) throw await errorOf(response);
       if (route.returns === "stream") return response;
-      const result = response.status === 204 ? undefined : parse(route, await response.text());
+      const key = new Headers(request.headers).get("idempotency-key") ?? undefined;
+      const result = response.status === 204 ? undefined : parse(route, await response.text(), key);
       if (result instanceof Object) responseHeaders.set(result, response.headers);
       return result;
     } catch (error) {
@@ -221,7 +223,7 @@ export function encode(value: unknown): string {
   });
 }
 
-function parse(route: Route, text: string): unknown {
+function parse(route: Route, text: string, idempotencyKey?: string): unknown {
   if (route.returns === "text") return text;
   if (route.returns === "exact") return parseExactly(text);
   if (route.returns !== "lines") return JSON.parse(text);
@@ -232,9 +234,10 @@ function parse(route: Route, text: string): unknown {
   // The status is sent before the work is done, so only the last line tells whether all of the file was applied.
   const { error, ...report } = lines.pop();
   const { summary } = report;
-  if (error) throw new UnknownOutcomeError(`${route.method} ${route.path}`, problemError({ ...error, summary }));
+  if (error) throw new UnknownOutcomeError(`${route.method} ${route.path}`, problemError({ ...error, summary }), idempotencyKey);
   if (!summary) throw new Error("the summary is missing");
-  return { ...report, rejected: lines };
+  const warnings = lines.filter((line) => "warning" in line);
+  return { ...report, rejected: lines.filter((line) => !("warning" in line)), ...(warnings.length > 0 && { warnings }) };
 }
 
 /** Parses JSON. A number that would lose digits becomes a string, for `BigInt` or a decimal library. */

@@ -6,7 +6,7 @@ import org.openapitools.client.api.CatalogApi;
 import org.openapitools.client.api.StockApi;
 import org.openapitools.client.model.*;
 
-/** Creates, changes and sells a product with the Java client of OpenAPI Generator. */
+/** Creates, changes, sells and ships a product with the Java client of OpenAPI Generator. */
 public class Shop {
     public static void main(String[] arguments) throws ApiException {
         var client = new ApiClient().setBasePath(System.getenv("BASE"));
@@ -34,7 +34,8 @@ public class Shop {
         var line = new Line().sku(product.getSku()).quantity(2L);
         var held = stock.createReservation(new ReservationInput().addLinesItem(line), null);
         System.out.println("reserved " + held.getState());
-        System.out.println("sold " + stock.commitReservation(held.getId(), null, null, null).getState());
+        System.out.println("sold " + stock.confirmReservation(held.getId(), null, null, null).getState());
+        System.out.println("shipped " + stock.fulfillReservation(held.getId(), "parcel-1", null, null).getState());
     }
 
     private static List<Product> list(CatalogApi catalog, List<String> attributes) throws ApiException {

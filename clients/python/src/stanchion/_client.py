@@ -46,7 +46,7 @@ class Stanchion(Operations):
     def modify_reservation(
         self, id: str, change: Callable[[Reservation], ReservationPatch], **options: Unpack[RequestOptions]
     ) -> Reservation:
-        """Like `modify_product`, for a cart. There is no such helper for a commit, because the customer must confirm a changed cart."""
+        """Like `modify_product`, for a cart. A confirmation has no such helper, because the customer must accept a changed cart."""
         return _modify(
             lambda: self.get_reservation(id, **options),
             change,
@@ -80,7 +80,7 @@ class AsyncStanchion(AsyncOperations):
     async def modify_reservation(
         self, id: str, change: AsyncChange[Reservation, ReservationPatch], **options: Unpack[RequestOptions]
     ) -> Reservation:
-        """Like `modify_product`, for a cart. There is no such helper for a commit, because the customer must confirm a changed cart."""
+        """Like `modify_product`, for a cart. A confirmation has no such helper, because the customer must accept a changed cart."""
         return await _modify_async(
             lambda: self.get_reservation(id, **options),
             change,

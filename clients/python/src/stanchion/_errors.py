@@ -49,7 +49,7 @@ class ProblemError(StanchionError):
 
 
 class ShortLine(TypedDict):
-    """A line of a cart that cannot be reserved."""
+    """A line that cannot be reserved, confirmed or shipped."""
 
     sku: str
     requested: int
@@ -60,7 +60,7 @@ class ShortLine(TypedDict):
 
 
 class InsufficientStockError(ProblemError):
-    """409: the cart cannot be reserved, and nothing was changed."""
+    """409: the units cannot be reserved, confirmed or shipped, and nothing was changed."""
 
     @property
     def lines(self) -> list[ShortLine]:
@@ -69,7 +69,7 @@ class InsufficientStockError(ProblemError):
 
 
 class ReservationSettledError(ProblemError):
-    """409: the reservation is already committed, released or expired."""
+    """409: the state of the reservation does not allow the call, for example because it was released."""
 
     @property
     def reservation(self) -> Reservation:

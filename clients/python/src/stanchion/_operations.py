@@ -51,13 +51,23 @@ class Operations(Transport):
         return cast("types.AlertResults", self._send(Route("POST", "/v1/alerts", "never", "json", body=body), options))
 
     def get_availability(
-        self, *, sku: list[str] | Set[str], details: bool | None = None, **options: Unpack[RequestOptions]
+        self,
+        *,
+        sku: list[str] | Set[str],
+        quantity: list[int] | Set[int] | None = None,
+        details: bool | None = None,
+        **options: Unpack[RequestOptions],
     ) -> types.OfferList:
         """Get prices and availability, for example for a cart (`GET /v1/availability`).
 
-        The response comes from the database, not from a cache. Callers without `catalog:write` see only active products."""
+        The response comes from the database, not from a cache. Callers without `catalog:write` see only active products. Each
+        `quantity` is checked on its own, so only a reservation shows whether there is enough for a bundle and for one of its
+        components together."""
         return cast(
-            "types.OfferList", self._send(Route("GET", "/v1/availability", "safe", "json", query={"sku": sku, "details": details}), options)
+            "types.OfferList",
+            self._send(
+                Route("GET", "/v1/availability", "safe", "json", query={"sku": sku, "quantity": quantity, "details": details}), options
+            ),
         )
 
     def list_categories(self, **options: Unpack[RequestOptions]) -> types.CategoryList:
@@ -78,7 +88,7 @@ class Operations(Transport):
         """Create or replace a category (`PUT /v1/categories/{name}`).
 
         Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing."""
-        return cast("types.Category", self._send(Route("PUT", f"/v1/categories/{segment(name)}", "safe", "json", body=body), options))
+        return cast("types.Category", self._send(Route("PUT", f"/v1/categories/{segment(name)}", "never", "json", body=body), options))
 
     def delete_category(self, name: str, **options: Unpack[RequestOptions]) -> None:
         """Delete an empty category (`DELETE /v1/categories/{name}`).
@@ -162,8 +172,9 @@ class Operations(Transport):
         """Save a product with its variants (`PUT /v1/groups/{slug}`).
 
         Creates, updates and deletes variants, copies images to them and sets their stock, all in one transaction. Fields and
-        variants that the body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock also
-        requires the scope `stock:write`. The response is the group, as returned with `details=true`."""
+        variants that the body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock, or
+        deleting a variant that has units, also requires the scope `stock:write`. The response is the group, as returned with
+        `details=true`."""
         return cast(
             "types.Group", self._send(Route("PUT", f"/v1/groups/{segment(slug)}", "never", "json", body=body, if_match=if_match), options)
         )
@@ -171,8 +182,8 @@ class Operations(Transport):
     def delete_group(self, slug: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
         """Delete a product with all its variants (`DELETE /v1/groups/{slug}`).
 
-        Deletes all variants or none. The rules are the same as for deleting a single product: the stock is written off, and no
-        variant may have reserved or owed units or be a component of a bundle outside the group."""
+        Deletes all variants or none. The rules are the same as for deleting a single product: writing off units also requires the
+        scope `stock:write`, and no variant may be in a cart, in an unshipped order or in a bundle outside the group."""
         return cast("None", self._send(Route("DELETE", f"/v1/groups/{segment(slug)}", "never", "json", if_match=if_match), options))
 
     def update_group(self, slug: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Group:
@@ -474,11 +485,11 @@ class Operations(Transport):
         `?enforce`, a denied request gets 429 instead, and every decision comes with the headers `RateLimit` and `RateLimit-Policy`.
 
         If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other
-        costs are charged each time."""
+        costs would be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`."""
         return cast(
             "types.CheckResponse",
             self._send(
-                Route("POST", "/v1/limits/check", "keyed", "json", body=body, query={"enforce": enforce}, idempotency_key=idempotency_key),
+                Route("POST", "/v1/limits/check", "opt-in", "json", body=body, query={"enforce": enforce}, idempotency_key=idempotency_key),
                 options,
             ),
         )
@@ -554,7 +565,8 @@ class Operations(Transport):
         The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change applies to this server immediately
         and to all others within two seconds. Limits from the configuration file can have overrides too."""
         return cast(
-            "None", self._send(Route("PUT", f"/v1/limits/{segment(name)}/override", "safe", "json", body=body, query={"key": key}), options)
+            "None",
+            self._send(Route("PUT", f"/v1/limits/{segment(name)}/override", "never", "json", body=body, query={"key": key}), options),
         )
 
     def delete_override(self, name: str, *, key: str, **options: Unpack[RequestOptions]) -> None:
@@ -583,12 +595,13 @@ class Operations(Transport):
         """Create or replace a location (`PUT /v1/locations/{code}`).
 
         A new priority applies to later reservations. Existing ones keep their allocations."""
-        return cast("types.Location", self._send(Route("PUT", f"/v1/locations/{segment(code)}", "safe", "json", body=body), options))
+        return cast("types.Location", self._send(Route("PUT", f"/v1/locations/{segment(code)}", "never", "json", body=body), options))
 
     def delete_location(self, code: str, **options: Unpack[RequestOptions]) -> None:
         """Delete an empty location (`DELETE /v1/locations/{code}`).
 
-        Its movements remain in the ledger. The location `default` cannot be deleted."""
+        It must have no units and no unshipped reservations. Its movements remain in the ledger. The location `default` cannot be
+        deleted."""
         return cast("None", self._send(Route("DELETE", f"/v1/locations/{segment(code)}", "never", "json"), options))
 
     def list_audit_trail(
@@ -744,7 +757,7 @@ class Operations(Transport):
         incomplete export. Only callers with `catalog:write` get `private_attributes` and `components`.
 
         With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns.
-        Callers with `stock:read` also get the column `quantity`."""
+        Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values."""
         return cast(
             "httpx.Response",
             self._send(Route("GET", "/v1/products/export", "safe", "stream", query={"format": format, "complete": complete}), options),
@@ -767,6 +780,7 @@ class Operations(Transport):
 
         The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The
         format is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`.
+        Without that scope, a row fails if it would change the units or the backorder limit of an existing product.
 
         NDJSON has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it
         changes only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while
@@ -809,7 +823,7 @@ class Operations(Transport):
         """Replace a product (`PUT /v1/products/{id}`).
 
         Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU,
-        unless units are reserved. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at`
+        unless carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at`
         are ignored."""
         return cast(
             "types.Product", self._send(Route("PUT", f"/v1/products/{segment(id)}", "never", "json", body=body, if_match=if_match), options)
@@ -818,15 +832,15 @@ class Operations(Transport):
     def delete_product(self, id: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
         """Delete a product (`DELETE /v1/products/{id}`).
 
-        Its SKU can be used again. Its stock is written off, so a product with reserved or owed units cannot be deleted. Neither can
-        a component of a bundle."""
+        Its SKU can be used again. Its stock is written off, so a product that has units at any location also requires the scope
+        `stock:write`. A product cannot be deleted while it is in a cart, in an unshipped order or in a bundle."""
         return cast("None", self._send(Route("DELETE", f"/v1/products/{segment(id)}", "never", "json", if_match=if_match), options))
 
     def update_product(self, id: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Product:
         """Update some fields of a product (`PATCH /v1/products/{id}`).
 
-        The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock moves
-        to this SKU, unless units are reserved."""
+        The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock and
+        the unshipped orders move to this SKU, unless carts hold units."""
         return cast(
             "types.Product",
             self._send(Route("PATCH", f"/v1/products/{segment(id)}", "never", "json", body=body, if_match=if_match), options),
@@ -888,13 +902,15 @@ class Operations(Transport):
         sku: str | None = None,
         reference: str | None = None,
         state: types.State | None = None,
+        short: bool | None = None,
+        imported: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.ReservationPage:
         """List reservations (`GET /v1/reservations`).
 
-        A page examines at most 1,000 reservations or movements, so it can be short or empty although `next_cursor` is not `null`."""
+        A page examines about 1,000 reservations or movements, so it can be short or empty although `next_cursor` is not `null`."""
         return cast(
             "types.ReservationPage",
             self._send(
@@ -903,7 +919,15 @@ class Operations(Transport):
                     "/v1/reservations",
                     "safe",
                     "json",
-                    query={"sku": sku, "reference": reference, "state": state, "limit": limit, "cursor": cursor},
+                    query={
+                        "sku": sku,
+                        "reference": reference,
+                        "state": state,
+                        "short": short,
+                        "imported": imported,
+                        "limit": limit,
+                        "cursor": cursor,
+                    },
                 ),
                 options,
             ),
@@ -915,13 +939,17 @@ class Operations(Transport):
         sku: str | None = None,
         reference: str | None = None,
         state: types.State | None = None,
+        short: bool | None = None,
+        imported: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> Iterator[types.Reservation]:
         """Iterate over the items of all pages of `list_reservations`."""
         while True:
-            page = self.list_reservations(sku=sku, reference=reference, state=state, limit=limit, cursor=cursor, **options)
+            page = self.list_reservations(
+                sku=sku, reference=reference, state=state, short=short, imported=imported, limit=limit, cursor=cursor, **options
+            )
             yield from page["items"]
             if (cursor := page.get("next_cursor")) is None:
                 return
@@ -931,7 +959,7 @@ class Operations(Transport):
     ) -> types.Reservation:
         """Create a reservation (`POST /v1/reservations`).
 
-        Reserves all lines or none. The units stay reserved until the reservation is committed or released, or expires at
+        Reserves all lines or none. The units stay reserved until the reservation is confirmed or released, or expires at
         `expires_at`. With an `Idempotency-Key`, a retry returns the original status code, even if that was a refusal, and the
         reservation's current state."""
         return cast(
@@ -942,7 +970,7 @@ class Operations(Transport):
     def get_reservation(self, id: str, **options: Unpack[RequestOptions]) -> types.Reservation:
         """Get a reservation (`GET /v1/reservations/{id}`).
 
-        The state can stay `held` for a moment after `expires_at`. An expired reservation cannot be committed."""
+        The state can stay `held` for a moment after `expires_at`."""
         return cast("types.Reservation", self._send(Route("GET", f"/v1/reservations/{segment(id)}", "safe", "json"), options))
 
     def update_reservation(
@@ -956,10 +984,10 @@ class Operations(Transport):
     ) -> types.Reservation:
         """Update a reservation (`PATCH /v1/reservations/{id}`).
 
-        Reserves or releases only the difference from the current lines. After a 409, the reservation is unchanged. With an
-        `Idempotency-Key`, a retry returns the original status code and the reservation's current state. With `If-Match`, the
-        reservation is changed only if its `ETag` matches, and retrying a successful request succeeds even without an idempotency
-        key."""
+        Changes a cart, or reduces or moves an order. It reserves or releases only the difference from the current lines. After a
+        409, the reservation is unchanged. With an `Idempotency-Key`, a retry returns the original status code and the reservation's
+        current state. With `If-Match`, the reservation is changed only if its `ETag` matches, and retrying a successful request
+        succeeds even without an idempotency key."""
         return cast(
             "types.Reservation",
             self._send(
@@ -976,26 +1004,58 @@ class Operations(Transport):
             ),
         )
 
-    def commit_reservation(
+    def confirm_reservation(
         self,
         id: str,
-        body: types.Commit | None = None,
+        body: types.Confirmation | None = None,
         *,
         idempotency_key: str | None = None,
         if_match: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.Reservation:
-        """Commit a reservation (`POST /v1/reservations/{id}/commit`).
+        """Confirm a reservation (`POST /v1/reservations/{id}/confirm`).
 
-        Sells all reserved units, or only the `lines` of the body; the remaining units are released. Repeating the same request is
-        safe. A reservation that was settled in another way returns 409. With `If-Match`, nothing is sold if the reservation has
-        changed since you read it."""
+        Call this after the payment. The units no longer expire, and stay on hand until you fulfill the reservation. An expired cart
+        is confirmed if its products are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating
+        the request is safe, even after the order has shipped. With `If-Match`, nothing is sold if the cart has changed since you
+        read it; its expiry is no such change."""
         return cast(
             "types.Reservation",
             self._send(
                 Route(
                     "POST",
-                    f"/v1/reservations/{segment(id)}/commit",
+                    f"/v1/reservations/{segment(id)}/confirm",
+                    "keyed",
+                    "json",
+                    body=cart(body),
+                    idempotency_key=idempotency_key,
+                    if_match=if_match,
+                ),
+                options,
+            ),
+        )
+
+    def fulfill_reservation(
+        self,
+        id: str,
+        body: types.Fulfillment | None = None,
+        *,
+        idempotency_key: str | None = None,
+        if_match: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.Reservation:
+        """Fulfill a reservation (`POST /v1/reservations/{id}/fulfill`).
+
+        Records a shipment, which lowers `on_hand` and `confirmed` together. The reservation stays `confirmed` until all its units
+        have shipped. A held or expired cart is confirmed as a whole in the same step, so a till needs only this call. If a line of
+        the body cannot ship, or nothing can, the response is 409 `insufficient-stock` and nothing changes. Each shipment needs an
+        `Idempotency-Key` of its own."""
+        return cast(
+            "types.Reservation",
+            self._send(
+                Route(
+                    "POST",
+                    f"/v1/reservations/{segment(id)}/fulfill",
                     "keyed",
                     "json",
                     body=cart(body),
@@ -1011,13 +1071,43 @@ class Operations(Transport):
     ) -> types.Reservation:
         """Release a reservation (`POST /v1/reservations/{id}/release`).
 
-        Repeating the request is safe. A reservation that was settled in another way returns 409. With `If-Match`, nothing is
-        released if the reservation has changed since you read it."""
+        Gives up a cart, or cancels the unshipped units of an order. It cannot be confirmed afterwards. Repeating the request is
+        safe. A fulfilled reservation returns 409. With `If-Match`, nothing is released if the reservation has changed since you read
+        it, so the `ETag` of a cart cannot cancel the order that it has become."""
         return cast(
             "types.Reservation",
             self._send(
                 Route(
                     "POST", f"/v1/reservations/{segment(id)}/release", "keyed", "json", idempotency_key=idempotency_key, if_match=if_match
+                ),
+                options,
+            ),
+        )
+
+    def return_reservation(
+        self,
+        id: str,
+        body: types.Return,
+        *,
+        idempotency_key: str | None = None,
+        if_match: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.Reservation:
+        """Record a return (`POST /v1/reservations/{id}/returns`).
+
+        A line cannot have more units than were shipped and have not come back yet. With an `Idempotency-Key`, a retry returns the
+        first response and changes nothing."""
+        return cast(
+            "types.Reservation",
+            self._send(
+                Route(
+                    "POST",
+                    f"/v1/reservations/{segment(id)}/returns",
+                    "keyed",
+                    "json",
+                    body=cart(body),
+                    idempotency_key=idempotency_key,
+                    if_match=if_match,
                 ),
                 options,
             ),
@@ -1035,7 +1125,7 @@ class Operations(Transport):
 
         Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same
         scopes as for `POST /v1/jobs`. Repeating the request is safe."""
-        return cast("types.Schedule", self._send(Route("PUT", f"/v1/schedules/{segment(name)}", "safe", "json", body=body), options))
+        return cast("types.Schedule", self._send(Route("PUT", f"/v1/schedules/{segment(name)}", "never", "json", body=body), options))
 
     def delete_schedule(self, name: str, **options: Unpack[RequestOptions]) -> None:
         """Delete a schedule (`DELETE /v1/schedules/{name}`).
@@ -1148,6 +1238,7 @@ class Operations(Transport):
         *,
         state: types.Availability | None = None,
         status: types.Status | None = None,
+        short: bool | None = None,
         q: str | None = None,
         code: str | None = None,
         location: str | None = None,
@@ -1172,6 +1263,7 @@ class Operations(Transport):
                     query={
                         "state": state,
                         "status": status,
+                        "short": short,
                         "q": q,
                         "code": code,
                         "location": location,
@@ -1189,6 +1281,7 @@ class Operations(Transport):
         *,
         state: types.Availability | None = None,
         status: types.Status | None = None,
+        short: bool | None = None,
         q: str | None = None,
         code: str | None = None,
         location: str | None = None,
@@ -1200,19 +1293,28 @@ class Operations(Transport):
         """Iterate over the items of all pages of `list_stock`."""
         while True:
             page = self.list_stock(
-                state=state, status=status, q=q, code=code, location=location, sort=sort, limit=limit, cursor=cursor, **options
+                state=state, status=status, short=short, q=q, code=code, location=location, sort=sort, limit=limit, cursor=cursor, **options
             )
             yield from page["items"]
             if (cursor := page.get("next_cursor")) is None:
                 return
 
-    def count_stock(self, body: bytes | str, **options: Unpack[RequestOptions]) -> types.CountReport:
+    def count_stock(self, body: bytes | str, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]) -> types.CountReport:
         """Set the stock levels of many SKUs (`POST /v1/stock-counts`).
 
-        The body has one JSON object per line, with the `sku`, the counted units `on_hand` including reserved ones, and optionally
-        the `location` and the `expected` previous value. Lines are applied in their order. The response is a stream: read it while
-        sending the request. It has one line for each rejected line and ends with a line that contains the `summary`."""
-        return cast("types.CountReport", self._send(Route("POST", "/v1/stock-counts", "never", "lines", file=body), options))
+        The body has one JSON object per line, with the `sku`, the counted units `on_hand` including those that are sold and not
+        shipped, and optionally the `location`, the time `counted_at` and the `expected` previous value. Units that have arrived or
+        left since `counted_at` are applied on top. A count is accepted even if more units are promised. Lines are applied in their
+        order. The response is a stream: read it while sending the request. It has one line for each rejected line and each warning,
+        and ends with a line that contains the `summary`.
+
+        With an `Idempotency-Key`, lines without `counted_at` have the time of the first attempt. A retry therefore undoes nothing:
+        it applies the lines that are still missing, and reports the others as `superseded`. The response then begins only after the
+        first 256 KiB of the body, which must be the same in a retry."""
+        return cast(
+            "types.CountReport",
+            self._send(Route("POST", "/v1/stock-counts", "keyed", "lines", file=body, idempotency_key=idempotency_key), options),
+        )
 
     def get_stock_settings(self, **options: Unpack[RequestOptions]) -> types.StockSettings:
         """Get the default low-stock threshold (`GET /v1/stock-settings`)."""
@@ -1224,7 +1326,7 @@ class Operations(Transport):
         The threshold applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the
         response has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability
         changes."""
-        return cast("types.StockSettings", self._send(Route("PUT", "/v1/stock-settings", "safe", "json", body=body), options))
+        return cast("types.StockSettings", self._send(Route("PUT", "/v1/stock-settings", "never", "json", body=body), options))
 
     def get_stock(self, sku: str, **options: Unpack[RequestOptions]) -> types.Stock:
         """Get a SKU's stock level (`GET /v1/stock/{sku}`).
@@ -1237,8 +1339,8 @@ class Operations(Transport):
     ) -> types.Stock:
         """Update a SKU's low-stock threshold or backorder limit (`PATCH /v1/stock/{sku}`).
 
-        You can set these before the SKU has received any units. Lowering the backorder limit always succeeds: it stops new
-        backorders, and existing ones can still be committed."""
+        You can set these before the SKU has received any units. Lowering the backorder limit always succeeds. Confirmed backorders
+        stay, and the SKU is short if they exceed the new limit."""
         return cast(
             "types.Stock", self._send(Route("PATCH", f"/v1/stock/{segment(sku)}", "never", "json", body=body, if_match=if_match), options)
         )
@@ -1254,9 +1356,9 @@ class Operations(Transport):
     ) -> types.Stock:
         """Adjust a SKU's stock level (`POST /v1/stock/{sku}/adjustments`).
 
-        Adds received units or corrects `on_hand`, which cannot fall below the reserved units of the location. With `If-Match`, the
-        stock is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response and changes
-        nothing."""
+        Adds received units, or writes off lost ones. A write-off succeeds even if the units are promised, and ends at 0. With
+        `If-Match`, the stock is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response
+        and changes nothing."""
         return cast(
             "types.Stock",
             self._send(
@@ -1308,8 +1410,8 @@ class Operations(Transport):
     ) -> types.Stock:
         """Transfer units to another location (`POST /v1/stock/{sku}/transfers`).
 
-        Only available units can move, because reservations keep their locations. Both movements are stored together or not at all.
-        With an `Idempotency-Key`, a retry returns the first response and changes nothing."""
+        Reservations keep their locations, so moving promised units leaves the first location short. Both movements are stored
+        together or not at all. With an `Idempotency-Key`, a retry returns the first response and changes nothing."""
         return cast(
             "types.Stock",
             self._send(
@@ -1466,14 +1568,23 @@ class AsyncOperations(AsyncTransport):
         return cast("types.AlertResults", await self._send(Route("POST", "/v1/alerts", "never", "json", body=body), options))
 
     async def get_availability(
-        self, *, sku: list[str] | Set[str], details: bool | None = None, **options: Unpack[RequestOptions]
+        self,
+        *,
+        sku: list[str] | Set[str],
+        quantity: list[int] | Set[int] | None = None,
+        details: bool | None = None,
+        **options: Unpack[RequestOptions],
     ) -> types.OfferList:
         """Get prices and availability, for example for a cart (`GET /v1/availability`).
 
-        The response comes from the database, not from a cache. Callers without `catalog:write` see only active products."""
+        The response comes from the database, not from a cache. Callers without `catalog:write` see only active products. Each
+        `quantity` is checked on its own, so only a reservation shows whether there is enough for a bundle and for one of its
+        components together."""
         return cast(
             "types.OfferList",
-            await self._send(Route("GET", "/v1/availability", "safe", "json", query={"sku": sku, "details": details}), options),
+            await self._send(
+                Route("GET", "/v1/availability", "safe", "json", query={"sku": sku, "quantity": quantity, "details": details}), options
+            ),
         )
 
     async def list_categories(self, **options: Unpack[RequestOptions]) -> types.CategoryList:
@@ -1494,7 +1605,9 @@ class AsyncOperations(AsyncTransport):
         """Create or replace a category (`PUT /v1/categories/{name}`).
 
         Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing."""
-        return cast("types.Category", await self._send(Route("PUT", f"/v1/categories/{segment(name)}", "safe", "json", body=body), options))
+        return cast(
+            "types.Category", await self._send(Route("PUT", f"/v1/categories/{segment(name)}", "never", "json", body=body), options)
+        )
 
     async def delete_category(self, name: str, **options: Unpack[RequestOptions]) -> None:
         """Delete an empty category (`DELETE /v1/categories/{name}`).
@@ -1584,8 +1697,9 @@ class AsyncOperations(AsyncTransport):
         """Save a product with its variants (`PUT /v1/groups/{slug}`).
 
         Creates, updates and deletes variants, copies images to them and sets their stock, all in one transaction. Fields and
-        variants that the body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock also
-        requires the scope `stock:write`. The response is the group, as returned with `details=true`."""
+        variants that the body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock, or
+        deleting a variant that has units, also requires the scope `stock:write`. The response is the group, as returned with
+        `details=true`."""
         return cast(
             "types.Group",
             await self._send(Route("PUT", f"/v1/groups/{segment(slug)}", "never", "json", body=body, if_match=if_match), options),
@@ -1594,8 +1708,8 @@ class AsyncOperations(AsyncTransport):
     async def delete_group(self, slug: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
         """Delete a product with all its variants (`DELETE /v1/groups/{slug}`).
 
-        Deletes all variants or none. The rules are the same as for deleting a single product: the stock is written off, and no
-        variant may have reserved or owed units or be a component of a bundle outside the group."""
+        Deletes all variants or none. The rules are the same as for deleting a single product: writing off units also requires the
+        scope `stock:write`, and no variant may be in a cart, in an unshipped order or in a bundle outside the group."""
         return cast("None", await self._send(Route("DELETE", f"/v1/groups/{segment(slug)}", "never", "json", if_match=if_match), options))
 
     async def update_group(self, slug: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Group:
@@ -1908,11 +2022,11 @@ class AsyncOperations(AsyncTransport):
         `?enforce`, a denied request gets 429 instead, and every decision comes with the headers `RateLimit` and `RateLimit-Policy`.
 
         If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other
-        costs are charged each time."""
+        costs would be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`."""
         return cast(
             "types.CheckResponse",
             await self._send(
-                Route("POST", "/v1/limits/check", "keyed", "json", body=body, query={"enforce": enforce}, idempotency_key=idempotency_key),
+                Route("POST", "/v1/limits/check", "opt-in", "json", body=body, query={"enforce": enforce}, idempotency_key=idempotency_key),
                 options,
             ),
         )
@@ -1991,7 +2105,7 @@ class AsyncOperations(AsyncTransport):
         and to all others within two seconds. Limits from the configuration file can have overrides too."""
         return cast(
             "None",
-            await self._send(Route("PUT", f"/v1/limits/{segment(name)}/override", "safe", "json", body=body, query={"key": key}), options),
+            await self._send(Route("PUT", f"/v1/limits/{segment(name)}/override", "never", "json", body=body, query={"key": key}), options),
         )
 
     async def delete_override(self, name: str, *, key: str, **options: Unpack[RequestOptions]) -> None:
@@ -2020,12 +2134,13 @@ class AsyncOperations(AsyncTransport):
         """Create or replace a location (`PUT /v1/locations/{code}`).
 
         A new priority applies to later reservations. Existing ones keep their allocations."""
-        return cast("types.Location", await self._send(Route("PUT", f"/v1/locations/{segment(code)}", "safe", "json", body=body), options))
+        return cast("types.Location", await self._send(Route("PUT", f"/v1/locations/{segment(code)}", "never", "json", body=body), options))
 
     async def delete_location(self, code: str, **options: Unpack[RequestOptions]) -> None:
         """Delete an empty location (`DELETE /v1/locations/{code}`).
 
-        Its movements remain in the ledger. The location `default` cannot be deleted."""
+        It must have no units and no unshipped reservations. Its movements remain in the ledger. The location `default` cannot be
+        deleted."""
         return cast("None", await self._send(Route("DELETE", f"/v1/locations/{segment(code)}", "never", "json"), options))
 
     async def list_audit_trail(
@@ -2186,7 +2301,7 @@ class AsyncOperations(AsyncTransport):
         incomplete export. Only callers with `catalog:write` get `private_attributes` and `components`.
 
         With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns.
-        Callers with `stock:read` also get the column `quantity`."""
+        Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values."""
         return cast(
             "httpx.Response",
             await self._send(
@@ -2211,6 +2326,7 @@ class AsyncOperations(AsyncTransport):
 
         The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The
         format is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`.
+        Without that scope, a row fails if it would change the units or the backorder limit of an existing product.
 
         NDJSON has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it
         changes only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while
@@ -2253,7 +2369,7 @@ class AsyncOperations(AsyncTransport):
         """Replace a product (`PUT /v1/products/{id}`).
 
         Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU,
-        unless units are reserved. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at`
+        unless carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at`
         are ignored."""
         return cast(
             "types.Product",
@@ -2263,15 +2379,15 @@ class AsyncOperations(AsyncTransport):
     async def delete_product(self, id: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
         """Delete a product (`DELETE /v1/products/{id}`).
 
-        Its SKU can be used again. Its stock is written off, so a product with reserved or owed units cannot be deleted. Neither can
-        a component of a bundle."""
+        Its SKU can be used again. Its stock is written off, so a product that has units at any location also requires the scope
+        `stock:write`. A product cannot be deleted while it is in a cart, in an unshipped order or in a bundle."""
         return cast("None", await self._send(Route("DELETE", f"/v1/products/{segment(id)}", "never", "json", if_match=if_match), options))
 
     async def update_product(self, id: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Product:
         """Update some fields of a product (`PATCH /v1/products/{id}`).
 
-        The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock moves
-        to this SKU, unless units are reserved."""
+        The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock and
+        the unshipped orders move to this SKU, unless carts hold units."""
         return cast(
             "types.Product",
             await self._send(Route("PATCH", f"/v1/products/{segment(id)}", "never", "json", body=body, if_match=if_match), options),
@@ -2335,13 +2451,15 @@ class AsyncOperations(AsyncTransport):
         sku: str | None = None,
         reference: str | None = None,
         state: types.State | None = None,
+        short: bool | None = None,
+        imported: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.ReservationPage:
         """List reservations (`GET /v1/reservations`).
 
-        A page examines at most 1,000 reservations or movements, so it can be short or empty although `next_cursor` is not `null`."""
+        A page examines about 1,000 reservations or movements, so it can be short or empty although `next_cursor` is not `null`."""
         return cast(
             "types.ReservationPage",
             await self._send(
@@ -2350,7 +2468,15 @@ class AsyncOperations(AsyncTransport):
                     "/v1/reservations",
                     "safe",
                     "json",
-                    query={"sku": sku, "reference": reference, "state": state, "limit": limit, "cursor": cursor},
+                    query={
+                        "sku": sku,
+                        "reference": reference,
+                        "state": state,
+                        "short": short,
+                        "imported": imported,
+                        "limit": limit,
+                        "cursor": cursor,
+                    },
                 ),
                 options,
             ),
@@ -2362,13 +2488,17 @@ class AsyncOperations(AsyncTransport):
         sku: str | None = None,
         reference: str | None = None,
         state: types.State | None = None,
+        short: bool | None = None,
+        imported: bool | None = None,
         limit: int | None = None,
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> AsyncIterator[types.Reservation]:
         """Iterate over the items of all pages of `list_reservations`."""
         while True:
-            page = await self.list_reservations(sku=sku, reference=reference, state=state, limit=limit, cursor=cursor, **options)
+            page = await self.list_reservations(
+                sku=sku, reference=reference, state=state, short=short, imported=imported, limit=limit, cursor=cursor, **options
+            )
             for item in page["items"]:
                 yield item
             if (cursor := page.get("next_cursor")) is None:
@@ -2379,7 +2509,7 @@ class AsyncOperations(AsyncTransport):
     ) -> types.Reservation:
         """Create a reservation (`POST /v1/reservations`).
 
-        Reserves all lines or none. The units stay reserved until the reservation is committed or released, or expires at
+        Reserves all lines or none. The units stay reserved until the reservation is confirmed or released, or expires at
         `expires_at`. With an `Idempotency-Key`, a retry returns the original status code, even if that was a refusal, and the
         reservation's current state."""
         return cast(
@@ -2390,7 +2520,7 @@ class AsyncOperations(AsyncTransport):
     async def get_reservation(self, id: str, **options: Unpack[RequestOptions]) -> types.Reservation:
         """Get a reservation (`GET /v1/reservations/{id}`).
 
-        The state can stay `held` for a moment after `expires_at`. An expired reservation cannot be committed."""
+        The state can stay `held` for a moment after `expires_at`."""
         return cast("types.Reservation", await self._send(Route("GET", f"/v1/reservations/{segment(id)}", "safe", "json"), options))
 
     async def update_reservation(
@@ -2404,10 +2534,10 @@ class AsyncOperations(AsyncTransport):
     ) -> types.Reservation:
         """Update a reservation (`PATCH /v1/reservations/{id}`).
 
-        Reserves or releases only the difference from the current lines. After a 409, the reservation is unchanged. With an
-        `Idempotency-Key`, a retry returns the original status code and the reservation's current state. With `If-Match`, the
-        reservation is changed only if its `ETag` matches, and retrying a successful request succeeds even without an idempotency
-        key."""
+        Changes a cart, or reduces or moves an order. It reserves or releases only the difference from the current lines. After a
+        409, the reservation is unchanged. With an `Idempotency-Key`, a retry returns the original status code and the reservation's
+        current state. With `If-Match`, the reservation is changed only if its `ETag` matches, and retrying a successful request
+        succeeds even without an idempotency key."""
         return cast(
             "types.Reservation",
             await self._send(
@@ -2424,26 +2554,58 @@ class AsyncOperations(AsyncTransport):
             ),
         )
 
-    async def commit_reservation(
+    async def confirm_reservation(
         self,
         id: str,
-        body: types.Commit | None = None,
+        body: types.Confirmation | None = None,
         *,
         idempotency_key: str | None = None,
         if_match: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.Reservation:
-        """Commit a reservation (`POST /v1/reservations/{id}/commit`).
+        """Confirm a reservation (`POST /v1/reservations/{id}/confirm`).
 
-        Sells all reserved units, or only the `lines` of the body; the remaining units are released. Repeating the same request is
-        safe. A reservation that was settled in another way returns 409. With `If-Match`, nothing is sold if the reservation has
-        changed since you read it."""
+        Call this after the payment. The units no longer expire, and stay on hand until you fulfill the reservation. An expired cart
+        is confirmed if its products are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating
+        the request is safe, even after the order has shipped. With `If-Match`, nothing is sold if the cart has changed since you
+        read it; its expiry is no such change."""
         return cast(
             "types.Reservation",
             await self._send(
                 Route(
                     "POST",
-                    f"/v1/reservations/{segment(id)}/commit",
+                    f"/v1/reservations/{segment(id)}/confirm",
+                    "keyed",
+                    "json",
+                    body=cart(body),
+                    idempotency_key=idempotency_key,
+                    if_match=if_match,
+                ),
+                options,
+            ),
+        )
+
+    async def fulfill_reservation(
+        self,
+        id: str,
+        body: types.Fulfillment | None = None,
+        *,
+        idempotency_key: str | None = None,
+        if_match: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.Reservation:
+        """Fulfill a reservation (`POST /v1/reservations/{id}/fulfill`).
+
+        Records a shipment, which lowers `on_hand` and `confirmed` together. The reservation stays `confirmed` until all its units
+        have shipped. A held or expired cart is confirmed as a whole in the same step, so a till needs only this call. If a line of
+        the body cannot ship, or nothing can, the response is 409 `insufficient-stock` and nothing changes. Each shipment needs an
+        `Idempotency-Key` of its own."""
+        return cast(
+            "types.Reservation",
+            await self._send(
+                Route(
+                    "POST",
+                    f"/v1/reservations/{segment(id)}/fulfill",
                     "keyed",
                     "json",
                     body=cart(body),
@@ -2459,13 +2621,43 @@ class AsyncOperations(AsyncTransport):
     ) -> types.Reservation:
         """Release a reservation (`POST /v1/reservations/{id}/release`).
 
-        Repeating the request is safe. A reservation that was settled in another way returns 409. With `If-Match`, nothing is
-        released if the reservation has changed since you read it."""
+        Gives up a cart, or cancels the unshipped units of an order. It cannot be confirmed afterwards. Repeating the request is
+        safe. A fulfilled reservation returns 409. With `If-Match`, nothing is released if the reservation has changed since you read
+        it, so the `ETag` of a cart cannot cancel the order that it has become."""
         return cast(
             "types.Reservation",
             await self._send(
                 Route(
                     "POST", f"/v1/reservations/{segment(id)}/release", "keyed", "json", idempotency_key=idempotency_key, if_match=if_match
+                ),
+                options,
+            ),
+        )
+
+    async def return_reservation(
+        self,
+        id: str,
+        body: types.Return,
+        *,
+        idempotency_key: str | None = None,
+        if_match: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.Reservation:
+        """Record a return (`POST /v1/reservations/{id}/returns`).
+
+        A line cannot have more units than were shipped and have not come back yet. With an `Idempotency-Key`, a retry returns the
+        first response and changes nothing."""
+        return cast(
+            "types.Reservation",
+            await self._send(
+                Route(
+                    "POST",
+                    f"/v1/reservations/{segment(id)}/returns",
+                    "keyed",
+                    "json",
+                    body=cart(body),
+                    idempotency_key=idempotency_key,
+                    if_match=if_match,
                 ),
                 options,
             ),
@@ -2483,7 +2675,7 @@ class AsyncOperations(AsyncTransport):
 
         Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same
         scopes as for `POST /v1/jobs`. Repeating the request is safe."""
-        return cast("types.Schedule", await self._send(Route("PUT", f"/v1/schedules/{segment(name)}", "safe", "json", body=body), options))
+        return cast("types.Schedule", await self._send(Route("PUT", f"/v1/schedules/{segment(name)}", "never", "json", body=body), options))
 
     async def delete_schedule(self, name: str, **options: Unpack[RequestOptions]) -> None:
         """Delete a schedule (`DELETE /v1/schedules/{name}`).
@@ -2597,6 +2789,7 @@ class AsyncOperations(AsyncTransport):
         *,
         state: types.Availability | None = None,
         status: types.Status | None = None,
+        short: bool | None = None,
         q: str | None = None,
         code: str | None = None,
         location: str | None = None,
@@ -2621,6 +2814,7 @@ class AsyncOperations(AsyncTransport):
                     query={
                         "state": state,
                         "status": status,
+                        "short": short,
                         "q": q,
                         "code": code,
                         "location": location,
@@ -2638,6 +2832,7 @@ class AsyncOperations(AsyncTransport):
         *,
         state: types.Availability | None = None,
         status: types.Status | None = None,
+        short: bool | None = None,
         q: str | None = None,
         code: str | None = None,
         location: str | None = None,
@@ -2649,20 +2844,31 @@ class AsyncOperations(AsyncTransport):
         """Iterate over the items of all pages of `list_stock`."""
         while True:
             page = await self.list_stock(
-                state=state, status=status, q=q, code=code, location=location, sort=sort, limit=limit, cursor=cursor, **options
+                state=state, status=status, short=short, q=q, code=code, location=location, sort=sort, limit=limit, cursor=cursor, **options
             )
             for item in page["items"]:
                 yield item
             if (cursor := page.get("next_cursor")) is None:
                 return
 
-    async def count_stock(self, body: bytes | str, **options: Unpack[RequestOptions]) -> types.CountReport:
+    async def count_stock(
+        self, body: bytes | str, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.CountReport:
         """Set the stock levels of many SKUs (`POST /v1/stock-counts`).
 
-        The body has one JSON object per line, with the `sku`, the counted units `on_hand` including reserved ones, and optionally
-        the `location` and the `expected` previous value. Lines are applied in their order. The response is a stream: read it while
-        sending the request. It has one line for each rejected line and ends with a line that contains the `summary`."""
-        return cast("types.CountReport", await self._send(Route("POST", "/v1/stock-counts", "never", "lines", file=body), options))
+        The body has one JSON object per line, with the `sku`, the counted units `on_hand` including those that are sold and not
+        shipped, and optionally the `location`, the time `counted_at` and the `expected` previous value. Units that have arrived or
+        left since `counted_at` are applied on top. A count is accepted even if more units are promised. Lines are applied in their
+        order. The response is a stream: read it while sending the request. It has one line for each rejected line and each warning,
+        and ends with a line that contains the `summary`.
+
+        With an `Idempotency-Key`, lines without `counted_at` have the time of the first attempt. A retry therefore undoes nothing:
+        it applies the lines that are still missing, and reports the others as `superseded`. The response then begins only after the
+        first 256 KiB of the body, which must be the same in a retry."""
+        return cast(
+            "types.CountReport",
+            await self._send(Route("POST", "/v1/stock-counts", "keyed", "lines", file=body, idempotency_key=idempotency_key), options),
+        )
 
     async def get_stock_settings(self, **options: Unpack[RequestOptions]) -> types.StockSettings:
         """Get the default low-stock threshold (`GET /v1/stock-settings`)."""
@@ -2674,7 +2880,7 @@ class AsyncOperations(AsyncTransport):
         The threshold applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the
         response has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability
         changes."""
-        return cast("types.StockSettings", await self._send(Route("PUT", "/v1/stock-settings", "safe", "json", body=body), options))
+        return cast("types.StockSettings", await self._send(Route("PUT", "/v1/stock-settings", "never", "json", body=body), options))
 
     async def get_stock(self, sku: str, **options: Unpack[RequestOptions]) -> types.Stock:
         """Get a SKU's stock level (`GET /v1/stock/{sku}`).
@@ -2687,8 +2893,8 @@ class AsyncOperations(AsyncTransport):
     ) -> types.Stock:
         """Update a SKU's low-stock threshold or backorder limit (`PATCH /v1/stock/{sku}`).
 
-        You can set these before the SKU has received any units. Lowering the backorder limit always succeeds: it stops new
-        backorders, and existing ones can still be committed."""
+        You can set these before the SKU has received any units. Lowering the backorder limit always succeeds. Confirmed backorders
+        stay, and the SKU is short if they exceed the new limit."""
         return cast(
             "types.Stock",
             await self._send(Route("PATCH", f"/v1/stock/{segment(sku)}", "never", "json", body=body, if_match=if_match), options),
@@ -2705,9 +2911,9 @@ class AsyncOperations(AsyncTransport):
     ) -> types.Stock:
         """Adjust a SKU's stock level (`POST /v1/stock/{sku}/adjustments`).
 
-        Adds received units or corrects `on_hand`, which cannot fall below the reserved units of the location. With `If-Match`, the
-        stock is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response and changes
-        nothing."""
+        Adds received units, or writes off lost ones. A write-off succeeds even if the units are promised, and ends at 0. With
+        `If-Match`, the stock is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response
+        and changes nothing."""
         return cast(
             "types.Stock",
             await self._send(
@@ -2760,8 +2966,8 @@ class AsyncOperations(AsyncTransport):
     ) -> types.Stock:
         """Transfer units to another location (`POST /v1/stock/{sku}/transfers`).
 
-        Only available units can move, because reservations keep their locations. Both movements are stored together or not at all.
-        With an `Idempotency-Key`, a retry returns the first response and changes nothing."""
+        Reservations keep their locations, so moving promised units leaves the first location short. Both movements are stored
+        together or not at all. With an `Idempotency-Key`, a retry returns the first response and changes nothing."""
         return cast(
             "types.Stock",
             await self._send(

@@ -31,7 +31,7 @@ MAX_RETRY_AFTER_SECONDS = 30
 NOT_PROCESSED = ("overloaded", "storage-full", "switched-off")
 NOT_CONNECTED = (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout)
 # Fields of a reservation's lines that only the server sets.
-HELD_FIELDS = ("allocations", "backordered", "committed", "components", "counted")
+HELD_FIELDS = ("allocations", "backordered", "components", "counted", "fulfilled", "returned")
 # Stands in for the quotes around a `Decimal`, because `json` cannot write one as a number.
 UNQUOTE = uuid.uuid4().hex
 # The generator behind the functions of `random` belongs to the application, which may seed it.
@@ -53,7 +53,7 @@ class RequestOptions(TypedDict, total=False):
 class Route:
     method: str
     path: str
-    retry: Literal["safe", "keyed", "never"]
+    retry: Literal["safe", "keyed", "opt-in", "never"]
     returns: Literal["json", "exact", "lines", "text", "stream"]
     body: object = None
     file: bytes | str | None = None
@@ -175,11 +175,10 @@ class Call:
         headers.update(_checked(options).get("headers"))
         if route.if_match is not None:
             headers["if-match"] = _header_value("if_match", route.if_match)
-        if route.retry == "keyed":
-            given = route.idempotency_key
-            headers["idempotency-key"] = (
-                headers.get("idempotency-key", uuid.uuid4().hex) if given is None else _header_value("idempotency_key", given)
-            )
+        if route.idempotency_key is not None:
+            headers["idempotency-key"] = _header_value("idempotency_key", route.idempotency_key)
+        elif route.retry == "keyed":
+            headers.setdefault("idempotency-key", uuid.uuid4().hex)
         options = settings.options | options
         timeout = options.get("timeout", TIMEOUT_SECONDS if route.file is None else FILE_TIMEOUT_SECONDS)
         if isinstance(timeout, int | float):
@@ -193,7 +192,8 @@ class Call:
         self.is_read = route.method == "GET"
         self._url = settings.url
         self._route = route
-        self._retries = 0 if route.retry == "never" else options.get("max_retries", MAX_RETRIES)
+        may_retry = "idempotency-key" in headers if route.retry == "opt-in" else route.retry != "never"
+        self._retries = options.get("max_retries", MAX_RETRIES) if may_retry else 0
         self._attempt = 0
         self._is_unknown = False
 
@@ -222,14 +222,17 @@ class Call:
 
     def _report(self, response: httpx.Response) -> Result:
         # Not `iter_lines`, which also splits at characters that JSON allows in a string, such as U+2028.
-        *rejected, last = [json.loads(line) for line in response.content.rstrip().split(b"\n")]
+        *lines, last = [json.loads(line) for line in response.content.rstrip().split(b"\n")]
         # The status is sent before the work is done, so only the last line tells whether all of the file was applied.
         if problem := last.pop("error", None):
             error = problem_error({**problem, "summary": last.get("summary")})
             raise self._unknown(error) from error
         if "summary" not in last:
             raise ValueError("the summary is missing")
-        return Result(last, rejected=rejected)
+        report = Result(last, rejected=[line for line in lines if "warning" not in line])
+        if warnings := [line for line in lines if "warning" in line]:
+            report["warnings"] = warnings
+        return report
 
     def pause_after(self, cause: Exception) -> float:
         """Return the seconds until the next attempt, or raise the error that ends the call."""

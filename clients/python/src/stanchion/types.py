@@ -167,11 +167,11 @@ class Allocation(TypedDict):
     """
     quantity: int
     """
-    Number of reserved units.
+    Number of units, including shipped ones.
     """
-    committed: NotRequired[int | None]
+    fulfilled: int
     """
-    Number of sold units, if the reservation is committed.
+    Number of units that were shipped from here.
     """
 
 
@@ -638,10 +638,20 @@ class CountSummary(TypedDict):
     """
     Lines whose count already matched the stock.
     """
+    superseded: int
+    """
+    Lines that are not newer than the last count at their location.
+    """
     failed: int
     """
     Rejected lines.
     """
+
+
+CountWarning: TypeAlias = Literal["negative", "superseded"]
+"""
+Remark on a line that is not rejected.
+"""
 
 
 class CurrentKey(TypedDict):
@@ -968,7 +978,8 @@ class FieldChange(TypedDict):
 
     field: str
     """
-    A field of the product, `attributes/NAME`, `private_attributes/NAME`, `quantity` or `quantity/LOCATION`.
+    A field of the product, `attributes/NAME`, `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the
+    units in unshipped orders.
     """
     old: Any
     """
@@ -1007,6 +1018,21 @@ class FieldProblem(TypedDict):
     message: str
     """
     Cause of the error.
+    """
+
+
+class FormerSku(TypedDict):
+    """
+    An earlier SKU of a product, under which its history continues.
+    """
+
+    sku: str
+    """
+    The SKU.
+    """
+    cursor: str
+    """
+    Value of `cursor` for the movements of that SKU, which skips those of any product that has taken it since.
     """
 
 
@@ -1183,11 +1209,11 @@ class HeldLine(TypedDict):
 
     sku: str
     """
-    The SKU.
+    The SKU. Once the reservation is confirmed, it follows a change of the product's SKU.
     """
     quantity: int
     """
-    Number of reserved units. For a component, this is the total for all bundles in its line.
+    Number of units, including shipped ones. For a component, this is the total for all bundles in its line.
     """
     counted: bool
     """
@@ -1196,39 +1222,24 @@ class HeldLine(TypedDict):
     """
     backordered: int
     """
-    Number of units that were not in stock when they were reserved. They are part of the allocation at `default`. For a bundle, it
-    is the number of bundles that lack a component.
+    Number of units that are promised but have no location yet, because they were not in stock. For a bundle, it is the number of
+    bundles that lack a component.
+    """
+    fulfilled: int
+    """
+    Number of shipped units.
+    """
+    returned: int
+    """
+    Number of shipped units that came back.
     """
     allocations: list[Allocation]
     """
-    The locations of the units; empty for an uncounted line and for a bundle.
+    The locations of the units that are not backordered; empty for an uncounted line and for a bundle.
     """
     components: NotRequired[list[HeldLine]]
     """
     The contents of a bundle when the line was added or last increased, sorted by SKU.
-    """
-    committed: NotRequired[int | None]
-    """
-    Number of sold units, if the reservation is committed.
-    """
-
-
-class Hold(TypedDict):
-    """
-    The units of one SKU at one location in a held reservation.
-    """
-
-    reservation_id: str
-    """
-    The id of the reservation.
-    """
-    reference: NotRequired[str | None]
-    """
-    The reference of the reservation.
-    """
-    quantity: int
-    """
-    Number of reserved units.
     """
 
 
@@ -1518,6 +1529,10 @@ class Location(TypedDict):
     """
     Reservations try locations with a lower number first. In a tie, `default` comes first, and the others follow by code.
     """
+    sellable: bool
+    """
+    Whether its units are for sale. Otherwise it holds damaged, quarantined or incoming units, which count in no total.
+    """
 
 
 class LocationInput(TypedDict):
@@ -1537,6 +1552,11 @@ class LocationInput(TypedDict):
     """
     Reservations try locations with a lower number first. The default is 0.
     """
+    sellable: NotRequired[bool | None]
+    """
+    `false` for a location that holds damaged, quarantined or incoming units. It can change only while the location is empty. Without
+    it, a new location is sellable, and an existing one stays as it is.
+    """
 
 
 class LocationLevel(TypedDict):
@@ -1548,17 +1568,29 @@ class LocationLevel(TypedDict):
     """
     Code of the location.
     """
+    sellable: bool
+    """
+    Whether its units are for sale.
+    """
     on_hand: int
     """
-    Units at the location, including reserved ones.
+    Units on the shelf, including those that are promised and not shipped.
+    """
+    held: int
+    """
+    Units that are promised to carts.
+    """
+    confirmed: int
+    """
+    Units that are paid for and not shipped yet.
     """
     reserved: int
     """
-    Reserved units.
+    The sum of `held` and `confirmed`.
     """
     available: int
     """
-    Units that are on hand and not reserved. Only `default` can have fewer than 0.
+    `on_hand` minus `reserved`; negative if the location is short, and 0 if it is not sellable.
     """
 
 
@@ -1623,11 +1655,17 @@ class MitigationInput(TypedDict):
 MovementKind: TypeAlias = Literal[
     "received",
     "adjusted",
+    "counted",
     "transferred",
     "configured",
+    "renamed",
     "reserved",
     "amended",
-    "committed",
+    "reallocated",
+    "confirmed",
+    "imported",
+    "fulfilled",
+    "returned",
     "released",
     "expired",
 ]
@@ -1641,9 +1679,9 @@ class OpeningBalance(TypedDict):
     The sum of the removed movements of a SKU at one location.
     """
 
-    location: str
+    location: NotRequired[str | None]
     """
-    Code of the location.
+    Code of the location; `null` for backordered units.
     """
     on_hand: int
     """
@@ -1652,6 +1690,10 @@ class OpeningBalance(TypedDict):
     reserved: int
     """
     Reserved units after these movements.
+    """
+    confirmed: int
+    """
+    Confirmed units after these movements.
     """
     version: int
     """
@@ -2119,7 +2161,7 @@ class ReservationInput(TypedDict):
     locations: NotRequired[list[str] | None]
     """
     Codes of the locations from which units may be reserved, in order; by default all of them by priority. A location that has the
-    whole cart is preferred. Backorders need `default` in the list.
+    whole cart is preferred. A reservation with this list cannot backorder.
     """
     ttl_seconds: NotRequired[int | None]
     """
@@ -2138,26 +2180,16 @@ class ReservationPatch(TypedDict):
 
     lines: NotRequired[list[Line]]
     """
-    All lines that the reservation will have.
+    All lines that the reservation will have. A confirmed one can only lose unshipped units.
+    """
+    locations: NotRequired[list[str] | None]
+    """
+    Codes of the locations that the reservation may use, in order. Its unshipped units elsewhere, and its backorders, move there. With
+    `null`, it may use all locations, and no unit moves.
     """
     ttl_seconds: NotRequired[int | None]
     """
-    New lifetime, starting now. A reservation expires no later than 7 days after it was created.
-    """
-
-
-class ReservedStock(TypedDict):
-    """
-    Reserved stock that exceeds a count.
-    """
-
-    reserved: int
-    """
-    Reserved units.
-    """
-    holds: NotRequired[list[Hold] | None]
-    """
-    Up to 10 of the reservations that hold these units; `null` if they cannot be read.
+    New lifetime of a held reservation, starting now. A reservation expires no later than 7 days after it was created.
     """
 
 
@@ -2169,6 +2201,25 @@ class RetryInput(TypedDict):
     edit: NotRequired[Any]
     """
     JSON Merge Patch (RFC 7396) for the arguments.
+    """
+
+
+class Return(TypedDict):
+    """
+    Shipped units that came back. It has either a `location` or `"restock": false`.
+    """
+
+    lines: list[Line]
+    """
+    The returned units. A bundle comes back with the components that it was sold with.
+    """
+    location: NotRequired[str | None]
+    """
+    Code of the location that gets the units. It need not be sellable.
+    """
+    restock: NotRequired[bool | None]
+    """
+    `false` if the units go to no location, for example because they are thrown away.
     """
 
 
@@ -2344,7 +2395,7 @@ class SourceList(TypedDict):
     items: list[Source]
 
 
-State: TypeAlias = Literal["held", "committed", "released", "expired"]
+State: TypeAlias = Literal["held", "confirmed", "fulfilled", "released", "expired"]
 """
 The state of a reservation.
 """
@@ -2369,9 +2420,9 @@ class StockPatch(TypedDict):
     Stock is reported as low when this many units or fewer are available. With 0, only sold-out stock is reported. With `null`, the SKU
     follows `/v1/stock-settings` again.
     """
-    backorder_limit: NotRequired[int]
+    backorder_limit: NotRequired[int | None]
     """
-    Number of units that may be promised beyond the stock; 0 allows no backorders.
+    Number of units that may be promised beyond the stock; 0 allows no backorders. So does `null`, but an import may then allow them.
     """
 
 
@@ -2498,7 +2549,7 @@ class SwitchView(TypedDict):
     """
 
 
-Topic: TypeAlias = Literal["product", "stock", "image", "job", "reservation", "category"]
+Topic: TypeAlias = Literal["product", "stock", "image", "job", "reservation", "category", "shortage"]
 """
 Kind of the changed resource.
 """
@@ -2548,15 +2599,15 @@ class VariantCount(TypedDict):
 
     on_hand: int
     """
-    Units on hand, including reserved ones.
+    Units on the shelf, including those in carts and in orders that have not shipped. Fewer than these cause a shortage.
     """
     expected: int
     """
-    The units on hand that you last read; 0 for a new variant. The save is refused if a sale has changed them since.
+    The units on hand that you last read; 0 for a new variant. The save is refused if they have changed since.
     """
     location: NotRequired[str | None]
     """
-    Code of the location. Required if the SKU has units outside of `default`.
+    Code of the location. Required if the SKU has ever had units at a sellable location other than `default`.
     """
 
 
@@ -2607,6 +2658,21 @@ class WebhookSecret(TypedDict):
     secret: str
     """
     The secret that signs the requests. It is shown only once.
+    """
+
+
+class Warning(TypedDict):
+    """
+    A line with a warning.
+    """
+
+    line: int
+    """
+    Line number, from 1.
+    """
+    warning: CountWarning
+    """
+    Warning.
     """
 
 
@@ -2730,17 +2796,6 @@ Decision of one limit, or the decisions of several limits.
 """
 
 
-class Commit(TypedDict):
-    """
-    The sold units of a reservation.
-    """
-
-    lines: NotRequired[list[Line]]
-    """
-    The lines to sell, with at most the reserved quantity of each. The rest is released. Omit the field to sell all lines.
-    """
-
-
 class CompletedJob(TypedDict):
     """
     Completed job.
@@ -2792,7 +2847,33 @@ class CompletionResults(TypedDict):
     """
 
 
+class Confirmation(TypedDict):
+    """
+    The paid units of a reservation.
+    """
+
+    lines: NotRequired[list[Line]]
+    """
+    The paid lines, with at most the reserved quantity of each. The rest is released. Omit the field to confirm all lines.
+    """
+
+
 class CountLine2(TypedDict):
+    """
+    A line with a warning.
+    """
+
+    line: int
+    """
+    Line number, from 1.
+    """
+    warning: CountWarning
+    """
+    Warning.
+    """
+
+
+class CountLine3(TypedDict):
     """
     The last line.
     """
@@ -2806,34 +2887,12 @@ class CountLine2(TypedDict):
 
 class CountReason2(TypedDict):
     """
-    `on_hand` is negative, and the line has no `expected` to confirm that it erases the owed units.
-    """
-
-    owed: PresentStock
-    """
-    `on_hand` is negative, and the line has no `expected` to confirm that it erases the owed units.
-    """
-
-
-class CountReason3(TypedDict):
-    """
     The location does not have the `expected` units.
     """
 
     conflict: PresentStock
     """
     The location does not have the `expected` units.
-    """
-
-
-class CountReason4(TypedDict):
-    """
-    More units are reserved than were counted.
-    """
-
-    below_reserved: ReservedStock
-    """
-    More units are reserved than were counted.
     """
 
 
@@ -2844,8 +2903,6 @@ CountReason: TypeAlias = (
     | Literal["ambiguous_location"]
     | Literal["bundle"]
     | CountReason2
-    | CountReason3
-    | CountReason4
     | Literal["locked"]
 )
 """
@@ -3006,6 +3063,22 @@ class Failed(TypedDict):
     Number of failed attempts.
     """
     reason: NotRequired[ReasonName | None]
+
+
+class Fulfillment(TypedDict):
+    """
+    A shipment.
+    """
+
+    lines: NotRequired[list[Line]]
+    """
+    The shipped units. Omit the field to ship all unshipped units that are on the shelf.
+    """
+    location: NotRequired[str | None]
+    """
+    Code of the location that ships them. By default, units leave from where they are allocated, and backordered ones from the first
+    locations that have free units.
+    """
 
 
 class GroupPage(TypedDict):
@@ -3464,9 +3537,9 @@ class LedgerEntry(TypedDict):
     """
     The kind of the movement.
     """
-    location: str
+    location: NotRequired[str | None]
     """
-    Code of the location whose units changed.
+    Code of the location whose units changed; `null` for backordered units.
     """
     on_hand_delta: int
     """
@@ -3476,13 +3549,17 @@ class LedgerEntry(TypedDict):
     """
     The change of `reserved`.
     """
+    confirmed_delta: int
+    """
+    The change of `confirmed`.
+    """
     reservation_id: NotRequired[str | None]
     """
     The reservation that caused the movement.
     """
     reason: NotRequired[str | None]
     """
-    Human-readable reason, unless a reservation caused the movement.
+    Human-readable reason.
     """
     at: str
     """
@@ -3682,6 +3759,10 @@ class MovementPage(TypedDict):
     opening_balances: NotRequired[list[OpeningBalance]]
     """
     Totals by location of the older movements that `stock.retention_days` has removed; only on the last page.
+    """
+    former_skus: NotRequired[list[FormerSku]]
+    """
+    The SKUs that the product had before it was renamed, the latest first; only on the last page.
     """
     next_cursor: NotRequired[str | None]
     """
@@ -4050,7 +4131,15 @@ class Reservation(TypedDict):
     """
     version: int
     """
-    The version. It starts at 1, and increases with each change and when the reservation ends.
+    The version. It starts at 1, and increases with each change.
+    """
+    held_version: NotRequired[int | None]
+    """
+    The last version in which it was held, once that is over. A confirmation accepts the `ETag` of this version even after the expiry.
+    """
+    imported: bool
+    """
+    Whether it stands for the unshipped orders of another shop system. Only an import creates such a reservation.
     """
     reference: NotRequired[str | None]
     """
@@ -4064,17 +4153,25 @@ class Reservation(TypedDict):
     """
     The lines, sorted by SKU.
     """
+    confirmed_lines: NotRequired[list[Line]]
+    """
+    The lines that the confirmation has named, if any. They identify a repeat even after the order was reduced or a SKU has changed.
+    """
     created_at: str
     """
     Time of the reservation, by the database's clock.
     """
     expires_at: str
     """
-    Time at which the reservation expires, by the database's clock.
+    Time at which the reservation expires unless it is confirmed, by the database's clock.
+    """
+    confirmed_at: NotRequired[str | None]
+    """
+    Time of the confirmation. It stays if the order is canceled.
     """
     settled_at: NotRequired[str | None]
     """
-    Time of the commit, release or expiry.
+    Time of the last change of a fulfilled, released or expired reservation. The retention period starts then.
     """
 
 
@@ -4085,7 +4182,8 @@ class ReservationPage(TypedDict):
 
     items: list[Reservation]
     """
-    Reservations, newest first. With `state=held` and no other filter, the latest expiry comes first.
+    Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` and no `sku` the latest
+    expiry. With `short=true`, the newest orders come first, and the carts last. A `reference` always lists the newest first.
     """
     next_cursor: NotRequired[str | None]
     """
@@ -4261,28 +4359,44 @@ class Stock(TypedDict):
     """
     on_hand: int
     """
-    Units at all locations, including reserved ones. Sold backorders can make it negative.
+    Units on the shelves of all sellable locations, including those that are promised and not shipped.
+    """
+    held: int
+    """
+    Units that are promised to carts.
+    """
+    confirmed: int
+    """
+    Units that are paid for and not shipped yet.
     """
     reserved: int
     """
-    Reserved units.
+    The sum of `held` and `confirmed`.
     """
     available: int
     """
-    Units that are on hand and not reserved; negative if more are owed. For a bundle, the number of bundles that can be made from the
-    available units of its tracked components.
+    `on_hand` minus `reserved`; negative if more is promised than there is. For a bundle, the number of bundles that can be made from
+    the available units of its tracked components.
     """
-    shortfall: int
+    backordered: int
     """
-    Units that `default` has promised beyond its stock.
+    The part of `reserved` that has no location yet. These units get one when they ship.
+    """
+    shortage: int
+    """
+    Units that are missing: promised at a location beyond its stock, or in total beyond the stock and the backorder limit.
+    """
+    unsellable: int
+    """
+    Units at locations that are not sellable. They are in none of the other totals.
     """
     backorder_limit: int
     """
-    Largest shortfall that reservations may cause.
+    Number of units that may be promised beyond the stock.
     """
     locations: list[LocationLevel]
     """
-    The locations at which units are on hand, reserved or owed: `default` first, then by code.
+    The locations at which units are on hand or promised: `default` first, then the other sellable ones by code, and then the rest.
     """
     components: NotRequired[list[Line]]
     """
@@ -4432,6 +4546,10 @@ class CountReport(TypedDict):
     """
     The lines that were not applied.
     """
+    warnings: NotRequired[list[Warning]]
+    """
+    The lines with a warning, if there are any.
+    """
 
 
 class ImportReport(TypedDict):
@@ -4488,7 +4606,7 @@ class CountLine1(TypedDict):
     """
 
 
-CountLine: TypeAlias = CountLine1 | CountLine2
+CountLine: TypeAlias = CountLine1 | CountLine2 | CountLine3
 """
 A line of the response to stock counts.
 """
@@ -4510,7 +4628,8 @@ class GroupInput(TypedDict):
     """
     remove: NotRequired[list[str]]
     """
-    Ids of variants to delete. Their stock is written off. At least one variant must remain.
+    Ids of variants to delete. Their stock is written off, which needs the scope `stock:write` if they have units. At
+    least one variant must remain.
     """
 
 
@@ -4750,6 +4869,10 @@ class Offer(TypedDict):
     Crossed-out price in minor units of the currency of `price`.
     """
     availability: Availability
+    can_order: NotRequired[bool]
+    """
+    With `quantity`: whether a new cart could reserve that many now, including backorders.
+    """
     components: NotRequired[list[Line]]
     """
     The contents of a bundle, without the products that the caller cannot read.
@@ -4858,7 +4981,7 @@ class Variant(TypedDict):
     product: GroupProduct
     stock: NotRequired[list[VariantStock] | None]
     """
-    With `details=true` and the scope `stock:read`: the locations that have units.
+    With `details=true` and the scope `stock:read`: the sellable locations that have units.
     """
 
 

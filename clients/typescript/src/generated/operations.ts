@@ -67,10 +67,14 @@ export class Operations extends Transport {
   /**
    * Get prices and availability, for example for a cart (`GET /v1/availability`).
    *
-   * The response comes from the database, not from a cache. Callers without `catalog:write` see only active products.
+   * The response comes from the database, not from a cache. Callers without `catalog:write` see only active products. Each `quantity`
+   * is checked on its own, so only a reservation shows whether there is enough for a bundle and for one of its components together.
    */
   getAvailability(options: RequestOptions & Query<"get_availability">): Promise<schema.OfferList> {
-    return this.send({ method: "GET", path: `/v1/availability`, retry: "safe", returns: "json", options: ["sku", "details"] }, options);
+    return this.send(
+      { method: "GET", path: `/v1/availability`, retry: "safe", returns: "json", options: ["sku", "quantity", "details"] },
+      options,
+    );
   }
 
   /**
@@ -99,7 +103,7 @@ export class Operations extends Transport {
    * Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing.
    */
   replaceCategory(name: string, body: schema.CategoryInput, options?: RequestOptions): Promise<schema.Category> {
-    return this.send({ method: "PUT", path: `/v1/categories/${segment(name)}`, retry: "safe", returns: "json", body }, options);
+    return this.send({ method: "PUT", path: `/v1/categories/${segment(name)}`, retry: "never", returns: "json", body }, options);
   }
 
   /**
@@ -181,8 +185,8 @@ export class Operations extends Transport {
    * Save a product with its variants (`PUT /v1/groups/{slug}`).
    *
    * Creates, updates and deletes variants, copies images to them and sets their stock, all in one transaction. Fields and variants
-   * that the body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock also requires the
-   * scope `stock:write`. The response is the group, as returned with `details=true`.
+   * that the body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock, or deleting a variant
+   * that has units, also requires the scope `stock:write`. The response is the group, as returned with `details=true`.
    */
   saveGroup(slug: string, body: schema.GroupInput, options?: RequestOptions & Partial<Conditional>): Promise<schema.Group> {
     return this.send(
@@ -194,8 +198,8 @@ export class Operations extends Transport {
   /**
    * Delete a product with all its variants (`DELETE /v1/groups/{slug}`).
    *
-   * Deletes all variants or none. The rules are the same as for deleting a single product: the stock is written off, and no variant
-   * may have reserved or owed units or be a component of a bundle outside the group.
+   * Deletes all variants or none. The rules are the same as for deleting a single product: writing off units also requires the scope
+   * `stock:write`, and no variant may be in a cart, in an unshipped order or in a bundle outside the group.
    */
   deleteGroup(slug: string, options: RequestOptions & Conditional): Promise<void> {
     return this.send(
@@ -499,10 +503,10 @@ export class Operations extends Transport {
    * `?enforce`, a denied request gets 429 instead, and every decision comes with the headers `RateLimit` and `RateLimit-Policy`.
    *
    * If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other costs
-   * are charged each time.
+   * would be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`.
    */
   checkLimits(body: schema.CheckInput, options?: RequestOptions & Query<"check_limits"> & Idempotent): Promise<schema.CheckResponse> {
-    return this.send({ method: "POST", path: `/v1/limits/check`, retry: "keyed", returns: "json", body, options: ["enforce"] }, options);
+    return this.send({ method: "POST", path: `/v1/limits/check`, retry: "opt-in", returns: "json", body, options: ["enforce"] }, options);
   }
 
   /**
@@ -590,7 +594,7 @@ export class Operations extends Transport {
    */
   setOverride(name: string, body: schema.OverrideInput, options: RequestOptions & Query<"set_override">): Promise<void> {
     return this.send(
-      { method: "PUT", path: `/v1/limits/${segment(name)}/override`, retry: "safe", returns: "json", body, options: ["key"] },
+      { method: "PUT", path: `/v1/limits/${segment(name)}/override`, retry: "never", returns: "json", body, options: ["key"] },
       options,
     );
   }
@@ -636,13 +640,13 @@ export class Operations extends Transport {
    * A new priority applies to later reservations. Existing ones keep their allocations.
    */
   replaceLocation(code: string, body: schema.LocationInput, options?: RequestOptions): Promise<schema.Location> {
-    return this.send({ method: "PUT", path: `/v1/locations/${segment(code)}`, retry: "safe", returns: "json", body }, options);
+    return this.send({ method: "PUT", path: `/v1/locations/${segment(code)}`, retry: "never", returns: "json", body }, options);
   }
 
   /**
    * Delete an empty location (`DELETE /v1/locations/{code}`).
    *
-   * Its movements remain in the ledger. The location `default` cannot be deleted.
+   * It must have no units and no unshipped reservations. Its movements remain in the ledger. The location `default` cannot be deleted.
    */
   deleteLocation(code: string, options?: RequestOptions): Promise<void> {
     return this.send({ method: "DELETE", path: `/v1/locations/${segment(code)}`, retry: "never", returns: "json" }, options);
@@ -753,7 +757,7 @@ export class Operations extends Transport {
    * export. Only callers with `catalog:write` get `private_attributes` and `components`.
    *
    * With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns. Callers
-   * with `stock:read` also get the column `quantity`.
+   * with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
    */
   exportProducts(options?: RequestOptions & Query<"export_products">): Promise<Response> {
     return this.send(
@@ -766,7 +770,8 @@ export class Operations extends Transport {
    * Import products (`POST /v1/products/import`).
    *
    * The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The format
-   * is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`.
+   * is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without that
+   * scope, a row fails if it would change the units or the backorder limit of an existing product.
    *
    * NDJSON has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it changes
    * only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while sending the
@@ -802,7 +807,7 @@ export class Operations extends Transport {
    * Replace a product (`PUT /v1/products/{id}`).
    *
    * Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU, unless
-   * units are reserved. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored.
+   * carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored.
    */
   replaceProduct(id: string, body: schema.ProductInput, options: RequestOptions & Conditional): Promise<schema.Product> {
     return this.send(
@@ -814,8 +819,8 @@ export class Operations extends Transport {
   /**
    * Delete a product (`DELETE /v1/products/{id}`).
    *
-   * Its SKU can be used again. Its stock is written off, so a product with reserved or owed units cannot be deleted. Neither can a
-   * component of a bundle.
+   * Its SKU can be used again. Its stock is written off, so a product that has units at any location also requires the scope
+   * `stock:write`. A product cannot be deleted while it is in a cart, in an unshipped order or in a bundle.
    */
   deleteProduct(id: string, options: RequestOptions & Conditional): Promise<void> {
     return this.send(
@@ -827,8 +832,8 @@ export class Operations extends Transport {
   /**
    * Update some fields of a product (`PATCH /v1/products/{id}`).
    *
-   * The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock moves to
-   * this SKU, unless units are reserved.
+   * The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock and the
+   * unshipped orders move to this SKU, unless carts hold units.
    */
   updateProduct(id: string, body: schema.ProductPatch, options: RequestOptions & Conditional): Promise<schema.Product> {
     return this.send(
@@ -899,7 +904,7 @@ export class Operations extends Transport {
   /**
    * List reservations (`GET /v1/reservations`).
    *
-   * A page examines at most 1,000 reservations or movements, so it can be short or empty although `next_cursor` is not `null`.
+   * A page examines about 1,000 reservations or movements, so it can be short or empty although `next_cursor` is not `null`.
    */
   listReservations(options?: RequestOptions & Query<"list_reservations">): Promise<schema.ReservationPage> {
     return this.send(
@@ -908,7 +913,7 @@ export class Operations extends Transport {
         path: `/v1/reservations`,
         retry: "safe",
         returns: "json",
-        options: ["sku", "reference", "state", "limit", "cursor"],
+        options: ["sku", "reference", "state", "short", "imported", "limit", "cursor"],
       },
       options,
     );
@@ -922,7 +927,7 @@ export class Operations extends Transport {
   /**
    * Create a reservation (`POST /v1/reservations`).
    *
-   * Reserves all lines or none. The units stay reserved until the reservation is committed or released, or expires at `expires_at`.
+   * Reserves all lines or none. The units stay reserved until the reservation is confirmed or released, or expires at `expires_at`.
    * With an `Idempotency-Key`, a retry returns the original status code, even if that was a refusal, and the reservation's current
    * state.
    */
@@ -933,7 +938,7 @@ export class Operations extends Transport {
   /**
    * Get a reservation (`GET /v1/reservations/{id}`).
    *
-   * The state can stay `held` for a moment after `expires_at`. An expired reservation cannot be committed.
+   * The state can stay `held` for a moment after `expires_at`.
    */
   getReservation(id: string, options?: RequestOptions): Promise<schema.Reservation> {
     return this.send({ method: "GET", path: `/v1/reservations/${segment(id)}`, retry: "safe", returns: "json" }, options);
@@ -942,9 +947,10 @@ export class Operations extends Transport {
   /**
    * Update a reservation (`PATCH /v1/reservations/{id}`).
    *
-   * Reserves or releases only the difference from the current lines. After a 409, the reservation is unchanged. With an
-   * `Idempotency-Key`, a retry returns the original status code and the reservation's current state. With `If-Match`, the reservation
-   * is changed only if its `ETag` matches, and retrying a successful request succeeds even without an idempotency key.
+   * Changes a cart, or reduces or moves an order. It reserves or releases only the difference from the current lines. After a 409, the
+   * reservation is unchanged. With an `Idempotency-Key`, a retry returns the original status code and the reservation's current state.
+   * With `If-Match`, the reservation is changed only if its `ETag` matches, and retrying a successful request succeeds even without an
+   * idempotency key.
    */
   updateReservation(
     id: string,
@@ -958,21 +964,48 @@ export class Operations extends Transport {
   }
 
   /**
-   * Commit a reservation (`POST /v1/reservations/{id}/commit`).
+   * Confirm a reservation (`POST /v1/reservations/{id}/confirm`).
    *
-   * Sells all reserved units, or only the `lines` of the body; the remaining units are released. Repeating the same request is safe. A
-   * reservation that was settled in another way returns 409. With `If-Match`, nothing is sold if the reservation has changed since you
-   * read it.
+   * Call this after the payment. The units no longer expire, and stay on hand until you fulfill the reservation. An expired cart is
+   * confirmed if its products are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating the
+   * request is safe, even after the order has shipped. With `If-Match`, nothing is sold if the cart has changed since you read it; its
+   * expiry is no such change.
    */
-  commitReservation(
+  confirmReservation(
     id: string,
-    body?: schema.Commit,
+    body?: schema.Confirmation,
     options?: RequestOptions & Idempotent & Partial<Conditional>,
   ): Promise<schema.Reservation> {
     return this.send(
       {
         method: "POST",
-        path: `/v1/reservations/${segment(id)}/commit`,
+        path: `/v1/reservations/${segment(id)}/confirm`,
+        retry: "keyed",
+        returns: "json",
+        body: cart(body),
+        options: ["ifMatch"],
+      },
+      options,
+    );
+  }
+
+  /**
+   * Fulfill a reservation (`POST /v1/reservations/{id}/fulfill`).
+   *
+   * Records a shipment, which lowers `on_hand` and `confirmed` together. The reservation stays `confirmed` until all its units have
+   * shipped. A held or expired cart is confirmed as a whole in the same step, so a till needs only this call. If a line of the body
+   * cannot ship, or nothing can, the response is 409 `insufficient-stock` and nothing changes. Each shipment needs an
+   * `Idempotency-Key` of its own.
+   */
+  fulfillReservation(
+    id: string,
+    body?: schema.Fulfillment,
+    options?: RequestOptions & Idempotent & Partial<Conditional>,
+  ): Promise<schema.Reservation> {
+    return this.send(
+      {
+        method: "POST",
+        path: `/v1/reservations/${segment(id)}/fulfill`,
         retry: "keyed",
         returns: "json",
         body: cart(body),
@@ -985,12 +1018,37 @@ export class Operations extends Transport {
   /**
    * Release a reservation (`POST /v1/reservations/{id}/release`).
    *
-   * Repeating the request is safe. A reservation that was settled in another way returns 409. With `If-Match`, nothing is released if
-   * the reservation has changed since you read it.
+   * Gives up a cart, or cancels the unshipped units of an order. It cannot be confirmed afterwards. Repeating the request is safe. A
+   * fulfilled reservation returns 409. With `If-Match`, nothing is released if the reservation has changed since you read it, so the
+   * `ETag` of a cart cannot cancel the order that it has become.
    */
   releaseReservation(id: string, options?: RequestOptions & Idempotent & Partial<Conditional>): Promise<schema.Reservation> {
     return this.send(
       { method: "POST", path: `/v1/reservations/${segment(id)}/release`, retry: "keyed", returns: "json", options: ["ifMatch"] },
+      options,
+    );
+  }
+
+  /**
+   * Record a return (`POST /v1/reservations/{id}/returns`).
+   *
+   * A line cannot have more units than were shipped and have not come back yet. With an `Idempotency-Key`, a retry returns the first
+   * response and changes nothing.
+   */
+  returnReservation(
+    id: string,
+    body: schema.Return,
+    options?: RequestOptions & Idempotent & Partial<Conditional>,
+  ): Promise<schema.Reservation> {
+    return this.send(
+      {
+        method: "POST",
+        path: `/v1/reservations/${segment(id)}/returns`,
+        retry: "keyed",
+        returns: "json",
+        body: cart(body),
+        options: ["ifMatch"],
+      },
       options,
     );
   }
@@ -1011,7 +1069,7 @@ export class Operations extends Transport {
    * for `POST /v1/jobs`. Repeating the request is safe.
    */
   putSchedule(name: string, body: schema.ScheduleDefinition, options?: RequestOptions): Promise<schema.Schedule> {
-    return this.send({ method: "PUT", path: `/v1/schedules/${segment(name)}`, retry: "safe", returns: "json", body }, options);
+    return this.send({ method: "PUT", path: `/v1/schedules/${segment(name)}`, retry: "never", returns: "json", body }, options);
   }
 
   /**
@@ -1087,7 +1145,7 @@ export class Operations extends Transport {
         path: `/v1/stock`,
         retry: "safe",
         returns: "json",
-        options: ["state", "status", "q", "code", "location", "sort", "limit", "cursor"],
+        options: ["state", "status", "short", "q", "code", "location", "sort", "limit", "cursor"],
       },
       options,
     );
@@ -1101,12 +1159,18 @@ export class Operations extends Transport {
   /**
    * Set the stock levels of many SKUs (`POST /v1/stock-counts`).
    *
-   * The body has one JSON object per line, with the `sku`, the counted units `on_hand` including reserved ones, and optionally the
-   * `location` and the `expected` previous value. Lines are applied in their order. The response is a stream: read it while sending
-   * the request. It has one line for each rejected line and ends with a line that contains the `summary`.
+   * The body has one JSON object per line, with the `sku`, the counted units `on_hand` including those that are sold and not shipped,
+   * and optionally the `location`, the time `counted_at` and the `expected` previous value. Units that have arrived or left since
+   * `counted_at` are applied on top. A count is accepted even if more units are promised. Lines are applied in their order. The
+   * response is a stream: read it while sending the request. It has one line for each rejected line and each warning, and ends with a
+   * line that contains the `summary`.
+   *
+   * With an `Idempotency-Key`, lines without `counted_at` have the time of the first attempt. A retry therefore undoes nothing: it
+   * applies the lines that are still missing, and reports the others as `superseded`. The response then begins only after the first
+   * 256 KiB of the body, which must be the same in a retry.
    */
-  countStock(body: FileBody, options?: RequestOptions): Promise<schema.CountReport> {
-    return this.send({ method: "POST", path: `/v1/stock-counts`, retry: "never", returns: "lines", file: body }, options);
+  countStock(body: FileBody, options?: RequestOptions & Idempotent): Promise<schema.CountReport> {
+    return this.send({ method: "POST", path: `/v1/stock-counts`, retry: "keyed", returns: "lines", file: body }, options);
   }
 
   /**
@@ -1123,7 +1187,7 @@ export class Operations extends Transport {
    * response has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability changes.
    */
   replaceStockSettings(body: schema.StockSettings, options?: RequestOptions): Promise<schema.StockSettings> {
-    return this.send({ method: "PUT", path: `/v1/stock-settings`, retry: "safe", returns: "json", body }, options);
+    return this.send({ method: "PUT", path: `/v1/stock-settings`, retry: "never", returns: "json", body }, options);
   }
 
   /**
@@ -1138,8 +1202,8 @@ export class Operations extends Transport {
   /**
    * Update a SKU's low-stock threshold or backorder limit (`PATCH /v1/stock/{sku}`).
    *
-   * You can set these before the SKU has received any units. Lowering the backorder limit always succeeds: it stops new backorders,
-   * and existing ones can still be committed.
+   * You can set these before the SKU has received any units. Lowering the backorder limit always succeeds. Confirmed backorders stay,
+   * and the SKU is short if they exceed the new limit.
    */
   updateStock(sku: string, body: schema.StockPatch, options?: RequestOptions & Partial<Conditional>): Promise<schema.Stock> {
     return this.send(
@@ -1151,8 +1215,9 @@ export class Operations extends Transport {
   /**
    * Adjust a SKU's stock level (`POST /v1/stock/{sku}/adjustments`).
    *
-   * Adds received units or corrects `on_hand`, which cannot fall below the reserved units of the location. With `If-Match`, the stock
-   * is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response and changes nothing.
+   * Adds received units, or writes off lost ones. A write-off succeeds even if the units are promised, and ends at 0. With `If-Match`,
+   * the stock is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response and changes
+   * nothing.
    */
   adjustStock(sku: string, body: schema.Adjustment, options?: RequestOptions & Idempotent & Partial<Conditional>): Promise<schema.Stock> {
     return this.send(
@@ -1182,8 +1247,8 @@ export class Operations extends Transport {
   /**
    * Transfer units to another location (`POST /v1/stock/{sku}/transfers`).
    *
-   * Only available units can move, because reservations keep their locations. Both movements are stored together or not at all. With
-   * an `Idempotency-Key`, a retry returns the first response and changes nothing.
+   * Reservations keep their locations, so moving promised units leaves the first location short. Both movements are stored together or
+   * not at all. With an `Idempotency-Key`, a retry returns the first response and changes nothing.
    */
   transferStock(sku: string, body: schema.Transfer, options?: RequestOptions & Idempotent & Partial<Conditional>): Promise<schema.Stock> {
     return this.send(

@@ -134,7 +134,8 @@ export interface paths {
         };
         /**
          * Get prices and availability, for example for a cart
-         * @description The response comes from the database, not from a cache. Callers without `catalog:write` see only active products.
+         * @description The response comes from the database, not from a cache. Callers without `catalog:write` see only active products. Each `quantity` is
+         *     checked on its own, so only a reservation shows whether there is enough for a bundle and for one of its components together.
          */
         get: operations["get_availability"];
         put?: never;
@@ -277,15 +278,15 @@ export interface paths {
         /**
          * Save a product with its variants
          * @description Creates, updates and deletes variants, copies images to them and sets their stock, all in one transaction. Fields and variants that the
-         *     body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock also requires the scope
-         *     `stock:write`. The response is the group, as returned with `details=true`.
+         *     body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock, or deleting a variant
+         *     that has units, also requires the scope `stock:write`. The response is the group, as returned with `details=true`.
          */
         put: operations["save_group"];
         post?: never;
         /**
          * Delete a product with all its variants
-         * @description Deletes all variants or none. The rules are the same as for deleting a single product: the stock is written off, and no variant may have
-         *     reserved or owed units or be a component of a bundle outside the group.
+         * @description Deletes all variants or none. The rules are the same as for deleting a single product: writing off units also requires the scope
+         *     `stock:write`, and no variant may be in a cart, in an unshipped order or in a bundle outside the group.
          */
         delete: operations["delete_group"];
         options?: never;
@@ -765,8 +766,8 @@ export interface paths {
          * @description Takes tokens for all checks in the request, or for none. The status is 200 whether the request is allowed or denied. With `?enforce`, a
          *     denied request gets 429 instead, and every decision comes with the headers `RateLimit` and `RateLimit-Policy`.
          *
-         *     If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other costs are
-         *     charged each time.
+         *     If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other costs would
+         *     be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`.
          */
         post: operations["check_limits"];
         delete?: never;
@@ -945,7 +946,7 @@ export interface paths {
         post?: never;
         /**
          * Delete an empty location
-         * @description Its movements remain in the ledger. The location `default` cannot be deleted.
+         * @description It must have no units and no unshipped reservations. Its movements remain in the ledger. The location `default` cannot be deleted.
          */
         delete: operations["delete_location"];
         options?: never;
@@ -1076,7 +1077,7 @@ export interface paths {
          *     export. Only callers with `catalog:write` get `private_attributes` and `components`.
          *
          *     With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns. Callers with
-         *     `stock:read` also get the column `quantity`.
+         *     `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
          */
         get: operations["export_products"];
         put?: never;
@@ -1099,7 +1100,8 @@ export interface paths {
         /**
          * Import products
          * @description The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The format is
-         *     detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`.
+         *     detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without
+         *     that scope, a row fails if it would change the units or the backorder limit of an existing product.
          *
          *     NDJSON has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it
          *     changes only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while
@@ -1130,22 +1132,22 @@ export interface paths {
         /**
          * Replace a product
          * @description Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU, unless
-         *     units are reserved. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored.
+         *     carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored.
          */
         put: operations["replace_product"];
         post?: never;
         /**
          * Delete a product
-         * @description Its SKU can be used again. Its stock is written off, so a product with reserved or owed units cannot be deleted. Neither can
-         *     a component of a bundle.
+         * @description Its SKU can be used again. Its stock is written off, so a product that has units at any location also requires the scope `stock:write`.
+         *     A product cannot be deleted while it is in a cart, in an unshipped order or in a bundle.
          */
         delete: operations["delete_product"];
         options?: never;
         head?: never;
         /**
          * Update some fields of a product
-         * @description The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock moves to
-         *     this SKU, unless units are reserved.
+         * @description The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock and the
+         *     unshipped orders move to this SKU, unless carts hold units.
          */
         patch: operations["update_product"];
         trace?: never;
@@ -1248,13 +1250,13 @@ export interface paths {
         };
         /**
          * List reservations
-         * @description A page examines at most 1,000 reservations or movements, so it can be short or empty although `next_cursor` is not `null`.
+         * @description A page examines about 1,000 reservations or movements, so it can be short or empty although `next_cursor` is not `null`.
          */
         get: operations["list_reservations"];
         put?: never;
         /**
          * Create a reservation
-         * @description Reserves all lines or none. The units stay reserved until the reservation is committed or released, or expires at `expires_at`. With an
+         * @description Reserves all lines or none. The units stay reserved until the reservation is confirmed or released, or expires at `expires_at`. With an
          *     `Idempotency-Key`, a retry returns the original status code, even if that was a refusal, and the reservation's current state.
          */
         post: operations["create_reservation"];
@@ -1273,7 +1275,7 @@ export interface paths {
         };
         /**
          * Get a reservation
-         * @description The state can stay `held` for a moment after `expires_at`. An expired reservation cannot be committed.
+         * @description The state can stay `held` for a moment after `expires_at`.
          */
         get: operations["get_reservation"];
         put?: never;
@@ -1283,14 +1285,14 @@ export interface paths {
         head?: never;
         /**
          * Update a reservation
-         * @description Reserves or releases only the difference from the current lines. After a 409, the reservation is unchanged. With an `Idempotency-Key`, a
+         * @description Changes a cart, or reduces or moves an order. It reserves or releases only the difference from the current lines. After a 409, the reservation is unchanged. With an `Idempotency-Key`, a
          *     retry returns the original status code and the reservation's current state. With `If-Match`, the reservation is changed only if its
          *     `ETag` matches, and retrying a successful request succeeds even without an idempotency key.
          */
         patch: operations["update_reservation"];
         trace?: never;
     };
-    "/v1/reservations/{id}/commit": {
+    "/v1/reservations/{id}/confirm": {
         parameters: {
             query?: never;
             header?: never;
@@ -1300,12 +1302,34 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Commit a reservation
-         * @description Sells all reserved units, or only the `lines` of the body; the remaining units are released. Repeating the same request is
-         *     safe. A reservation that was settled in another way returns 409. With `If-Match`, nothing is sold if the reservation has changed
-         *     since you read it.
+         * Confirm a reservation
+         * @description Call this after the payment. The units no longer expire, and stay on hand until you fulfill the reservation. An expired cart is confirmed
+         *     if its products are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating the request is safe, even
+         *     after the order has shipped. With `If-Match`, nothing is sold if the cart has changed since you read it; its expiry is no such change.
          */
-        post: operations["commit_reservation"];
+        post: operations["confirm_reservation"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/reservations/{id}/fulfill": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Fulfill a reservation
+         * @description Records a shipment, which lowers `on_hand` and `confirmed` together. The reservation stays `confirmed` until all its units have shipped. A
+         *     held or expired cart is confirmed as a whole in the same step, so a till needs only this call. If a line of the body cannot ship, or
+         *     nothing can, the response is 409 `insufficient-stock` and nothing changes. Each shipment needs an `Idempotency-Key` of its own.
+         */
+        post: operations["fulfill_reservation"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1323,10 +1347,32 @@ export interface paths {
         put?: never;
         /**
          * Release a reservation
-         * @description Repeating the request is safe. A reservation that was settled in another way returns 409. With `If-Match`, nothing is
-         *     released if the reservation has changed since you read it.
+         * @description Gives up a cart, or cancels the unshipped units of an order. It cannot be confirmed afterwards. Repeating the request is safe. A fulfilled
+         *     reservation returns 409. With `If-Match`, nothing is released if the reservation has changed since you read it, so the `ETag` of a cart
+         *     cannot cancel the order that it has become.
          */
         post: operations["release_reservation"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/reservations/{id}/returns": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Record a return
+         * @description A line cannot have more units than were shipped and have not come back yet. With an `Idempotency-Key`, a retry returns the first response
+         *     and changes nothing.
+         */
+        post: operations["return_reservation"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1454,9 +1500,14 @@ export interface paths {
         put?: never;
         /**
          * Set the stock levels of many SKUs
-         * @description The body has one JSON object per line, with the `sku`, the counted units `on_hand` including reserved ones, and optionally the
-         *     `location` and the `expected` previous value. Lines are applied in their order. The response is a stream: read it while sending the request. It has
-         *     one line for each rejected line and ends with a line that contains the `summary`.
+         * @description The body has one JSON object per line, with the `sku`, the counted units `on_hand` including those that are sold and not shipped, and
+         *     optionally the `location`, the time `counted_at` and the `expected` previous value. Units that have arrived or left since `counted_at` are
+         *     applied on top. A count is accepted even if more units are promised. Lines are applied in their order. The response is a stream: read it
+         *     while sending the request. It has one line for each rejected line and each warning, and ends with a line that contains the `summary`.
+         *
+         *     With an `Idempotency-Key`, lines without `counted_at` have the time of the first attempt. A retry therefore undoes nothing: it applies the
+         *     lines that are still missing, and reports the others as `superseded`. The response then begins only after the first 256 KiB of the body,
+         *     which must be the same in a retry.
          */
         post: operations["count_stock"];
         delete?: never;
@@ -1506,8 +1557,8 @@ export interface paths {
         head?: never;
         /**
          * Update a SKU's low-stock threshold or backorder limit
-         * @description You can set these before the SKU has received any units. Lowering the backorder limit always succeeds: it stops new backorders, and
-         *     existing ones can still be committed.
+         * @description You can set these before the SKU has received any units. Lowering the backorder limit always succeeds. Confirmed backorders stay, and the
+         *     SKU is short if they exceed the new limit.
          */
         patch: operations["update_stock"];
         trace?: never;
@@ -1523,7 +1574,7 @@ export interface paths {
         put?: never;
         /**
          * Adjust a SKU's stock level
-         * @description Adds received units or corrects `on_hand`, which cannot fall below the reserved units of the location. With `If-Match`, the stock
+         * @description Adds received units, or writes off lost ones. A write-off succeeds even if the units are promised, and ends at 0. With `If-Match`, the stock
          *     is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response and changes nothing.
          */
         post: operations["adjust_stock"];
@@ -1564,7 +1615,7 @@ export interface paths {
         put?: never;
         /**
          * Transfer units to another location
-         * @description Only available units can move, because reservations keep their locations. Both movements are stored together or not at all. With an
+         * @description Reservations keep their locations, so moving promised units leaves the first location short. Both movements are stored together or not at all. With an
          *     `Idempotency-Key`, a retry returns the first response and changes nothing.
          */
         post: operations["transfer_stock"];
@@ -1936,14 +1987,14 @@ export interface components {
             location: string;
             /**
              * Format: int64
-             * @description Number of reserved units.
+             * @description Number of units, including shipped ones.
              */
             quantity: number;
             /**
              * Format: int64
-             * @description Number of sold units, if the reservation is committed.
+             * @description Number of units that were shipped from here.
              */
-            committed?: number | null;
+            fulfilled: number;
         };
         /** @description Unsuccessful attempt. */
         Attempt: {
@@ -2310,11 +2361,6 @@ export interface components {
             /** @description Number of requests that wait for this limit. */
             waiting: number;
         };
-        /** @description The sold units of a reservation. */
-        Commit: {
-            /** @description The lines to sell, with at most the reserved quantity of each. The rest is released. Omit the field to sell all lines. */
-            lines?: components["schemas"]["Line"][];
-        };
         /** @description Proof that the worker has the lease of a job, and the result. */
         CompleteInput: {
             /**
@@ -2401,6 +2447,11 @@ export interface components {
          * @enum {string}
          */
         ConfidenceLevel: "high" | "medium" | "low";
+        /** @description The paid units of a reservation. */
+        Confirmation: {
+            /** @description The paid lines, with at most the reserved quantity of each. The rest is released. Omit the field to confirm all lines. */
+            lines?: components["schemas"]["Line"][];
+        };
         /**
          * @description State of a connection.
          * @enum {string}
@@ -2423,6 +2474,14 @@ export interface components {
             /** @description Reason. */
             reason: components["schemas"]["CountReason"];
         } | {
+            /**
+             * Format: int64
+             * @description Line number, from 1.
+             */
+            line: number;
+            /** @description Warning. */
+            warning: components["schemas"]["CountWarning"];
+        } | {
             /** @description Line counts. */
             summary: components["schemas"]["CountSummary"];
             error?: components["schemas"]["Problem"] | null;
@@ -2432,14 +2491,8 @@ export interface components {
             /** @description The line is not a valid count. Contains the reason. */
             invalid: string;
         } | "unknown_sku" | "unknown_location" | "ambiguous_location" | "bundle" | {
-            /** @description `on_hand` is negative, and the line has no `expected` to confirm that it erases the owed units. */
-            owed: components["schemas"]["PresentStock"];
-        } | {
             /** @description The location does not have the `expected` units. */
             conflict: components["schemas"]["PresentStock"];
-        } | {
-            /** @description More units are reserved than were counted. */
-            below_reserved: components["schemas"]["ReservedStock"];
         } | "locked";
         /** @description Line counts by result. */
         CountSummary: {
@@ -2455,10 +2508,20 @@ export interface components {
             unchanged: number;
             /**
              * Format: int64
+             * @description Lines that are not newer than the last count at their location.
+             */
+            superseded: number;
+            /**
+             * Format: int64
              * @description Rejected lines.
              */
             failed: number;
         };
+        /**
+         * @description Remark on a line that is not rejected.
+         * @enum {string}
+         */
+        CountWarning: "negative" | "superseded";
         /** @description Created API key. */
         CreatedKey: components["schemas"]["Key"] & {
             /** @description The secret API key. It cannot be read again. */
@@ -2769,7 +2832,8 @@ export interface components {
         /** @description A field that an import would change. A value of more than 160 characters is shortened to the text around its first difference. */
         FieldChange: {
             /**
-             * @description A field of the product, `attributes/NAME`, `private_attributes/NAME`, `quantity` or `quantity/LOCATION`.
+             * @description A field of the product, `attributes/NAME`, `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the
+             *     units in unshipped orders.
              * @example price
              */
             field: string;
@@ -2804,6 +2868,24 @@ export interface components {
              */
             message: string;
         };
+        /** @description An earlier SKU of a product, under which its history continues. */
+        FormerSku: {
+            /** @description The SKU. */
+            sku: string;
+            /** @description Value of `cursor` for the movements of that SKU, which skips those of any product that has taken it since. */
+            cursor: string;
+        };
+        /** @description A shipment. */
+        Fulfillment: {
+            /** @description The shipped units. Omit the field to ship all unshipped units that are on the shelf. */
+            lines?: components["schemas"]["Line"][];
+            /**
+             * @description Code of the location that ships them. By default, units leave from where they are allocated, and backordered ones from the first
+             *     locations that have free units.
+             * @example berlin
+             */
+            location?: string | null;
+        };
         /** @description The variants that share a slug, with everything that a product page shows. */
         Group: components["schemas"]["GroupTexts"] & {
             /** @description Slug of the variants. */
@@ -2834,7 +2916,10 @@ export interface components {
             shared?: components["schemas"]["ProductPatch"];
             /** @description Variants to create, or to change beyond `shared`. */
             variants?: components["schemas"]["VariantInput"][];
-            /** @description Ids of variants to delete. Their stock is written off. At least one variant must remain. */
+            /**
+             * @description Ids of variants to delete. Their stock is written off, which needs the scope `stock:write` if they have units. At
+             *     least one variant must remain.
+             */
             remove?: string[];
         };
         /** @description An attribute that distinguishes variants. */
@@ -3054,11 +3139,11 @@ export interface components {
         };
         /** @description A line of a reservation, or a component of such a line. */
         HeldLine: {
-            /** @description The SKU. */
+            /** @description The SKU. Once the reservation is confirmed, it follows a change of the product's SKU. */
             sku: string;
             /**
              * Format: int64
-             * @description Number of reserved units. For a component, this is the total for all bundles in its line.
+             * @description Number of units, including shipped ones. For a component, this is the total for all bundles in its line.
              */
             quantity: number;
             /**
@@ -3068,34 +3153,24 @@ export interface components {
             counted: boolean;
             /**
              * Format: int64
-             * @description Number of units that were not in stock when they were reserved. They are part of the allocation at `default`. For a bundle, it
-             *     is the number of bundles that lack a component.
+             * @description Number of units that are promised but have no location yet, because they were not in stock. For a bundle, it is the number of
+             *     bundles that lack a component.
              */
             backordered: number;
-            /** @description The locations of the units; empty for an uncounted line and for a bundle. */
+            /**
+             * Format: int64
+             * @description Number of shipped units.
+             */
+            fulfilled: number;
+            /**
+             * Format: int64
+             * @description Number of shipped units that came back.
+             */
+            returned: number;
+            /** @description The locations of the units that are not backordered; empty for an uncounted line and for a bundle. */
             allocations: components["schemas"]["Allocation"][];
             /** @description The contents of a bundle when the line was added or last increased, sorted by SKU. */
             components?: components["schemas"]["HeldLine"][];
-            /**
-             * Format: int64
-             * @description Number of sold units, if the reservation is committed.
-             */
-            committed?: number | null;
-        };
-        /** @description The units of one SKU at one location in a held reservation. */
-        Hold: {
-            /**
-             * Format: uuid
-             * @description The id of the reservation.
-             */
-            reservation_id: string;
-            /** @description The reference of the reservation. */
-            reference?: string | null;
-            /**
-             * Format: int64
-             * @description Number of reserved units.
-             */
-            quantity: number;
         };
         /** @description An image of a product. The image files are in the object store. */
         Image: {
@@ -3679,8 +3754,8 @@ export interface components {
             version: number;
             /** @description The kind of the movement. */
             kind: components["schemas"]["MovementKind"];
-            /** @description Code of the location whose units changed. */
-            location: string;
+            /** @description Code of the location whose units changed; `null` for backordered units. */
+            location?: string | null;
             /**
              * Format: int64
              * @description The change of `on_hand`.
@@ -3692,11 +3767,16 @@ export interface components {
              */
             reserved_delta: number;
             /**
+             * Format: int64
+             * @description The change of `confirmed`.
+             */
+            confirmed_delta: number;
+            /**
              * Format: uuid
              * @description The reservation that caused the movement.
              */
             reservation_id?: string | null;
-            /** @description Human-readable reason, unless a reservation caused the movement. */
+            /** @description Human-readable reason. */
             reason?: string | null;
             /**
              * Format: date-time
@@ -3881,6 +3961,8 @@ export interface components {
              * @description Reservations try locations with a lower number first. In a tie, `default` comes first, and the others follow by code.
              */
             priority: number;
+            /** @description Whether its units are for sale. Otherwise it holds damaged, quarantined or incoming units, which count in no total. */
+            sellable: boolean;
         };
         /** @description The fields of a location that clients set. */
         LocationInput: {
@@ -3896,24 +3978,41 @@ export interface components {
              * @description Reservations try locations with a lower number first. The default is 0.
              */
             priority?: number;
+            /**
+             * @description `false` for a location that holds damaged, quarantined or incoming units. It can change only while the location is empty. Without
+             *     it, a new location is sellable, and an existing one stays as it is.
+             */
+            sellable?: boolean | null;
         };
         /** @description The units of a SKU at one location. */
         LocationLevel: {
             /** @description Code of the location. */
             location: string;
+            /** @description Whether its units are for sale. */
+            sellable: boolean;
             /**
              * Format: int64
-             * @description Units at the location, including reserved ones.
+             * @description Units on the shelf, including those that are promised and not shipped.
              */
             on_hand: number;
             /**
              * Format: int64
-             * @description Reserved units.
+             * @description Units that are promised to carts.
+             */
+            held: number;
+            /**
+             * Format: int64
+             * @description Units that are paid for and not shipped yet.
+             */
+            confirmed: number;
+            /**
+             * Format: int64
+             * @description The sum of `held` and `confirmed`.
              */
             reserved: number;
             /**
              * Format: int64
-             * @description Units that are on hand and not reserved. Only `default` can have fewer than 0.
+             * @description `on_hand` minus `reserved`; negative if the location is short, and 0 if it is not sellable.
              */
             available: number;
         };
@@ -3976,13 +4075,15 @@ export interface components {
          * @description The kinds of movements.
          * @enum {string}
          */
-        MovementKind: "received" | "adjusted" | "transferred" | "configured" | "reserved" | "amended" | "committed" | "released" | "expired";
+        MovementKind: "received" | "adjusted" | "counted" | "transferred" | "configured" | "renamed" | "reserved" | "amended" | "reallocated" | "confirmed" | "imported" | "fulfilled" | "returned" | "released" | "expired";
         /** @description Page of the ledger of a SKU. */
         MovementPage: {
             /** @description Movements, newest first. */
             items: components["schemas"]["LedgerEntry"][];
             /** @description Totals by location of the older movements that `stock.retention_days` has removed; only on the last page. */
             opening_balances?: components["schemas"]["OpeningBalance"][];
+            /** @description The SKUs that the product had before it was renamed, the latest first; only on the last page. */
+            former_skus?: components["schemas"]["FormerSku"][];
             /** @description Value of `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
         };
@@ -3997,6 +4098,8 @@ export interface components {
              */
             compare_at_amount?: number | null;
             availability: components["schemas"]["Availability"];
+            /** @description With `quantity`: whether a new cart could reserve that many now, including backorders. */
+            can_order?: boolean;
             /** @description The contents of a bundle, without the products that the caller cannot read. */
             components?: components["schemas"]["Line"][];
             variant?: components["schemas"]["SearchVariant"] | null;
@@ -4008,8 +4111,8 @@ export interface components {
         };
         /** @description The sum of the removed movements of a SKU at one location. */
         OpeningBalance: {
-            /** @description Code of the location. */
-            location: string;
+            /** @description Code of the location; `null` for backordered units. */
+            location?: string | null;
             /**
              * Format: int64
              * @description Units on hand after these movements.
@@ -4020,6 +4123,11 @@ export interface components {
              * @description Reserved units after these movements.
              */
             reserved: number;
+            /**
+             * Format: int64
+             * @description Confirmed units after these movements.
+             */
+            confirmed: number;
             /**
              * Format: int64
              * @description Version of the last of these movements.
@@ -4680,15 +4788,24 @@ export interface components {
             state: components["schemas"]["State"];
             /**
              * Format: int64
-             * @description The version. It starts at 1, and increases with each change and when the reservation ends.
+             * @description The version. It starts at 1, and increases with each change.
              */
             version: number;
+            /**
+             * Format: int64
+             * @description The last version in which it was held, once that is over. A confirmation accepts the `ETag` of this version even after the expiry.
+             */
+            held_version?: number | null;
+            /** @description Whether it stands for the unshipped orders of another shop system. Only an import creates such a reservation. */
+            imported: boolean;
             /** @description The caller's name for the reservation, such as the id of a cart or an order. */
             reference?: string | null;
             /** @description The locations from which units may be reserved, in order. Without a list, all locations are tried by priority. */
             locations?: string[];
             /** @description The lines, sorted by SKU. */
             lines: components["schemas"]["HeldLine"][];
+            /** @description The lines that the confirmation has named, if any. They identify a repeat even after the order was reduced or a SKU has changed. */
+            confirmed_lines?: components["schemas"]["Line"][];
             /**
              * Format: date-time
              * @description Time of the reservation, by the database's clock.
@@ -4696,12 +4813,17 @@ export interface components {
             created_at: string;
             /**
              * Format: date-time
-             * @description Time at which the reservation expires, by the database's clock.
+             * @description Time at which the reservation expires unless it is confirmed, by the database's clock.
              */
             expires_at: string;
             /**
              * Format: date-time
-             * @description Time of the commit, release or expiry.
+             * @description Time of the confirmation. It stays if the order is canceled.
+             */
+            confirmed_at?: string | null;
+            /**
+             * Format: date-time
+             * @description Time of the last change of a fulfilled, released or expired reservation. The retention period starts then.
              */
             settled_at?: string | null;
         };
@@ -4711,7 +4833,7 @@ export interface components {
             lines: components["schemas"]["Line"][];
             /**
              * @description Codes of the locations from which units may be reserved, in order; by default all of them by priority. A location that has the
-             *     whole cart is preferred. Backorders need `default` in the list.
+             *     whole cart is preferred. A reservation with this list cannot backorder.
              */
             locations?: string[] | null;
             /**
@@ -4728,31 +4850,29 @@ export interface components {
         };
         /** @description Page of reservations. */
         ReservationPage: {
-            /** @description Reservations, newest first. With `state=held` and no other filter, the latest expiry comes first. */
+            /**
+             * @description Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` and no `sku` the latest
+             *     expiry. With `short=true`, the newest orders come first, and the carts last. A `reference` always lists the newest first.
+             */
             items: components["schemas"]["Reservation"][];
             /** @description Value of `cursor` for the next page with the same filters; `null` on the last page. */
             next_cursor?: string | null;
         };
         /** @description Changes of a reservation. Missing fields keep their values. */
         ReservationPatch: {
-            /** @description All lines that the reservation will have. */
+            /** @description All lines that the reservation will have. A confirmed one can only lose unshipped units. */
             lines?: components["schemas"]["Line"][];
             /**
+             * @description Codes of the locations that the reservation may use, in order. Its unshipped units elsewhere, and its backorders, move there. With
+             *     `null`, it may use all locations, and no unit moves.
+             */
+            locations?: string[] | null;
+            /**
              * Format: int64
-             * @description New lifetime, starting now. A reservation expires no later than 7 days after it was created.
+             * @description New lifetime of a held reservation, starting now. A reservation expires no later than 7 days after it was created.
              * @example 900
              */
             ttl_seconds?: number | null;
-        };
-        /** @description Reserved stock that exceeds a count. */
-        ReservedStock: {
-            /**
-             * Format: int64
-             * @description Reserved units.
-             */
-            reserved: number;
-            /** @description Up to 10 of the reservations that hold these units; `null` if they cannot be read. */
-            holds?: components["schemas"]["Hold"][] | null;
         };
         /** @description Changes of a dead letter before it is requeued. */
         RetryInput: {
@@ -4783,6 +4903,18 @@ export interface components {
              * @description Maximum number of retried jobs per second; default 100.
              */
             per_second?: number | null;
+        };
+        /** @description Shipped units that came back. It has either a `location` or `"restock": false`. */
+        Return: {
+            /** @description The returned units. A bundle comes back with the components that it was sold with. */
+            lines: components["schemas"]["Line"][];
+            /**
+             * @description Code of the location that gets the units. It need not be sellable.
+             * @example default
+             */
+            location?: string | null;
+            /** @description `false` if the units go to no location, for example because they are thrown away. */
+            restock?: boolean | null;
         };
         /** @description Rotation of a secret. */
         RotationInput: {
@@ -5013,7 +5145,7 @@ export interface components {
          * @description The state of a reservation.
          * @enum {string}
          */
-        State: "held" | "committed" | "released" | "expired";
+        State: "held" | "confirmed" | "fulfilled" | "released" | "expired";
         /** @enum {string} */
         StateName: "waiting" | "running" | "parked" | "completed" | "dead" | "cancelled";
         /**
@@ -5033,31 +5165,51 @@ export interface components {
             track_stock?: boolean | null;
             /**
              * Format: int64
-             * @description Units at all locations, including reserved ones. Sold backorders can make it negative.
+             * @description Units on the shelves of all sellable locations, including those that are promised and not shipped.
              */
             on_hand: number;
             /**
              * Format: int64
-             * @description Reserved units.
+             * @description Units that are promised to carts.
+             */
+            held: number;
+            /**
+             * Format: int64
+             * @description Units that are paid for and not shipped yet.
+             */
+            confirmed: number;
+            /**
+             * Format: int64
+             * @description The sum of `held` and `confirmed`.
              */
             reserved: number;
             /**
              * Format: int64
-             * @description Units that are on hand and not reserved; negative if more are owed. For a bundle, the number of bundles that can be made from the
-             *     available units of its tracked components.
+             * @description `on_hand` minus `reserved`; negative if more is promised than there is. For a bundle, the number of bundles that can be made from
+             *     the available units of its tracked components.
              */
             available: number;
             /**
              * Format: int64
-             * @description Units that `default` has promised beyond its stock.
+             * @description The part of `reserved` that has no location yet. These units get one when they ship.
              */
-            shortfall: number;
+            backordered: number;
             /**
              * Format: int64
-             * @description Largest shortfall that reservations may cause.
+             * @description Units that are missing: promised at a location beyond its stock, or in total beyond the stock and the backorder limit.
+             */
+            shortage: number;
+            /**
+             * Format: int64
+             * @description Units at locations that are not sellable. They are in none of the other totals.
+             */
+            unsellable: number;
+            /**
+             * Format: int64
+             * @description Number of units that may be promised beyond the stock.
              */
             backorder_limit: number;
-            /** @description The locations at which units are on hand, reserved or owed: `default` first, then by code. */
+            /** @description The locations at which units are on hand or promised: `default` first, then the other sellable ones by code, and then the rest. */
             locations: components["schemas"]["LocationLevel"][];
             /** @description The contents of a bundle, which has no units of its own. */
             components?: components["schemas"]["Line"][];
@@ -5097,10 +5249,10 @@ export interface components {
             low_stock?: number | null;
             /**
              * Format: int64
-             * @description Number of units that may be promised beyond the stock; 0 allows no backorders.
+             * @description Number of units that may be promised beyond the stock; 0 allows no backorders. So does `null`, but an import may then allow them.
              * @example 20
              */
-            backorder_limit?: number;
+            backorder_limit?: number | null;
         };
         /** @description Settings for the stock of all SKUs. */
         StockSettings: {
@@ -5225,7 +5377,7 @@ export interface components {
          * @description Kind of the changed resource.
          * @enum {string}
          */
-        Topic: "product" | "stock" | "image" | "job" | "reservation" | "category";
+        Topic: "product" | "stock" | "image" | "job" | "reservation" | "category" | "shortage";
         /** @description A move of units from one location to another. */
         Transfer: {
             /**
@@ -5269,22 +5421,22 @@ export interface components {
         Variant: {
             availability: components["schemas"]["Availability"];
             product: components["schemas"]["GroupProduct"];
-            /** @description With `details=true` and the scope `stock:read`: the locations that have units. */
+            /** @description With `details=true` and the scope `stock:read`: the sellable locations that have units. */
             stock?: components["schemas"]["VariantStock"][] | null;
         };
         /** @description The counted units of a variant at one location. */
         VariantCount: {
             /**
              * Format: int64
-             * @description Units on hand, including reserved ones.
+             * @description Units on the shelf, including those in carts and in orders that have not shipped. Fewer than these cause a shortage.
              */
             on_hand: number;
             /**
              * Format: int64
-             * @description The units on hand that you last read; 0 for a new variant. The save is refused if a sale has changed them since.
+             * @description The units on hand that you last read; 0 for a new variant. The save is refused if they have changed since.
              */
             expected: number;
-            /** @description Code of the location. Required if the SKU has units outside of `default`. */
+            /** @description Code of the location. Required if the SKU has ever had units at a sellable location other than `default`. */
             location?: string | null;
         };
         /** @description A new variant, or changes of a stored one. */
@@ -5361,6 +5513,16 @@ export interface components {
                 /** @description Reason. */
                 reason: components["schemas"]["CountReason"];
             }[];
+            /** @description The lines with a warning, if there are any. */
+            warnings?: {
+                /**
+                 * Format: int64
+                 * @description Line number, from 1.
+                 */
+                line: number;
+                /** @description Warning. */
+                warning: components["schemas"]["CountWarning"];
+            }[];
         };
         /** @description The outcome of a file that was processed to its end. */
         ImportReport: {
@@ -5412,7 +5574,6 @@ export type ClaimInput = components['schemas']['ClaimInput'];
 export type ClaimedView = components['schemas']['ClaimedView'];
 export type Claims = components['schemas']['Claims'];
 export type ClassLoad = components['schemas']['ClassLoad'];
-export type Commit = components['schemas']['Commit'];
 export type CompleteInput = components['schemas']['CompleteInput'];
 export type CompletedJob = components['schemas']['CompletedJob'];
 export type Completion = components['schemas']['Completion'];
@@ -5421,11 +5582,13 @@ export type CompletionResults = components['schemas']['CompletionResults'];
 export type Completions = components['schemas']['Completions'];
 export type Component = components['schemas']['Component'];
 export type ConfidenceLevel = components['schemas']['ConfidenceLevel'];
+export type Confirmation = components['schemas']['Confirmation'];
 export type ConnectionState = components['schemas']['ConnectionState'];
 export type Correction = components['schemas']['Correction'];
 export type CountLine = components['schemas']['CountLine'];
 export type CountReason = components['schemas']['CountReason'];
 export type CountSummary = components['schemas']['CountSummary'];
+export type CountWarning = components['schemas']['CountWarning'];
 export type CreatedKey = components['schemas']['CreatedKey'];
 export type CurrentKey = components['schemas']['CurrentKey'];
 export type DecisionView = components['schemas']['DecisionView'];
@@ -5454,6 +5617,8 @@ export type Fallback = components['schemas']['Fallback'];
 export type FieldChange = components['schemas']['FieldChange'];
 export type FieldError = components['schemas']['FieldError'];
 export type FieldProblem = components['schemas']['FieldProblem'];
+export type FormerSku = components['schemas']['FormerSku'];
+export type Fulfillment = components['schemas']['Fulfillment'];
 export type Group = components['schemas']['Group'];
 export type GroupInput = components['schemas']['GroupInput'];
 export type GroupOption = components['schemas']['GroupOption'];
@@ -5468,7 +5633,6 @@ export type GuardResult = components['schemas']['GuardResult'];
 export type HeartbeatInput = components['schemas']['HeartbeatInput'];
 export type HeartbeatView = components['schemas']['HeartbeatView'];
 export type HeldLine = components['schemas']['HeldLine'];
-export type Hold = components['schemas']['Hold'];
 export type Image = components['schemas']['Image'];
 export type ImageFile = components['schemas']['ImageFile'];
 export type ImageForm = components['schemas']['ImageForm'];
@@ -5557,9 +5721,9 @@ export type Reservation = components['schemas']['Reservation'];
 export type ReservationInput = components['schemas']['ReservationInput'];
 export type ReservationPage = components['schemas']['ReservationPage'];
 export type ReservationPatch = components['schemas']['ReservationPatch'];
-export type ReservedStock = components['schemas']['ReservedStock'];
 export type RetryInput = components['schemas']['RetryInput'];
 export type RetrySelection = components['schemas']['RetrySelection'];
+export type Return = components['schemas']['Return'];
 export type RotationInput = components['schemas']['RotationInput'];
 export type RunbookResult = components['schemas']['RunbookResult'];
 export type RunbookStep = components['schemas']['RunbookStep'];
@@ -6098,6 +6262,11 @@ export interface operations {
             query: {
                 /** @description One to 100 SKUs */
                 sku: string[];
+                /**
+                 * @description The wanted quantity of each `sku`, in the same order. More than 10 units, also of one component of several bundles, require the
+                 *     scope `stock:read`
+                 */
+                quantity?: number[];
                 /** @description Whether to include each item's `variant`, for a cart page */
                 details?: boolean;
             };
@@ -6791,8 +6960,8 @@ export interface operations {
                 /** @description `next_cursor` of the previous response, or `now` for a cursor at the newest change */
                 after: string;
                 /**
-                 * @description One or more topics; by default, all that the caller may read. `stock` also requires the scope `stock:read`, `category` requires
-                 *     `catalog:write`, and `job` requires credentials for all queues.
+                 * @description One or more topics; by default, all that the caller may read. `stock` and `shortage` also require the scope `stock:read`,
+                 *     `category` requires `catalog:write`, and `job` requires credentials for all queues.
                  */
                 topic?: components["schemas"]["Topic"][];
                 /** @description Maximum time to wait for a change; default 20. The response can be empty even before this time is over. */
@@ -7436,7 +7605,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description SKU already in use (`sku-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Units are owed (`stock-owed`); Conflict with a bundle (`bundle-conflict`); Too many images (`too-many-images`) */
+            /** @description SKU already in use (`sku-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`); Too many images (`too-many-images`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -7595,7 +7764,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Units are reserved (`stock-reserved`); Units are owed (`stock-owed`); Conflict with a bundle (`bundle-conflict`) */
+            /** @description Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -8588,7 +8757,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key, and its response has `Idempotent-Replayed: true` */
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
                 "Idempotency-Key"?: string | null;
             };
             path?: never;
@@ -8736,7 +8905,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key, and its response has `Idempotent-Replayed: true` */
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
                 "Idempotency-Key"?: string | null;
             };
             path?: never;
@@ -10790,7 +10959,7 @@ export interface operations {
                 enforce?: string;
             };
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key, and its response has `Idempotent-Replayed: true` */
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
                 "Idempotency-Key"?: string | null;
             };
             path?: never;
@@ -11433,7 +11602,7 @@ export interface operations {
                 key: string;
             };
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key, and its response has `Idempotent-Replayed: true` */
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
                 "Idempotency-Key"?: string | null;
             };
             path: {
@@ -12309,7 +12478,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Too many locations (`too-many-locations`) */
+            /** @description Too many locations (`too-many-locations`); Location not empty (`location-in-use`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -13164,7 +13333,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key, and its response has `Idempotent-Replayed: true` */
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
                 "Idempotency-Key"?: string | null;
             };
             path?: never;
@@ -13901,7 +14070,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Units are reserved (`stock-reserved`); Units are owed (`stock-owed`); Conflict with a bundle (`bundle-conflict`) */
+            /** @description Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -14639,6 +14808,10 @@ export interface operations {
                 reference?: string;
                 /** @description Only reservations in this state */
                 state?: components["schemas"]["State"];
+                /** @description `true` for only those with unshipped units at a location that is short, or with backorders beyond the limit */
+                short?: boolean;
+                /** @description `true` for only those that stand for the unshipped orders of another shop system */
+                imported?: boolean;
                 /** @description Maximum number of reservations; default 50 */
                 limit?: number;
                 /** @description `next_cursor` of the previous page */
@@ -14737,7 +14910,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key, and its response has `Idempotent-Replayed: true` */
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
                 "Idempotency-Key"?: string | null;
             };
             path?: never;
@@ -14825,7 +14998,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`) */
+            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`); Location not sellable (`unsellable-location`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -14982,7 +15155,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key, and its response has `Idempotent-Replayed: true` */
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
                 "Idempotency-Key"?: string | null;
                 /** @description `ETag` of the version to change */
                 "If-Match"?: string | null;
@@ -15057,7 +15230,487 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Insufficient stock (`insufficient-stock`); Stock changed concurrently (`stock-contended`); Reservation already settled (`reservation-settled`) */
+            /** @description Insufficient stock (`insufficient-stock`); Stock changed concurrently (`stock-contended`); Reservation already settled (`reservation-settled`); Units already shipped (`already-shipped`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Precondition failed (`precondition-failed`) */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Quantity exceeds the reservation (`more-than-reserved`); Unknown location (`unknown-location`); Location not sellable (`unsellable-location`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    confirm_reservation: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                "Idempotency-Key"?: string | null;
+                /** @description `ETag` of the version to change */
+                "If-Match"?: string | null;
+            };
+            path: {
+                /** @description Id of the reservation */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["Confirmation"];
+            };
+        };
+        responses: {
+            /** @description The reservation */
+            200: {
+                headers: {
+                    /** @description Version of the reservation, for `If-Match` */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Reservation"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Reservation already settled (`reservation-settled`); Insufficient stock (`insufficient-stock`); Stock changed concurrently (`stock-contended`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Precondition failed (`precondition-failed`) */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`); Quantity exceeds the reservation (`more-than-reserved`); Idempotency key reused (`idempotency-key-reused`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    fulfill_reservation: {
+        parameters: {
+            query?: never;
+            header: {
+                /** @description Unique for each shipment. A retry with the same key gets the first response, and ships nothing more. */
+                "Idempotency-Key": string;
+                /** @description `ETag` of the version to change */
+                "If-Match"?: string | null;
+            };
+            path: {
+                /** @description Id of the reservation */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["Fulfillment"];
+            };
+        };
+        responses: {
+            /** @description The reservation */
+            200: {
+                headers: {
+                    /** @description Version of the reservation, for `If-Match` */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Reservation"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Reservation already settled (`reservation-settled`); Insufficient stock (`insufficient-stock`); Stock changed concurrently (`stock-contended`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Precondition failed (`precondition-failed`) */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`); Quantity exceeds the reservation (`more-than-reserved`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`); Location not sellable (`unsellable-location`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    release_reservation: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                "Idempotency-Key"?: string | null;
+                /** @description `ETag` of the version to change */
+                "If-Match"?: string | null;
+            };
+            path: {
+                /** @description Id of the reservation */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["Release"];
+            };
+        };
+        responses: {
+            /** @description The reservation */
+            200: {
+                headers: {
+                    /** @description Version of the reservation, for `If-Match` */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Reservation"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Reservation already settled (`reservation-settled`); Stock changed concurrently (`stock-contended`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -15140,11 +15793,11 @@ export interface operations {
             };
         };
     };
-    commit_reservation: {
+    return_reservation: {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key, and its response has `Idempotent-Replayed: true` */
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
                 "Idempotency-Key"?: string | null;
                 /** @description `ETag` of the version to change */
                 "If-Match"?: string | null;
@@ -15155,9 +15808,9 @@ export interface operations {
             };
             cookie?: never;
         };
-        requestBody?: {
+        requestBody: {
             content: {
-                "application/json": components["schemas"]["Commit"];
+                "application/json": components["schemas"]["Return"];
             };
         };
         responses: {
@@ -15217,7 +15870,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Reservation already settled (`reservation-settled`) */
+            /** @description Return cannot be restocked (`not-restockable`); Stock level out of bounds (`stock-out-of-bounds`); Stock changed concurrently (`stock-contended`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -15253,167 +15906,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Quantity exceeds the reservation (`more-than-reserved`); Idempotency key reused (`idempotency-key-reused`) */
-            422: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    release_reservation: {
-        parameters: {
-            query?: never;
-            header?: {
-                /** @description Key chosen by the client; a retry sends the same key, and its response has `Idempotent-Replayed: true` */
-                "Idempotency-Key"?: string | null;
-                /** @description `ETag` of the version to change */
-                "If-Match"?: string | null;
-            };
-            path: {
-                /** @description Id of the reservation */
-                id: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: {
-            content: {
-                "application/json": components["schemas"]["Release"];
-            };
-        };
-        responses: {
-            /** @description The reservation */
-            200: {
-                headers: {
-                    /** @description Version of the reservation, for `If-Match` */
-                    ETag?: string;
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Reservation"];
-                };
-            };
-            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Reservation already settled (`reservation-settled`) */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Precondition failed (`precondition-failed`) */
-            412: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Payload too large (`payload-too-large`) */
-            413: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Unsupported media type (`unsupported-media-type`) */
-            415: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Validation failed (`validation`); Quantity exceeds the reservation (`more-than-reserved`); Idempotency key reused (`idempotency-key-reused`) */
+            /** @description Validation failed (`validation`); Quantity exceeds the shipped units (`more-than-shipped`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -16040,11 +16533,16 @@ export interface operations {
                 state?: components["schemas"]["Availability"];
                 /** @description Only products with this status */
                 status?: components["schemas"]["Status"];
+                /** @description Whether to list only SKUs with a `shortage`, at any of their locations */
+                short?: boolean;
                 /** @description Search words; each must occur in the name, the SKU or the barcode */
                 q?: string;
                 /** @description A whole SKU, or a barcode with or without leading zeros */
                 code?: string;
-                /** @description Only SKUs that this location carries. `state`, `sort` and `availability` then refer to its units. */
+                /**
+                 * @description Only SKUs that this location carries. `state`, `sort` and `availability` then refer to its units, without
+                 *     backorders. At a location that is not sellable, all SKUs are sold out.
+                 */
                 location?: string;
                 /** @description Order; default `sku` */
                 sort?: "sku" | "name" | "available" | "-available";
@@ -16145,7 +16643,10 @@ export interface operations {
     count_stock: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                "Idempotency-Key"?: string | null;
+            };
             path?: never;
             cookie?: never;
         };
@@ -16202,6 +16703,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Request already in progress (`idempotency-in-progress`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Payload too large (`payload-too-large`) */
             413: {
                 headers: {
@@ -16213,6 +16723,15 @@ export interface operations {
             };
             /** @description Unsupported media type (`unsupported-media-type`) */
             415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Idempotency key reused (`idempotency-key-reused`) */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -16743,7 +17262,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key, and its response has `Idempotent-Replayed: true` */
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
                 "Idempotency-Key"?: string | null;
                 /** @description `ETag` of the version to change */
                 "If-Match"?: string | null;
@@ -17012,7 +17531,7 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key, and its response has `Idempotent-Replayed: true` */
+                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
                 "Idempotency-Key"?: string | null;
                 /** @description `ETag` of the version to change */
                 "If-Match"?: string | null;
