@@ -98,6 +98,8 @@ macro_rules! conformance_cases {
             shipments::only_whole_bundles_on_the_shelf_ship_without_named_lines,
             shipments::a_cart_is_confirmed_and_shipped_together_or_not_at_all,
             shipments::another_location_ships_only_its_unallocated_units,
+            shipments::a_parcel_without_a_location_puts_no_unit_on_sale,
+            shipments::backorders_get_free_units_before_missing_ones_do,
             shipments::concurrent_shipments_and_returns_stay_within_their_order,
             returns::a_return_cannot_exceed_the_shipped_units,
             returns::a_bundle_comes_back_with_the_components_that_it_was_sold_with,

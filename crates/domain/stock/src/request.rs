@@ -69,7 +69,8 @@ pub struct Confirm {
 pub struct Fulfill {
     /// The shipped units; `None` for all that are on the shelf.
     pub lines: Option<Lines>,
-    /// Code of the location that ships them; `None` for the locations at which they are allocated.
+    /// Code of the location that ships them; `None` for the locations at which they are allocated. If those lack the units of the `lines`,
+    /// free units at other locations take their place.
     pub location: Option<String>,
     /// As [`Confirm::only_held`], because a shipment also confirms a cart.
     pub only_held: bool,

@@ -1,7 +1,7 @@
 use futures_util::future::join_all;
 
 use super::locations::allocated;
-use super::{Subject, from, is_short, parcel, refusal};
+use super::{Subject, from, is_short, parcel, refusal, reserve_from};
 use crate::{Fulfill, Refusal, State};
 
 pub(super) async fn an_order_ships_in_parts(subject: Subject) {
@@ -100,6 +100,40 @@ pub(super) async fn another_location_ships_only_its_unallocated_units(subject: S
     assert!(is_short(&subject.fulfill(id, from("paris")).await));
     assert_eq!(subject.levels("A").await, "berlin 0/1, paris 1/1");
     subject.ship(rival).await;
+}
+
+pub(super) async fn a_parcel_without_a_location_puts_no_unit_on_sale(subject: Subject) {
+    subject.open(&["berlin", "paris"]).await;
+    subject.receive_at("A", "berlin", 3).await;
+    let cart = subject
+        .reserve(reserve_from(&["berlin"], &[("A", 3)]))
+        .await;
+    let id = subject.pay(cart.id).await.id;
+    // Two of the units turn up in Paris, as after a transfer.
+    subject.find("A", Some("berlin"), 0).await;
+    subject.receive_at("A", "paris", 2).await;
+    let from_berlin = Fulfill {
+        location: Some("berlin".to_owned()),
+        ..parcel(&[("A", 1)])
+    };
+    subject.fulfill(id, from_berlin).await.expect("shipped");
+    assert_eq!(subject.row("A").await.on_hand, 2);
+    let rest = subject.fulfill(id, parcel(&[("A", 2)])).await;
+    assert_eq!(allocated(&rest.expect("shipped")), "A berlin 1, A paris 2");
+    assert_eq!(subject.counts("A").await, (0, 0));
+}
+
+pub(super) async fn backorders_get_free_units_before_missing_ones_do(subject: Subject) {
+    subject.open(&["berlin", "paris"]).await;
+    subject.receive_at("A", "berlin", 1).await;
+    subject.allow_backorders("A", 1).await;
+    subject.bundle("KIT", &[("A", 1)]).await.expect("a bundle");
+    let id = subject.order(&[("A", 1), ("KIT", 1)]).await;
+    subject.find("A", Some("berlin"), 0).await;
+    subject.receive_at("A", "paris", 1).await;
+    let order = subject.fulfill(id, parcel(&[("A", 1), ("KIT", 1)])).await;
+    assert_eq!(order.expect("shipped").state, State::Fulfilled);
+    assert_eq!(subject.counts("A").await, (0, 0));
 }
 
 pub(super) async fn concurrent_shipments_and_returns_stay_within_their_order(subject: Subject) {

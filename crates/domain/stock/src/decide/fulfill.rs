@@ -1,8 +1,12 @@
 //! Shipments and returns.
 //!
-//! A caller that names lines reports a parcel that has left. If Berlin ships the tent that was allocated there, we record that even though
-//! our `on_hand` is 0, because the last count may have missed the packed parcel. A caller without lines asks what can leave, and gets only
-//! the units that are on the shelf. Neither can take units at another location that are allocated to someone else.
+//! A caller without lines asks what can leave, and gets only the units that are on the shelf. A caller that names lines reports a parcel
+//! that has left. If Berlin ships the tent that was allocated there, we record that even though our `on_hand` is 0, because the last count
+//! may have missed the packed parcel. Neither can take units at another location that are allocated to someone else.
+//!
+//! The report may not say where the parcel came from. If Berlin has no tent and Paris has a free one, we take that of Paris: it may be the
+//! order's own tent after a transfer, and booking the parcel in Berlin would put it on sale again. A wrong guess only hides one tent until
+//! Paris is counted.
 
 use super::allocate::{Owner, owned};
 use super::levels::check_bounds;
@@ -40,7 +44,7 @@ impl Decider {
         if let Some(lines) = named.and_then(|named| exceeding(named, &order.lines, unshipped)) {
             return Err(Refusal::MoreThanReserved { lines });
         }
-        let shipment = Shipment {
+        let mut shipment = Shipment {
             owner: Owner::of(order),
             location,
             suppliers: match location {
@@ -50,6 +54,7 @@ impl Decider {
             is_reported: named.is_some(),
         };
         let mut short = Vec::new();
+        let mut unshelved = Vec::new();
         let mut has_shipped = false;
         for line in &mut order.lines {
             let wanted = named.map_or(i64::MAX, |named| named.quantity_of(&line.sku));
@@ -65,10 +70,19 @@ impl Decider {
             let shipped = scarcest.map_or(wanted, |(available, _)| available);
             let fulfilled = line.fulfilled + shipped;
             for part in line.parts_mut() {
-                self.ship(part, part.quantity / quantity * shipped, &shipment);
+                unshelved.push(self.ship(part, part.quantity / quantity * shipped, &shipment));
             }
             line.fulfilled = fulfilled;
             has_shipped |= shipped > 0;
+        }
+        // A transfer can have taken the order's units to any location, whichever ones it was reserved for.
+        if location.is_none() {
+            shipment.suppliers.extend_from_slice(&self.locations);
+        }
+        // These come last, because they can do without the free units that the backorders of a later line need.
+        let parts = order.lines.iter_mut().flat_map(HeldLine::parts_mut);
+        for (part, quantity) in parts.zip(unshelved) {
+            self.ship_unshelved(part, quantity, &shipment);
         }
         if has_shipped && !shipment.is_reported {
             return Ok(());
@@ -92,22 +106,44 @@ impl Decider {
         ready + movable.min(self.unallocated(&part.sku, &shipment.suppliers))
     }
 
-    /// Ships units of a part that are [shippable](Self::shippable). Its own units on the shelf go first.
-    fn ship(&mut self, part: &mut HeldLine, quantity: i64, shipment: &Shipment<'_>) {
+    /// Ships units of a part that are [shippable](Self::shippable), starting with its own. Returns the number of those that are reported
+    /// but not on their shelf, which are left to [`Self::ship_unshelved`].
+    fn ship(&mut self, part: &mut HeldLine, quantity: i64, shipment: &Shipment<'_>) -> i64 {
         part.fulfilled += quantity;
-        let mut left = quantity - self.ship_allocated(part, quantity, shipment, false);
-        if shipment.is_reported {
-            left -= self.ship_allocated(part, left, shipment, true);
-        }
-        let mut missing = left;
+        let left = quantity - self.ship_allocated(part, quantity, shipment, false);
+        let reported = part
+            .unshipped()
+            .filter(|(place, _)| shipment.is_reported && shipment.ships_from(place));
+        let unshelved = left.min(reported.map(|(_, units)| units).sum());
+        self.ship_from_suppliers(part, left - unshelved, shipment, |place| {
+            !shipment.ships_from(place)
+        });
+        unshelved
+    }
+
+    /// Ships allocated units that are not on their shelf. Free units replace them as far as possible.
+    fn ship_unshelved(&mut self, part: &mut HeldLine, quantity: i64, shipment: &Shipment<'_>) {
+        let replaced =
+            self.ship_from_suppliers(part, quantity, shipment, |place| shipment.ships_from(place));
+        self.ship_allocated(part, quantity - replaced, shipment, true);
+    }
+
+    /// Ships up to `quantity` free units instead of those at the replaced places, and returns their number.
+    fn ship_from_suppliers(
+        &mut self,
+        part: &mut HeldLine,
+        quantity: i64,
+        shipment: &Shipment<'_>,
+        is_replaced: impl Fn(&str) -> bool,
+    ) -> i64 {
+        let mut moved = 0;
         for (place, units) in self.weakest_first(part) {
-            if !shipment.ships_from(&place) {
-                let units = units.min(missing);
-                missing -=
-                    self.reallocate(shipment.owner, part, &place, units, &shipment.suppliers);
+            if is_replaced(&place) {
+                let units = units.min(quantity - moved);
+                moved += self.reallocate(shipment.owner, part, &place, units, &shipment.suppliers);
             }
         }
-        self.ship_allocated(part, left, shipment, false);
+        self.ship_allocated(part, moved, shipment, false)
     }
 
     /// Ships up to `quantity` units from the allocations of a part, and returns their number.

@@ -69,10 +69,10 @@ const UPDATES: &[(&str, bool)] = &[
 
 /// Replaces each `[on_hand, reserved, confirmed]` with the stored object.
 fn with_units(change: &str) -> String {
-    let mut pieces = change.split('[');
-    let mut sql = pieces.next().unwrap().to_owned();
-    for piece in pieces {
-        let (numbers, rest) = piece.split_once(']').unwrap();
+    let mut segments = change.split('[');
+    let mut sql = segments.next().unwrap().to_owned();
+    for segment in segments {
+        let (numbers, rest) = segment.split_once(']').unwrap();
         let [on_hand, reserved, confirmed]: [i64; 3] =
             serde_json::from_str(&format!("[{numbers}]")).unwrap();
         sql += &serde_json::to_string(&Units {

@@ -10,7 +10,7 @@ use crate::world::{Fetch as _, Pending as _, SOON, header, id_of, merged, produc
 
 on_both_databases! {
     a_kit_is_not_for_sale_while_a_part_is_archived
-    availability_answers_for_a_quantity
+    availability_is_checked_for_a_quantity
     writing_off_units_needs_the_scope_for_stock
     a_bundle_or_an_untracked_product_stays_until_its_orders_ship
     a_group_save_renames_an_order_and_accepts_a_short_count
@@ -88,7 +88,7 @@ async fn a_kit_is_not_for_sale_while_a_part_is_archived(shop: Shop) {
     shop.assert_availability("KIT", "in_stock").await;
 }
 
-async fn availability_answers_for_a_quantity(shop: Shop) {
+async fn availability_is_checked_for_a_quantity(shop: Shop) {
     create(&shop, "FIVE", json!({"components": one_line("LAMP", 5)})).await;
     create(&shop, "DOZEN", json!({"components": one_line("LAMP", 12)})).await;
     shop.receive("LAMP", 9).await;
@@ -98,7 +98,7 @@ async fn availability_answers_for_a_quantity(shop: Shop) {
         .await;
     let path = |query: &str| format!("/v1/availability?{query}");
     let public = |query: &str| shop.world.get(&path(query)).fetch();
-    let answers = |offers: Value| -> Value {
+    let verdicts = |offers: Value| -> Value {
         let items = offers["items"].as_array().unwrap().iter();
         items.map(|item| item["can_order"].clone()).collect()
     };
@@ -121,7 +121,7 @@ async fn availability_answers_for_a_quantity(shop: Shop) {
             json!([false, true]),
         ),
     ] {
-        assert_eq!(answers(public(query).ok().await), expected, "{query}");
+        assert_eq!(verdicts(public(query).ok().await), expected, "{query}");
     }
     let response = public("sku=LAMP&quantity=1").await;
     assert_eq!(header(&response, "cache-control"), "private, no-cache");
@@ -130,7 +130,7 @@ async fn availability_answers_for_a_quantity(shop: Shop) {
     let problem = public(large).refused(403, "forbidden").await;
     assert_eq!(problem["skus"], json!(["VASE", "FIVE"]));
     assert_eq!(
-        answers(shop.get(&path(large)).ok().await),
+        verdicts(shop.get(&path(large)).ok().await),
         json!([true, false, true, false])
     );
     for query in [

@@ -140,9 +140,9 @@ impl Shipment<'_> {
         }
         let earlier = shipped(cart.old);
         for (shelf @ (_, location), units) in shipped(lines) {
-            let is_allowed = self
-                .location
-                .map_or(cart.locations.contains(&location), |only| only == location);
+            // Named units that are missing from their shelf can be anywhere.
+            let is_candidate = cart.locations.contains(&location) || self.named.is_some();
+            let is_allowed = self.location.map_or(is_candidate, |only| only == location);
             if !is_allowed && earlier.get(&shelf) != Some(&units) {
                 return Err(format!("units were shipped from {location}"));
             }
@@ -189,6 +189,13 @@ impl Shipment<'_> {
             }
         }
         missing > free(&row(cart.rows, sku), &self.suppliers)
+    }
+
+    /// Whether a location that may have sent the parcel has units of a SKU that are allocated to no reservation.
+    pub(super) fn has_free_units(&self, sku: &str, rows: &Rows) -> bool {
+        let row = row(rows, sku);
+        let mut locations = row.locations();
+        locations.any(|(location, units)| self.ships_from(location) && units.available() > 0)
     }
 
     /// Whether the shelves have all parts for one more unit of a line.

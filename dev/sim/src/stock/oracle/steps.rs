@@ -196,9 +196,13 @@ impl Model {
         })?;
         let earlier = shipped(&before.lines);
         let mut physical = Deltas::new();
+        let mut unshelved = Vec::new();
         for (shelf @ (sku, location), units) in shipped(&after.lines) {
             let units = units - earlier.get(&shelf).unwrap_or(&0);
             let taken = self.take_from_shelf(sku, location, units);
+            if taken < units {
+                unshelved.push(sku.to_owned());
+            }
             if taken < units && shipment.named.is_none() {
                 self.object(Err(format!(
                     "{location} does not have {units} units of {sku}"
@@ -223,6 +227,11 @@ impl Model {
         let after = self.store(before, after, physical, kinds);
         if shipment.named.is_none() && shipment.can_ship_any(&after.lines, &self.rows_as_read()) {
             self.object(Err("more units could ship".to_owned()));
+        }
+        for sku in unshelved {
+            if shipment.has_free_units(&sku, &self.rows_as_read()) {
+                self.object(Err(format!("a shipped unit of {sku} may still be on sale")));
+            }
         }
         Ok(after)
     }

@@ -27,8 +27,8 @@ pub(crate) struct FulfillInput {
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_items = 1, max_items = 100)]
     lines: Option<Vec<Line>>,
-    /// Code of the location that ships them. By default, units leave from where they are allocated, and backordered ones from the first
-    /// locations that have free units.
+    /// Code of the location that ships them. By default, units leave from where they are allocated. Backordered units, and those of `lines`
+    /// that are missing from their shelf, leave from the first locations that have free units.
     #[serde(default)]
     #[schema(example = "berlin")]
     location: Option<String>,
