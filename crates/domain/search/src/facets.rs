@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use foldhash::HashMap;
 
-use crate::model::{Facet, FacetValue, MAX_FACET_VALUES, MAX_FACETS, Query, SearchError};
-use crate::schema::{FIELDS, Tag, fold_value};
+use crate::model::{Facet, FacetValue, FilterValue, MAX_FACET_VALUES, MAX_FACETS, Query};
+use crate::schema::fold_value;
 use crate::searcher::{Filter, Selection};
 use crate::snapshot::{Docs, Snapshot};
 use crate::terms::NaturalKey;
@@ -51,9 +51,9 @@ pub(crate) fn facets(
     query: &Query,
     selection: &Selection,
     total: usize,
-) -> Result<Vec<Facet>, SearchError> {
+) -> Vec<Facet> {
     if query.facets.is_empty() {
-        return Ok(Vec::new());
+        return Vec::new();
     }
     let mut counts = count(index, &selection.docs);
     let mut facets = Vec::new();
@@ -67,19 +67,9 @@ pub(crate) fn facets(
             Some(docs) => count(index, &docs).remove(&*attribute),
             None => counts.remove(&*attribute),
         };
-        if values.is_none()
-            && !attribute.is_empty()
-            && query.facets.iter().any(|facet| facet == name)
-        {
-            let docs = index.with_prefix(FIELDS.tags, &Tag::value(name, ""))?;
-            if name.contains(':') || docs.is_disjoint(&selection.visible) {
-                let reason = format!("unknown facet `{name}`: no product has this attribute");
-                return Err(SearchError::InvalidQuery(reason));
-            }
-        }
-        facets.push(facet(query, name, &values.unwrap_or_default()));
+        facets.push(facet(query, selection, name, &values.unwrap_or_default()));
     }
-    Ok(facets)
+    facets
 }
 
 /// Lists the requested names once each. `*` adds the filtered attributes, so that a shopper can deselect them, and the most common ones.
@@ -119,15 +109,26 @@ fn names<'a>(query: &'a Query, counts: &Counts<'a>, total: usize) -> Vec<&'a str
     names
 }
 
-fn facet(query: &Query, name: &str, counts: &HashMap<&str, Tally<'_>>) -> Facet {
+fn facet(
+    query: &Query,
+    selection: &Selection,
+    name: &str,
+    counts: &HashMap<&str, Tally<'_>>,
+) -> Facet {
     let filters = query
         .attributes
         .iter()
         .filter(|(attribute, _)| fold_value(attribute) == fold_value(name));
     let selected: BTreeMap<String, &str> = match name {
+        // A category without visible products is left out, because even its name may be private.
         CATEGORY => query
-            .category
+            .categories
             .iter()
+            .filter(|category| {
+                !selection
+                    .unmatched
+                    .contains(&FilterValue::Category((*category).clone()))
+            })
             .map(|category| (category.clone(), &**category))
             .collect(),
         _ => filters

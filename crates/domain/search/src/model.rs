@@ -37,8 +37,6 @@ pub struct Variant {
     pub attributes: Vec<Attribute>,
     /// Price in minor units.
     pub price: i64,
-    /// Currency of the price: three ASCII letters.
-    pub currency: String,
     /// Status, which [`Query::statuses`] selects.
     pub status: String,
     /// Whether its availability is always [`u8::MAX`], whatever is set for its SKU.
@@ -88,9 +86,9 @@ pub enum Sort {
     Name,
     /// By [`Variant::name_key`], descending.
     NameDescending,
-    /// By currency and price.
+    /// Lowest price first.
     Price,
-    /// By currency and price, both descending.
+    /// Highest price first.
     PriceDescending,
 }
 
@@ -103,14 +101,14 @@ pub struct Query {
     pub text: String,
     /// Statuses of the products that the caller may see. Other products have no effect on the results.
     pub statuses: Vec<String>,
-    /// Exact SKU.
-    pub sku: Option<String>,
-    /// Category, including its descendants.
-    pub category: Option<String>,
+    /// Accepted SKUs; empty for all.
+    pub skus: BTreeSet<String>,
+    /// Accepted slugs; empty for all.
+    pub slugs: BTreeSet<String>,
+    /// Accepted categories, including their descendants; empty for all.
+    pub categories: BTreeSet<String>,
     /// Accepted values of up to [`MAX_FILTERS`] attributes. The case of names and values is ignored.
     pub attributes: BTreeMap<String, BTreeSet<String>>,
-    /// Currency of the price. A price range needs it if the products have several.
-    pub currency: Option<String>,
     /// Lowest price, inclusive.
     pub price_min: Option<i64>,
     /// Highest price, inclusive.
@@ -183,7 +181,6 @@ pub(crate) struct Plan {
 /// Place of a hit in a sort order. The fields that the order does not use are empty.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Key<Name> {
-    pub(crate) currency: u32,
     pub(crate) number: i64,
     pub(crate) name: Name,
     pub(crate) id: u128,
@@ -199,11 +196,11 @@ pub struct Results {
     /// Groups that meet the filters but lack a word, best first. They fill the remaining places of a storefront's first page, and count
     /// neither in the total nor in the facets.
     pub similar: Vec<Hit>,
-    /// Whether a visible product is in [`Query::category`], whatever the text and the other filters.
-    pub has_category: bool,
-    /// Requested facets, in order.
+    /// The values of filters that no visible product has, whatever the text and the other filters.
+    pub unmatched: BTreeSet<FilterValue>,
+    /// Requested facets, in order. One for an attribute that no match has is empty.
     pub facets: Vec<Facet>,
-    /// Prices of all matches without the price filter; `None` without a match, or if they have several currencies.
+    /// Prices of all matches without the price filter; `None` without a match.
     pub prices: Option<PriceRange>,
     /// Words of the text with their corrections.
     pub corrected: BTreeMap<String, String>,
@@ -213,6 +210,19 @@ pub struct Results {
     pub next: Option<Cursor>,
 }
 
+/// One of the values that a filter accepts, spelled as in the [`Query`].
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FilterValue {
+    /// One of [`Query::skus`].
+    Sku(String),
+    /// One of [`Query::slugs`].
+    Slug(String),
+    /// One of [`Query::categories`].
+    Category(String),
+    /// A name in [`Query::attributes`], and one of its values.
+    Attribute(String, String),
+}
+
 /// The best matching variant of a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hit {
@@ -220,21 +230,35 @@ pub struct Hit {
     pub id: Uuid,
     /// [`Variant::item`].
     pub item: String,
-    /// Prices of the matching variants of the group that have the currency of this one.
+    /// Prices of the matching variants of the group.
     pub prices: PriceRange,
     /// Highest availability among the matching variants of the group.
     pub availability: u8,
 }
 
 /// Lowest and highest price, in minor units.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PriceRange {
     /// Lowest price.
     pub min: i64,
     /// Highest price.
     pub max: i64,
-    /// Currency of both.
-    pub currency: String,
+}
+
+impl PriceRange {
+    pub(crate) fn of(price: i64) -> Self {
+        Self {
+            min: price,
+            max: price,
+        }
+    }
+
+    pub(crate) fn including(self, price: i64) -> Self {
+        Self {
+            min: self.min.min(price),
+            max: self.max.max(price),
+        }
+    }
 }
 
 /// An attribute's values among the matches. The filter on this attribute is ignored, so that a shopper can select more values.

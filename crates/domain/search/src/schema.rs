@@ -13,18 +13,17 @@ use crate::model::Variant;
 use crate::terms::{Analyzer, whole};
 
 /// Version of the schema and of the terms. Increase it with each change of either, so that servers build a new index.
-pub(crate) const FORMAT: u32 = 4;
+pub(crate) const FORMAT: u32 = 5;
 
 pub(crate) static FIELDS: LazyLock<Fields> = LazyLock::new(Fields::new);
 
 /// Names of the numeric columns, in the order of [`numbers`].
-pub(crate) const NUMBERS: [&str; 8] = [
+pub(crate) const NUMBERS: [&str; 7] = [
     "id_high",
     "id_low",
     "group",
     "sku",
     "price",
-    "currency",
     "position",
     "name_length",
 ];
@@ -126,16 +125,6 @@ pub(crate) fn hash(text: &str) -> u64 {
     u64::from_le_bytes(std::array::from_fn(|at| hash.as_bytes()[at]))
 }
 
-/// Packs a currency code into a number with the same order.
-pub(crate) fn pack_currency(code: &str) -> u32 {
-    code.bytes()
-        .fold(0, |packed, byte| packed << 8 | u32::from(byte))
-}
-
-pub(crate) fn unpack_currency(packed: u32) -> String {
-    String::from_utf8_lossy(&packed.to_be_bytes()[1..]).into_owned()
-}
-
 pub(crate) fn id_text(id: Uuid) -> String {
     id.simple().to_string()
 }
@@ -209,7 +198,6 @@ fn numbers(variant: &Variant, group: u64) -> [u64; NUMBERS.len()] {
             hash(&variant.sku)
         },
         variant.price.cast_unsigned(),
-        pack_currency(&variant.currency).into(),
         variant.position.cast_unsigned(),
         variant.name.chars().count() as u64,
     ]

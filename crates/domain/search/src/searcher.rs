@@ -1,16 +1,17 @@
 //! A search: text, filters, the best variant of each group, and a page of them.
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use stanchion_kernel::Uuid;
 
 use crate::facets::facets;
 use crate::matching::Matches;
 use crate::model::{
-    Cursor, Hit, Key, MAX_FACETS, MAX_FILTERS, Mode, PriceRange, Query, Results, SearchError, Sort,
+    Cursor, FilterValue, Hit, Key, MAX_FACETS, MAX_FILTERS, Mode, PriceRange, Query, Results,
+    SearchError, Sort,
 };
-use crate::schema::{ALWAYS_AVAILABLE, FIELDS, Tag, fold_value, pack_currency, unpack_currency};
+use crate::schema::{ALWAYS_AVAILABLE, FIELDS, Tag, fold_value};
 use crate::snapshot::{Doc, Docs, Snapshot};
 
 /// Number of candidates beyond the page from which the worse ones are discarded.
@@ -26,9 +27,10 @@ pub(crate) enum Filter {
 
 /// The documents that a query selects.
 pub(crate) struct Selection {
-    pub(crate) visible: Docs,
     /// Documents that meet all conditions.
     pub(crate) docs: Docs,
+    /// The values of filters that no visible document has.
+    pub(crate) unmatched: BTreeSet<FilterValue>,
     /// Documents that meet all conditions other than `filters`.
     unfiltered: Docs,
     filters: Vec<(Filter, Docs)>,
@@ -47,13 +49,13 @@ impl Snapshot {
     /// Searches. It blocks for about a millisecond for each 100,000 variants.
     ///
     /// # Errors
-    /// [`SearchError::InvalidQuery`] for too many filters or facets, an unknown facet, or a price range without the currency that it
-    /// needs. No text is invalid. [`SearchError::Index`] if a file is damaged, which can also cause a panic.
+    /// [`SearchError::InvalidQuery`] for too many filters or facets. Neither the text nor the contents of the index make a query invalid.
+    /// [`SearchError::Index`] if a file is damaged, which can also cause a panic.
     pub fn search(&self, query: &Query) -> Result<Results, SearchError> {
+        check(query)?;
         let visible = self.with_statuses(&query.statuses);
-        self.check(query, &visible)?;
         let matches = Matches::find(self, query, &visible)?;
-        let selection = self.select(query, visible, matches.docs.clone())?;
+        let selection = self.select(query, &visible, matches.docs.clone())?;
         let total = self.count(query, &selection.docs);
         let starts_with_the_best = query.sort == Sort::Relevance && query.after.is_none();
         let wanted = query.offset + query.limit + 1;
@@ -75,12 +77,10 @@ impl Snapshot {
         Ok(Results {
             hits: hits.collect::<Result<_, _>>()?,
             total,
-            similar: self.similar(query, &matches, &selection, &page)?,
-            has_category: selection.filters.iter().any(|(filter, docs)| {
-                *filter == Filter::Attribute(String::new()) && !docs.is_disjoint(&selection.visible)
-            }),
-            facets: facets(self, query, &selection, total)?,
+            similar: self.similar(query, &matches, &visible, &page)?,
+            facets: facets(self, query, &selection, total),
             prices: self.prices(any_price.as_ref().unwrap_or(&selection.docs)),
+            unmatched: selection.unmatched,
             dropped: matches.dropped_words(),
             corrected: matches.plan.corrected,
             next,
@@ -92,12 +92,12 @@ impl Snapshot {
         &self,
         query: &Query,
         matches: &Matches,
-        selection: &Selection,
+        visible: &Docs,
         page: &[(Key<&str>, Doc<'_>)],
     ) -> Result<Vec<Hit>, SearchError> {
         let limit = query.limit - page.len();
         let is_first = query.after.is_none() && query.offset == 0;
-        let partial = (is_first && limit > 0).then(|| matches.partial(self, &selection.visible));
+        let partial = (is_first && limit > 0).then(|| matches.partial(self, visible));
         let Some((sets, rank)) = partial.flatten() else {
             return Ok(Vec::new());
         };
@@ -106,7 +106,7 @@ impl Snapshot {
             for variant in page.iter().flat_map(|(_, hit)| hit.variants()) {
                 set.remove(variant.number);
             }
-            docs = self.select(query, Docs::new(), set)?.docs;
+            docs = self.select(query, visible, set)?.docs;
             if self.groups(&docs) >= limit {
                 break;
             }
@@ -122,57 +122,47 @@ impl Snapshot {
         best.map(|(_, doc)| self.hit(doc, &docs)).collect()
     }
 
-    fn check(&self, query: &Query, visible: &Docs) -> Result<(), SearchError> {
-        let has_range = query.price_min.or(query.price_max).is_some();
-        let reason = if query.attributes.len() > MAX_FILTERS {
-            format!("at most {MAX_FILTERS} attribute filters are allowed")
-        } else if query.facets.len() > MAX_FACETS {
-            format!("at most {MAX_FACETS} facets are allowed")
-        } else if has_range
-            && query.currency.is_none()
-            && !visible.is_clear()
-            && self.prices(visible).is_none()
-        {
-            "a price range needs `currency`, because the catalog has several currencies".to_owned()
-        } else {
-            return Ok(());
-        };
-        Err(SearchError::InvalidQuery(reason))
-    }
-
     fn select(
         &self,
         query: &Query,
-        visible: Docs,
+        visible: &Docs,
         mut unfiltered: Docs,
     ) -> Result<Selection, SearchError> {
-        if let Some(sku) = &query.sku {
-            unfiltered.intersect_with(&self.with_any(FIELDS.tags, &[Tag::Sku.text(sku)])?);
+        let mut unmatched = BTreeSet::new();
+        if !query.skus.is_empty() {
+            let skus = query.skus.iter().cloned().map(FilterValue::Sku);
+            unfiltered.intersect_with(&self.with_any_value(skus, visible, &mut unmatched)?);
+        }
+        if !query.slugs.is_empty() {
+            let slugs = query.slugs.iter().cloned().map(FilterValue::Slug);
+            unfiltered.intersect_with(&self.with_any_value(slugs, visible, &mut unmatched)?);
         }
         if let Some(has_image) = query.has_image {
             let term = Tag::HasImage.text(&has_image.to_string());
             unfiltered.intersect_with(&self.with_any(FIELDS.tags, &[term])?);
         }
-        if let Some(currency) = query.currency.as_deref().map(pack_currency) {
-            unfiltered = self.filter(&unfiltered, |doc| doc.row.currency == currency);
-        }
         if let Some(in_stock) = query.in_stock {
             unfiltered = self.filter(&unfiltered, |doc| (self.availability(doc) > 0) == in_stock);
         }
         let mut filters = Vec::new();
-        if let Some(category) = &query.category {
-            filters.push((
-                Filter::Attribute(String::new()),
-                self.in_category(category)?,
-            ));
+        if !query.categories.is_empty() {
+            let categories = query.categories.iter().cloned().map(FilterValue::Category);
+            let docs = self.with_any_value(categories, visible, &mut unmatched)?;
+            filters.push((Filter::Attribute(String::new()), docs));
         }
-        let mut terms = BTreeMap::<String, Vec<String>>::new();
+        let mut attributes = BTreeMap::<String, Vec<FilterValue>>::new();
         for (name, values) in &query.attributes {
-            let values = values.iter().map(|value| Tag::value(name, value));
-            terms.entry(fold_value(name)).or_default().extend(values);
+            let values = values
+                .iter()
+                .map(|value| FilterValue::Attribute(name.clone(), value.clone()));
+            attributes
+                .entry(fold_value(name))
+                .or_default()
+                .extend(values);
         }
-        for (name, terms) in terms {
-            filters.push((Filter::Attribute(name), self.with_any(FIELDS.tags, &terms)?));
+        for (name, values) in attributes {
+            let docs = self.with_any_value(values, visible, &mut unmatched)?;
+            filters.push((Filter::Attribute(name), docs));
         }
         if query.price_min.or(query.price_max).is_some() {
             let range = query.price_min.unwrap_or(i64::MIN)..=query.price_max.unwrap_or(i64::MAX);
@@ -182,13 +172,40 @@ impl Snapshot {
             ));
         }
         Ok(Selection {
-            visible,
+            unmatched,
             docs: filters
                 .iter()
                 .fold(unfiltered.clone(), |all, (_, docs)| &all & docs),
             unfiltered,
             filters,
         })
+    }
+
+    /// Finds the documents with one of the values. Adds the values that no visible document has to `unmatched`.
+    fn with_any_value(
+        &self,
+        values: impl IntoIterator<Item = FilterValue>,
+        visible: &Docs,
+        unmatched: &mut BTreeSet<FilterValue>,
+    ) -> Result<Docs, SearchError> {
+        let tagged = |term| self.with_any(FIELDS.tags, &[term]);
+        let mut all: Option<Docs> = None;
+        for value in values {
+            let docs = match &value {
+                FilterValue::Sku(sku) => tagged(Tag::Sku.text(sku)),
+                FilterValue::Slug(slug) => tagged(Tag::Slug.text(slug)),
+                FilterValue::Category(name) => self.in_category(name),
+                FilterValue::Attribute(name, value) => tagged(Tag::value(name, value)),
+            }?;
+            if docs.is_disjoint(visible) {
+                unmatched.insert(value);
+            } else if let Some(all) = &mut all {
+                all.union_with(&docs);
+            } else {
+                all = Some(docs);
+            }
+        }
+        Ok(all.unwrap_or_else(|| self.none()))
     }
 
     fn filter(&self, docs: &Docs, accepts: impl Fn(Doc<'_>) -> bool) -> Docs {
@@ -209,31 +226,19 @@ impl Snapshot {
         }
     }
 
-    /// Returns the range of the prices; `None` if there are none, or they have several currencies. It skips
-    /// the blocks of documents that cannot widen the range.
+    /// Returns the range of the prices; `None` if there are none. It skips the blocks of documents that cannot widen the range.
     fn prices(&self, docs: &Docs) -> Option<PriceRange> {
-        let first = self.docs(docs).next()?.row;
-        let mut min = first.price;
-        let mut max = first.price;
+        let mut range = PriceRange::of(self.docs(docs).next()?.row.price);
         for segment in self.segments.iter() {
             for (block, rows) in segment.blocks(docs) {
                 let known = segment.columns.block_prices[block];
-                if known.is_some_and(|(currency, low, high)| {
-                    currency == first.currency && min <= low && high <= max
-                }) {
-                    continue;
-                }
-                for row in rows.map(|row| &segment.columns.rows[row]) {
-                    if row.currency != first.currency {
-                        return None;
-                    }
-                    min = min.min(row.price);
-                    max = max.max(row.price);
+                if known.min < range.min || range.max < known.max {
+                    let prices = rows.map(|row| segment.columns.rows[row].price);
+                    range = prices.fold(range, PriceRange::including);
                 }
             }
         }
-        let currency = unpack_currency(first.currency);
-        Some(PriceRange { min, max, currency })
+        Some(range)
     }
 
     /// Returns the hits of the page and one more.
@@ -305,20 +310,18 @@ impl Snapshot {
         relevance: impl Fn(Doc<'_>) -> i64,
     ) -> Key<&'a str> {
         let row = doc.row;
-        let (currency, number, name) = match query.sort {
-            Sort::Relevance => (0, relevance(doc), ""),
-            Sort::Featured => (0, query.featured.rank(row.slug), ""),
-            Sort::Newest => (0, 0, ""),
-            Sort::Popular => (0, self.popularity.get(&row.id).copied().unwrap_or(0), ""),
-            Sort::Price | Sort::PriceDescending => (row.currency, row.price, ""),
+        let (number, name) = match query.sort {
+            Sort::Relevance => (relevance(doc), ""),
+            Sort::Featured => (query.featured.rank(row.slug), ""),
+            Sort::Newest => (0, ""),
+            Sort::Popular => (self.popularity.get(&row.id).copied().unwrap_or(0), ""),
+            Sort::Price | Sort::PriceDescending => (row.price, ""),
             Sort::Name | Sort::NameDescending => (
-                0,
                 0,
                 doc.segment.columns.name_keys[row.name_key as usize].as_str(),
             ),
         };
         Key {
-            currency,
             number,
             name,
             id: row.id,
@@ -327,15 +330,11 @@ impl Snapshot {
 
     fn hit(&self, best: Doc<'_>, docs: &Docs) -> Result<Hit, SearchError> {
         let variants = || best.variants().filter(|doc| docs.contains(doc.number));
-        let comparable = variants().filter(|doc| doc.row.currency == best.row.currency);
-        let widen =
-            |(min, max): (i64, i64), doc: Doc<'_>| (min.min(doc.row.price), max.max(doc.row.price));
-        let (min, max) = comparable.fold((best.row.price, best.row.price), widen);
-        let currency = unpack_currency(best.row.currency);
+        let prices = variants().map(|doc| doc.row.price);
         Ok(Hit {
             id: Uuid::from_u128(best.row.id),
             item: self.item(best)?,
-            prices: PriceRange { min, max, currency },
+            prices: prices.fold(PriceRange::of(best.row.price), PriceRange::including),
             availability: variants()
                 .map(|doc| self.availability(doc))
                 .max()
@@ -351,10 +350,20 @@ impl Snapshot {
     }
 }
 
+fn check(query: &Query) -> Result<(), SearchError> {
+    let reason = if query.attributes.len() > MAX_FILTERS {
+        format!("at most {MAX_FILTERS} attribute filters are allowed")
+    } else if query.facets.len() > MAX_FACETS {
+        format!("at most {MAX_FACETS} facets are allowed")
+    } else {
+        return Ok(());
+    };
+    Err(SearchError::InvalidQuery(reason))
+}
+
 impl<Name> Key<Name> {
     fn with_name<Other>(&self, name: Other) -> Key<Other> {
         Key {
-            currency: self.currency,
             number: self.number,
             name,
             id: self.id,

@@ -12,7 +12,7 @@ use tantivy::columnar::StrColumn;
 use tantivy::schema::{Field, Value as _};
 use tantivy::{DocAddress, Searcher, SegmentReader, TantivyDocument};
 
-use crate::model::SearchError;
+use crate::model::{PriceRange, SearchError};
 use crate::postings::{BITS, Postings};
 use crate::schema::{FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, id_text, value_key};
 use crate::terms::Analyzer;
@@ -58,8 +58,8 @@ pub(crate) struct Columns {
     facets: Vec<(u32, Range<u32>)>,
     /// The last row of each group.
     group_ends: FixedBitSet,
-    /// The currency and the lowest and highest price of each block of a set; `None` if it has several currencies.
-    pub(crate) block_prices: Vec<Option<(u32, i64, i64)>>,
+    /// The lowest and highest price of each block of a set.
+    pub(crate) block_prices: Vec<PriceRange>,
 }
 
 /// A value of an attribute. A category has an empty name.
@@ -92,7 +92,6 @@ pub(crate) struct Row {
     pub(crate) position: i64,
     /// First row of its group. The rows of a group are adjacent.
     pub(crate) group: u32,
-    pub(crate) currency: u32,
     pub(crate) name_length: u32,
     pub(crate) name_key: u32,
 }
@@ -400,16 +399,8 @@ impl Columns {
         let mut first = 0;
         let mut last_group = None;
         for doc in 0..reader.max_doc() {
-            let [
-                id_high,
-                id_low,
-                group,
-                sku,
-                price,
-                currency,
-                position,
-                name_length,
-            ] = std::array::from_fn(|at| numbers[at].first(doc).unwrap_or_default());
+            let [id_high, id_low, group, sku, price, position, name_length] =
+                std::array::from_fn(|at| numbers[at].first(doc).unwrap_or_default());
             if last_group.replace(group) != Some(group) {
                 first = doc;
             }
@@ -428,7 +419,6 @@ impl Columns {
                 price: price.cast_signed(),
                 position: position.cast_signed(),
                 group: first,
-                currency: currency as u32,
                 name_length: name_length as u32,
                 name_key: name_key.unwrap_or_default() as u32,
             });
@@ -446,11 +436,8 @@ impl Columns {
                 .insert(group[0].group as usize + group.len() - 1);
         }
         let prices = self.rows.chunks(BITS).map(|rows| {
-            let first = (rows[0].currency, rows[0].price, rows[0].price);
-            rows.iter().try_fold(first, |(currency, min, max), row| {
-                (row.currency == currency)
-                    .then(|| (currency, min.min(row.price), max.max(row.price)))
-            })
+            let prices = rows.iter().map(|row| row.price);
+            prices.fold(PriceRange::of(rows[0].price), PriceRange::including)
         });
         self.block_prices = prices.collect();
     }

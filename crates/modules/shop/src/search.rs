@@ -6,6 +6,7 @@ mod documents;
 mod indexer;
 mod peers;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -13,10 +14,10 @@ use std::time::Duration;
 use anyhow::anyhow;
 use stanchion_catalog::CatalogError;
 use stanchion_guard::Class;
-use stanchion_search::{Analyzer, Query, Results, SearchError, Snapshot};
+use stanchion_search::{Analyzer, FilterValue, Query, Results, SearchError, Snapshot};
 use stanchion_store::Cursors;
 use stanchion_store::feed::Follower;
-use stanchion_web::auth::{Caller, Scope};
+use stanchion_web::auth::Caller;
 use stanchion_web::problem::Problem;
 use tokio::sync::watch;
 
@@ -93,13 +94,8 @@ pub(crate) struct Index {
     /// Whether a search has failed. All states of one index share it.
     is_damaged: Arc<AtomicBool>,
     pub(crate) categories: Arc<Categories>,
-}
-
-/// The error for a category that does not exist, or that has no product which the caller may see.
-pub(crate) fn unknown_category(name: &str) -> CatalogError {
-    CatalogError::InvalidQuery(format!(
-        "unknown category `{name}`: `GET /v1/categories` lists their names and slugs"
-    ))
+    /// The shop's currency, so that a search needs no database. It is empty until the shop has one, and with it a product.
+    pub(crate) currency: String,
 }
 
 impl Inner {
@@ -193,14 +189,7 @@ impl Search {
         let index = self.index().await?;
         let guard = &self.0.products.host().guard;
         let slot = guard.admit(Class::Searches, caller).await?;
-        let (results, next_cursor) = self
-            .find(
-                &index,
-                query,
-                (cursor, caller.scopes.allows(Scope::CatalogWrite)),
-                slot,
-            )
-            .await?;
+        let (results, next_cursor) = self.find(&index, query, cursor, slot).await?;
         Ok(Found {
             index,
             results,
@@ -249,22 +238,17 @@ impl Search {
     }
 
     /// Searches on a blocking thread, after the position in `cursor`. Also returns the cursor of the next page. `permit` is kept until the
-    /// search ends, even if the caller stops waiting. Only an editor may name a category without visible products.
+    /// search ends, even if the caller stops waiting. Categories can be given by name or by slug.
     pub(crate) async fn find<P: Send + 'static>(
         &self,
         index: &Arc<Index>,
         mut query: Query,
-        (cursor, is_editor): (Option<&str>, bool),
+        cursor: Option<&str>,
         permit: P,
     ) -> Result<(Results, Option<String>), ShopError> {
-        let wanted = query.category.clone();
-        let known = wanted.as_ref().and_then(|name| index.categories.find(name));
-        if let Some((category, featured)) = known {
-            query.category = Some(category.name.clone());
-            query.featured = featured.clone();
-        }
         let shared = Arc::clone(index);
         let cursors = &self.0.cursors;
+        // It is taken before the slugs are resolved, so that a cursor stays valid if its category is renamed or deleted.
         let fingerprint = query.fingerprint();
         let after = cursor.map(|text| {
             cursors
@@ -272,16 +256,27 @@ impl Search {
                 .ok_or(CatalogError::InvalidCursor)
         });
         query.after = after.transpose()?;
+        let requested = std::mem::take(&mut query.categories);
+        let name_of = |requested: &str| index.categories.name_of(requested).to_owned();
+        query.categories = requested.iter().map(|category| name_of(category)).collect();
+        if let Some((_, featured)) = index.categories.find_only(&requested) {
+            query.featured = featured.clone();
+        }
         let search =
             tokio::task::spawn_blocking(move || (shared.snapshot.search(&query), permit).0);
         let error = match search.await {
-            Ok(Ok(results)) => {
-                // This comes last, so that no other error shows whether a hidden category exists.
-                if let Some(wanted) =
-                    wanted.filter(|_| !(results.has_category || (is_editor && known.is_some())))
-                {
-                    return Err(unknown_category(&wanted).into());
-                }
+            Ok(Ok(mut results)) => {
+                // The caller knows its categories only as it has spelled them.
+                let names: BTreeSet<_> = results
+                    .unmatched
+                    .extract_if(.., |value| matches!(value, FilterValue::Category(_)))
+                    .collect();
+                let unmatched = requested
+                    .into_iter()
+                    .filter(|category| names.contains(&FilterValue::Category(name_of(category))));
+                results
+                    .unmatched
+                    .extend(unmatched.map(FilterValue::Category));
                 let next = results
                     .next
                     .as_ref()

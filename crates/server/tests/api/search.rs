@@ -7,7 +7,11 @@ use stanchion_web::auth::Scope;
 
 use crate::world::{Fetch as _, Options, Pending as _, SOON, World, problem, product};
 
-on_both_databases! { a_page_has_groups_facets_and_corrections groups_follow_changes_of_products_stock_and_categories }
+on_both_databases! {
+    a_page_has_groups_facets_and_corrections
+    groups_follow_changes_of_products_stock_and_categories
+    prices_have_the_currency_of_the_shop_and_nothing_private
+}
 
 /// A server with a key for all writes.
 struct Shop(World, String);
@@ -25,7 +29,7 @@ impl Shop {
             let variant = json!({
                 "sku": sku, "slug": slug, "name": format!("{slug} hoodie"), "category": "Men/Tops", "status": status,
                 "options": ["color", "size"], "attributes": {"color": color, "size": size},
-                "private_attributes": {"supplier": "Hushworks"}, "price": {"amount": amount, "currency": "EUR"},
+                "private_attributes": {"supplier": "Hushworks"}, "regular_price": amount, "currency": "EUR",
             });
             assert_eq!(
                 world
@@ -74,8 +78,9 @@ async fn a_page_has_groups_facets_and_corrections(world: World) {
     let id = &page["items"][0]["id"];
     let first = json!({
         "id": id, "sku": "A-1", "slug": "alpine", "name": "alpine hoodie", "category": "Men/Tops",
-        "price": {"amount": 3000, "currency": "EUR"}, "options": ["color", "size"], "attributes": {"color": "red", "size": "S"},
-        "price_range": {"min": 3000, "max": 3500, "currency": "EUR"}, "availability": "sold_out",
+        "price": {"amount": 3000, "decimal": "30.00", "currency": "EUR"},
+        "options": ["color", "size"], "attributes": {"color": "red", "size": "S"}, "availability": "sold_out",
+        "price_range": {"min": 3000, "max": 3500, "min_decimal": "30.00", "max_decimal": "35.00", "currency": "EUR"},
     });
     let colors = json!([{"value": "red", "count": 2}, {"value": "blue", "count": 1}]);
     assert_eq!((&page["items"][0], &page["total"]), (&first, &json!(2)));
@@ -89,7 +94,7 @@ async fn a_page_has_groups_facets_and_corrections(world: World) {
     );
     assert_eq!(
         page["price_range"],
-        json!({"min": 3000, "max": 5000, "currency": "EUR"})
+        json!({"min": 3000, "max": 5000, "min_decimal": "30.00", "max_decimal": "50.00", "currency": "EUR"})
     );
     assert_eq!(
         page["corrected_words"],
@@ -165,6 +170,58 @@ async fn groups_follow_changes_of_products_stock_and_categories(world: World) {
     eventually("shoppers see the deletion", SOON, is_gone).await;
 }
 
+async fn prices_have_the_currency_of_the_shop_and_nothing_private(world: World) {
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let shop = Shop(world, key);
+    assert_eq!(
+        shop.search("price_max=5000").await["price_range"],
+        Value::Null
+    );
+    for currency in ["EUR", "JPY"] {
+        let request = shop.0.request(Method::PUT, "/v1/shop").bearer_auth(&shop.1);
+        request
+            .json(&json!({"currency": currency}))
+            .fetch()
+            .ok()
+            .await;
+    }
+    for (sku, sale) in [
+        ("RUNNING", json!({"price": 1900})),
+        (
+            "SCHEDULED",
+            json!({"price": 1000, "starts_at": "2100-01-01T00:00:00Z"}),
+        ),
+    ] {
+        let mut lamp = product(sku, "active");
+        lamp["currency"] = "JPY".into();
+        lamp["regular_price"] = 2900.into();
+        lamp["cost"] = 700.into();
+        lamp["sale"] = sale;
+        shop.0
+            .post_as(&shop.1, "/v1/products")
+            .json(&lamp)
+            .fetch()
+            .created()
+            .await;
+    }
+    let page = shop.search("sort=price").await;
+    assert_eq!(
+        page["price_range"],
+        json!({"min": 1900, "max": 2900, "min_decimal": "1900", "max_decimal": "2900", "currency": "JPY"})
+    );
+    assert_eq!(
+        page["items"][0]["price"],
+        json!({"amount": 1900, "decimal": "1900", "currency": "JPY", "compare_at": {"amount": 2900, "decimal": "2900"}})
+    );
+    assert_eq!(
+        page["items"][1]["price"],
+        json!({"amount": 2900, "decimal": "2900", "currency": "JPY"})
+    );
+    let text = page.to_string();
+    assert!(!text.contains("cost") && !text.contains("sale"), "{text}");
+    assert_eq!(shop.search("price_max=1899").await["total"], 0);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cursor_continues_on_another_server_and_popularity_reaches_it() {
     let shop = Shop::fill(World::start().await).await;
@@ -212,22 +269,16 @@ async fn a_cursor_continues_on_another_server_and_popularity_reaches_it() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn bad_parameters_are_explained() {
     let shop = Shop::fill(World::start().await).await;
-    let mut dollars = product("USD-1", "active");
-    dollars["price"]["currency"] = "USD".into();
-    shop.change(Method::POST, "/v1/products", dollars).await;
-    assert_eq!(shop.skus("price_max=5000&currency=USD").await, ["USD-1"]);
-    assert_eq!(shop.search("").await["price_range"], Value::Null);
     let repeated = |text: &str, times| {
         (0..times)
             .map(|n: u32| text.replace('#', &n.to_string()))
             .collect::<String>()
     };
     for (query, detail) in [
-        ("facet=supplier", "unknown facet `supplier`"),
         ("facet=", "must have a name"),
-        ("price_max=5000", "needs `currency`"),
         ("price_min=49.99", "minor units"),
-        ("currency=euro", "ISO 4217"),
+        ("currency=EUR", "currency"),
+        ("category=a&category=b&sort=featured", "exactly one"),
         ("in_stock=yes", "`true` or `false`"),
         ("has_image=no", "`true` or `false`"),
         ("offset=1001", "at most 1000"),
@@ -236,6 +287,9 @@ async fn bad_parameters_are_explained() {
         (&repeated("facet=f#&", 17), "at most 16 facets"),
         (&repeated("attribute=a#:1&", 9), "at most 8"),
         (&repeated("attribute=a:#&", 101), "at most 100"),
+        (&repeated("category=c#&", 21), "at most 20"),
+        (&repeated("slug=s#&", 101), "at most 100"),
+        (&repeated("sku=S#&", 101), "at most 100"),
     ] {
         let response = shop.0.get(&format!("/v1/search?{query}")).fetch().await;
         assert_contains(

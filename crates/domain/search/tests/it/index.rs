@@ -12,7 +12,6 @@ pub(crate) fn variant(id: usize, sku: &str, name: &str, description: &str) -> Va
         name_key: name.to_lowercase(),
         description: description.to_owned(),
         categories: vec!["things".to_owned()],
-        currency: "EUR".to_owned(),
         status: "active".to_owned(),
         item: sku.into(),
         ..Variant::default()

@@ -5,10 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 use stanchion_search::{
-    Analyzer, Attribute, Featured, Location, MAX_FACET_VALUES, Mode, Query, SearchError, Snapshot,
+    Analyzer, Attribute, Featured, FilterValue, Location, MAX_FACET_VALUES, Mode, Query, Snapshot,
     Sort, Variant, Writer,
 };
-use stanchion_testkit::assert_matches;
 
 use crate::index::{all_items, index_with, items, query, variant};
 
@@ -61,9 +60,13 @@ fn any_variant() -> impl Strategy<Value = Variant> {
 fn any_query() -> impl Strategy<Value = Query> {
     use proptest::option::of;
     let attributes = (subsequence(COLORS, 0..3), subsequence(SIZES, 0..2));
-    let filters = (of(select(CATEGORIES)), of(0..5_i64), of(any::<bool>()));
+    let filters = (
+        subsequence(CATEGORIES, 0..3),
+        of(0..5_i64),
+        of(any::<bool>()),
+    );
     (attributes, filters, 1..5_usize).prop_map(
-        |((colors, sizes), (category, price_min, in_stock), limit)| {
+        |((colors, sizes), (categories, price_min, in_stock), limit)| {
             let attributes = [("color", colors), ("size", sizes)]
                 .into_iter()
                 .filter(|(_, values)| !values.is_empty());
@@ -75,7 +78,7 @@ fn any_query() -> impl Strategy<Value = Query> {
             };
             Query {
                 attributes: attributes.map(owned).collect(),
-                category: category.map(str::to_owned),
+                categories: categories.into_iter().map(str::to_owned).collect(),
                 price_min,
                 in_stock,
                 sort: Sort::Price,
@@ -84,6 +87,38 @@ fn any_query() -> impl Strategy<Value = Query> {
             }
         },
     )
+}
+
+fn is_in(variant: &Variant, category: &str) -> bool {
+    variant
+        .categories
+        .iter()
+        .any(|own| own.starts_with(category))
+}
+
+/// Returns the values of filters that no active variant has.
+fn unmatched(catalog: &Catalog, query: &Query) -> BTreeSet<FilterValue> {
+    let active = || {
+        catalog
+            .values()
+            .flatten()
+            .filter(|variant| variant.status == "active")
+    };
+    let mut unmatched = BTreeSet::new();
+    for category in &query.categories {
+        if !active().any(|variant| is_in(variant, category)) {
+            unmatched.insert(FilterValue::Category(category.clone()));
+        }
+    }
+    for (name, values) in &query.attributes {
+        for value in values {
+            let mut attributes = active().flat_map(|variant| &variant.attributes);
+            if !attributes.any(|own| own.name == *name && own.value.eq_ignore_ascii_case(value)) {
+                unmatched.insert(FilterValue::Attribute(name.clone(), value.clone()));
+            }
+        }
+    }
+    unmatched
 }
 
 /// Returns the cheapest matching variant of each group, cheapest first.
@@ -97,10 +132,8 @@ fn expected(catalog: &Catalog, query: &Query) -> Vec<String> {
         };
         variant.status == "active"
             && query.attributes.iter().all(has)
-            && query
-                .category
-                .iter()
-                .all(|wanted| variant.categories.iter().any(|own| own.starts_with(wanted)))
+            && (query.categories.is_empty()
+                || query.categories.iter().any(|wanted| is_in(variant, wanted)))
             && query.price_min.is_none_or(|min| variant.price >= min)
             && query
                 .in_stock
@@ -154,6 +187,7 @@ fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
         })
         .unwrap();
     assert_eq!(results.total, all.len());
+    assert_eq!(results.unmatched, unmatched(catalog, query));
     assert!(
         items(&results)
             .iter()
@@ -164,7 +198,13 @@ fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
             let mut only = query.clone();
             let value = (*value).to_owned();
             let was_selected = match name {
-                "category" => only.category.replace(value.clone()) == Some(value.clone()),
+                "category" => {
+                    only.categories = [value.clone()].into();
+                    query.categories.contains(&value)
+                        && !results
+                            .unmatched
+                            .contains(&FilterValue::Category(value.clone()))
+                }
                 _ => only
                     .attributes
                     .insert(name.to_owned(), [value.clone()].into())
@@ -310,46 +350,65 @@ fn featured_groups_come_first_on_all_pages_and_obey_filters() {
 }
 
 #[test]
-fn unknown_facets_and_prices_in_several_currencies_are_rejected() {
-    let priced = |id, currency: &str, status: &str| Variant {
-        currency: currency.to_owned(),
-        status: status.to_owned(),
-        attributes: vec![attribute(status, "yes")],
-        ..variant(id, currency, "Mug", "")
+fn a_draft_is_like_a_product_that_does_not_exist() {
+    let index = |slugs: &[&str]| {
+        let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
+        for (id, slug) in slugs.iter().copied().enumerate() {
+            let status = if slug == "secret" { "draft" } else { "active" };
+            let product = Variant {
+                status: status.to_owned(),
+                categories: vec![slug.to_owned()],
+                attributes: vec![attribute(slug, "yes"), attribute("kind", slug)],
+                ..variant(id, slug, "Mug", "")
+            };
+            writer.add(Some(slug), &[product]).unwrap();
+        }
+        writer.commit("").unwrap();
+        writer.snapshot()
     };
-    let index = index_with(
-        Analyzer::default(),
-        &[priced(1, "EUR", "active"), priced(2, "USD", "draft")],
-    );
-    let search = |facet: &str, statuses: &[&str], currency: Option<&str>| {
-        index.search(&Query {
-            facets: vec![facet.to_owned()],
-            statuses: statuses.iter().map(|status| (*status).to_owned()).collect(),
-            currency: currency.map(str::to_owned),
-            price_max: Some(5),
-            ..query(Mode::Storefront, "")
-        })
+    let with_draft = index(&["a", "b", "c", "secret"]);
+    let without_draft = index(&["a", "b", "c"]);
+    let all = Query {
+        facets: ["secret", "kind", "category", "*"]
+            .map(str::to_owned)
+            .into(),
+        ..query(Mode::Storefront, "")
     };
+    let results = with_draft.search(&all).unwrap();
+    assert_eq!(items(&results), ["c", "b", "a"]);
     assert_eq!(
-        search("active", &["active"], None)
-            .unwrap()
-            .prices
-            .unwrap()
-            .currency,
-        "EUR"
+        (&*results.facets[0].name, results.facets[0].values.len()),
+        ("secret", 0)
     );
-    assert_eq!(
-        items(&search("active", &["active", "draft"], Some("USD")).unwrap()),
-        ["USD"]
-    );
-    assert_matches!(
-        search("draft", &["active"], None),
-        Err(SearchError::InvalidQuery(_))
-    );
-    assert_matches!(
-        search("active", &["active", "draft"], None),
-        Err(SearchError::InvalidQuery(_))
-    );
+
+    for (values, expected) in [
+        (&["secret"][..], &[][..]),
+        (&["a", "c", "secret"], &["c", "a"]),
+    ] {
+        let values: BTreeSet<String> = values.iter().map(|value| (*value).to_owned()).collect();
+        let secret = || "secret".to_owned();
+        for unmatched in [
+            FilterValue::Sku(secret()),
+            FilterValue::Slug(secret()),
+            FilterValue::Category(secret()),
+            FilterValue::Attribute("kind".to_owned(), secret()),
+        ] {
+            let mut query = all.clone();
+            let filter = match &unmatched {
+                FilterValue::Sku(_) => &mut query.skus,
+                FilterValue::Slug(_) => &mut query.slugs,
+                FilterValue::Category(_) => &mut query.categories,
+                FilterValue::Attribute(name, _) => {
+                    query.attributes.entry(name.clone()).or_default()
+                }
+            };
+            filter.clone_from(&values);
+            let results = with_draft.search(&query).unwrap();
+            assert_eq!(items(&results), expected, "{unmatched:?}");
+            assert_eq!(results.unmatched, [unmatched].into());
+            assert_eq!(results, without_draft.search(&query).unwrap());
+        }
+    }
 }
 
 /// Counts and price ranges work on blocks of 64 variants, and a first page ranks only the best matches.

@@ -268,7 +268,7 @@ fn partial_matches_only_fill_the_first_page() {
     assert_eq!(search(|query| query.offset = 1), expected(2, "AWAY-2", ""));
     // The words are chosen before the filters, so a filter drops none.
     assert_eq!(
-        search(|query| query.sku = Some("YORK".to_owned())),
+        search(|query| query.skus = ["YORK".to_owned()].into()),
         expected(0, "", "YORK")
     );
     assert_eq!(

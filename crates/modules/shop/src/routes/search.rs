@@ -1,24 +1,28 @@
 mod parameters;
+mod unmatched;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::extract::State;
 use axum::response::Response;
 use serde::Serialize;
 use serde_json::value::RawValue;
-use stanchion_catalog::{Category, CategoryLink};
-use stanchion_search::{Hit, Results};
+use stanchion_catalog::{Category, CategoryLink, currency};
+use stanchion_search::{FilterValue, Hit};
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::Parameters;
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
 pub(super) use self::parameters::{SearchParameters, SortName};
+use self::unmatched::SentFilters;
+pub(super) use self::unmatched::UnmatchedFilter;
 use super::caching::{CacheHeaders, with_status};
 use super::visibility::can_read_inactive;
 use crate::availability::Availability;
 use crate::problems::{SearchProblems, to_problem};
-use crate::search::{Index, LEVELS, Latest, SearchVariant};
+use crate::search::{Found, LEVELS, Latest, SearchVariant};
 use crate::{Freshness, Shop, Source, json};
 
 /// A page of a search.
@@ -33,12 +37,14 @@ pub(crate) struct SearchPage<'a> {
     /// counted in `total` or the facets.
     #[schema(value_type = Vec<SearchItem<'static>>)]
     similar: Vec<Box<RawValue>>,
-    /// The requested category, for the heading of its page.
+    /// The requested category, for the heading of its page. It is missing if the request has several, or if no active product is in it.
     #[serde(skip_serializing_if = "Option::is_none")]
     category: Option<SearchedCategory<'a>>,
-    /// The requested facets.
+    /// Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters.
+    unmatched_filters: Vec<UnmatchedFilter>,
+    /// The requested facets. One for an attribute that no match has is empty.
     facets: Vec<Facet<'a>>,
-    /// Price range of all matches, ignoring `price_min` and `price_max`; `null` if nothing matches or the matches have several currencies.
+    /// Price range of all matches, ignoring `price_min` and `price_max`; `null` if nothing matches.
     price_range: Option<PriceRange<'a>>,
     /// Words of `q` that no product contains, with the words that were used instead. Both are in lower case and without accents.
     corrected_words: Vec<Correction<'a>>,
@@ -79,6 +85,10 @@ struct PriceRange<'a> {
     min: i64,
     /// Highest price in minor units.
     max: i64,
+    /// Lowest price as a decimal number, such as `19.00`.
+    min_decimal: String,
+    /// Highest price as a decimal number.
+    max_decimal: String,
     /// ISO 4217 currency code.
     currency: &'a str,
 }
@@ -126,18 +136,21 @@ struct Correction<'a> {
 /// Returns active products, grouped by slug, with a total and facets. A product matches if a single variant meets all filters. Search does
 /// not need the database, and reflects each change within a second. For callers with `catalog:write`, the request waits until the index has
 /// all changes.
+///
+/// A filter value that no active product has is not an error. It matches nothing, and is named in `unmatched_filters`.
 #[utoipa::path(get, path = "/v1/search", tag = "catalog",
     params(
         ("q" = Option<String>, Query, description = "Search text. Typos are corrected, and words are dropped if no \
             product contains all of them"),
-        ("category" = Option<String>, Query, description = "Category name or slug; includes its descendants. An \
-            unknown category returns 400"),
+        ("category" = Option<Vec<String>>, Query, description = "Up to 20 category names or slugs, combined with OR. Each \
+            includes its descendants"),
+        ("slug" = Option<Vec<String>>, Query, description = "Up to 100 current slugs, combined with OR"),
+        ("sku" = Option<Vec<String>>, Query, description = "Up to 100 exact SKUs, combined with OR. Variants of one group \
+            share an item"),
         ("attribute" = Option<Vec<String>>, Query, description = "Filters, each as `NAME:VALUE`. Values of one name combine with OR, \
             different names with AND, and case is ignored; at most 8 names and 100 values"),
         ("price_min" = Option<i64>, Query, description = "Lowest price in minor units", minimum = 0),
         ("price_max" = Option<i64>, Query, description = "Highest price in minor units", minimum = 0),
-        ("currency" = Option<String>, Query, description = "Currency of the prices. Required with a price range if \
-            the catalog has several currencies"),
         ("in_stock" = Option<bool>, Query, description = "With `true`, only variants that are available or on \
             backorder. With `false`, only those that are sold out"),
         ("has_image" = Option<bool>, Query, description = "With `true`, only variants that have a ready image, \
@@ -145,7 +158,7 @@ struct Correction<'a> {
         ("facet" = Option<Vec<String>>, Query, description = "Up to 16 facets to count: names of attributes, `category`, or `*` for \
             the eight most common attributes of the matches"),
         ("sort" = inline(Option<SortName>), Query, description = "Sort order; default `relevance` with `q`, otherwise \
-            `featured` with `category`, otherwise `newest`"),
+            `featured` with one `category`, otherwise `newest`. `featured` needs exactly one `category`"),
         ("limit" = Option<u32>, Query, description = "Maximum number of items; default 24", minimum = 1, maximum = 200),
         ("offset" = Option<u32>, Query, description = "Number of items to skip, for page numbers", maximum = 1000),
         ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same text, filters and order"),
@@ -166,18 +179,18 @@ pub(crate) async fn search_products(
 ) -> Result<Response, Problem> {
     let parameters = SearchParameters::parse_storefront(parameters)?;
     parameters.check_switches(&shop)?;
-    let SearchParameters { query, cursor } = parameters;
+    let SearchParameters {
+        query,
+        cursor,
+        filters,
+        ..
+    } = parameters;
     let search = &shop.search;
     let latest = need_for_latest(&caller, &request);
-    let category = query.category.clone();
+    let categories = query.categories.clone();
     let found = search.search(&caller, latest, query, cursor.as_deref());
     let found = found.await?;
-    let page = page(
-        &found.index,
-        category.as_deref(),
-        &found.results,
-        found.next_cursor,
-    );
+    let page = page(&found, &categories, &filters);
     let response = request.respond_uncached(&shop, json(&page).map_err(to_problem)?);
     Ok(match found.lag {
         Some(age) => with_status(response, Source::Stale(age)),
@@ -195,18 +208,25 @@ pub(super) fn need_for_latest(caller: &Caller, request: &CacheHeaders) -> Latest
 }
 
 fn page<'a>(
-    index: &'a Index,
-    category: Option<&str>,
-    results: &'a Results,
-    next_cursor: Option<String>,
+    found: &'a Found,
+    categories: &BTreeSet<String>,
+    filters: &SentFilters,
 ) -> SearchPage<'a> {
+    let Found { index, results, .. } = found;
     let link = |category: &Category| CategoryLink {
         name: category.name.clone(),
         label: category.label.clone(),
         slug: category.slug.clone(),
     };
-    let category = category
-        .and_then(|name| index.categories.find(name))
+    // A category without active products must look like one that does not exist.
+    let is_hidden = results
+        .unmatched
+        .iter()
+        .any(|value| matches!(value, FilterValue::Category(_)));
+    let category = index
+        .categories
+        .find_only(categories)
+        .filter(|_| !is_hidden)
         .map(|(category, _)| {
             let mut ancestors: Vec<_> = index.categories.ancestors(category).map(link).collect();
             ancestors.reverse();
@@ -236,26 +256,34 @@ fn page<'a>(
         }
     });
     let corrected = results.corrected.iter();
+    let items = |hits: &[Hit]| {
+        hits.iter()
+            .filter_map(|hit| item(hit, &index.currency))
+            .collect()
+    };
     SearchPage {
-        items: results.hits.iter().filter_map(item).collect(),
+        items: items(&results.hits),
         total: results.total,
-        similar: results.similar.iter().filter_map(item).collect(),
+        similar: items(&results.similar),
         category,
+        unmatched_filters: filters.unmatched(|value| results.unmatched.contains(value)),
         facets: facets.collect(),
-        price_range: results.prices.as_ref().map(PriceRange::of),
+        price_range: results
+            .prices
+            .map(|range| PriceRange::new(range, &index.currency)),
         corrected_words: corrected
             .map(|(from, to)| Correction { from, to })
             .collect(),
         dropped_words: &results.dropped,
-        next_cursor,
+        next_cursor: found.next_cursor.clone(),
     }
 }
 
 /// Joins the stored object of a variant and the object with the summary of its group.
-pub(super) fn item(hit: &Hit) -> Option<Box<RawValue>> {
+pub(super) fn item(hit: &Hit, currency: &str) -> Option<Box<RawValue>> {
     let summary = SearchItem {
         variant: None,
-        price_range: PriceRange::of(&hit.prices),
+        price_range: PriceRange::new(hit.prices, currency),
         availability: LEVELS[usize::from(hit.availability).min(LEVELS.len() - 1)],
     };
     let summary = serde_json::to_string(&summary).ok()?;
@@ -264,11 +292,13 @@ pub(super) fn item(hit: &Hit) -> Option<Box<RawValue>> {
 }
 
 impl<'a> PriceRange<'a> {
-    fn of(range: &'a stanchion_search::PriceRange) -> Self {
+    fn new(range: stanchion_search::PriceRange, currency: &'a str) -> Self {
         Self {
             min: range.min,
             max: range.max,
-            currency: &range.currency,
+            min_decimal: currency::decimal(range.min, currency),
+            max_decimal: currency::decimal(range.max, currency),
+            currency,
         }
     }
 }

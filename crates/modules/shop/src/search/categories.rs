@@ -1,6 +1,6 @@
 //! The categories that the index keeps in memory, so that a category page needs no database.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use stanchion_catalog::{Catalog, CatalogError, Category, MAX_CATEGORY_DEPTH};
 use stanchion_search::Featured;
@@ -43,9 +43,20 @@ impl Categories {
     }
 
     /// Finds the category with a name, or else with a slug.
-    pub(crate) fn find(&self, name_or_slug: &str) -> Option<&(Category, Featured)> {
+    fn find(&self, name_or_slug: &str) -> Option<&(Category, Featured)> {
         let by_slug = || self.by_name.get(self.names.get(name_or_slug)?);
         self.by_name.get(name_or_slug).or_else(by_slug)
+    }
+
+    /// Finds the category of a query that has exactly one. Only such a query has a heading and featured products.
+    pub(crate) fn find_only(&self, requested: &BTreeSet<String>) -> Option<&(Category, Featured)> {
+        self.find(requested.first().filter(|_| requested.len() == 1)?)
+    }
+
+    /// Returns the name of a category. An unknown one stays as it is, and matches nothing.
+    pub(super) fn name_of<'a>(&'a self, name_or_slug: &'a str) -> &'a str {
+        self.find(name_or_slug)
+            .map_or(name_or_slug, |(category, _)| &category.name)
     }
 
     /// Iterates over the ancestors of a category, from its parent upward.

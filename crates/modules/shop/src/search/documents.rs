@@ -32,11 +32,8 @@ pub(crate) struct SearchVariant {
     name: String,
     /// Name of its category.
     category: String,
-    /// Its price.
+    /// The price that a shopper pays now.
     price: Price,
-    /// Its crossed-out price.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    compare_at_amount: Option<i64>,
     /// Names of the attributes that distinguish it from the other variants.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     options: Vec<String>,
@@ -93,7 +90,6 @@ impl SearchVariant {
             name: product.name.clone(),
             category: product.category.clone(),
             price: product.price.clone(),
-            compare_at_amount: product.compare_at_amount,
             options: product.options.clone(),
             attributes: product.attributes.clone(),
             image: image(product).or(shared_image).cloned(),
@@ -123,7 +119,6 @@ fn variant(product: &Product, position: i64, shared_image: Option<&Image>) -> Va
         categories: [&[item.category][..], &product.collections].concat(),
         attributes: attributes.collect(),
         price: item.price.amount,
-        currency: item.price.currency,
         status: product.status.to_string(),
         is_always_available: !product.track_stock && product.components.is_empty(),
         position,

@@ -134,6 +134,7 @@ struct Indexer<'a> {
     /// Position in the feed at which the index was opened or built.
     start: ClientPosition,
     categories: Arc<Categories>,
+    currency: String,
     bundles: Bundles,
     is_damaged: Arc<AtomicBool>,
     /// Monotonic times at which the indexer has begun to follow the feed, and of the last commit.
@@ -194,6 +195,7 @@ impl<'a> Indexer<'a> {
         let mut chunks = pin!(search.products.catalog().scan());
         let mut built = 0;
         while let Some(products) = chunks.try_next().await? {
+            indexer.follow_currency(&products);
             built += products.len();
             if built % PROGRESS < products.len() {
                 tracing::info!(products = built, "the search index is still being built");
@@ -222,6 +224,7 @@ impl<'a> Indexer<'a> {
             writer,
             start,
             categories: Arc::default(),
+            currency: String::new(),
             bundles: Bundles::default(),
             is_damaged: Arc::default(),
             following_since: now,
@@ -293,6 +296,7 @@ impl<'a> Indexer<'a> {
         let mut affects_featured = false;
         for ids in ids.chunks(PRODUCTS).map(<[_]>::to_vec) {
             let mut products = catalog.products(&ids).await?;
+            self.follow_currency(&products);
             // The status and `track_stock` of a component affect its bundles.
             products
                 .iter()
@@ -322,6 +326,7 @@ impl<'a> Indexer<'a> {
         {
             let names: Vec<&str> = slugs.iter().map(String::as_str).collect();
             let variants = catalog.variants(&names).await?;
+            self.follow_currency(&variants);
             self.write(move |writer| {
                 slugs.iter().for_each(|slug| writer.remove_group(slug));
                 // A variant may have come from another group, with a change on a later page.
@@ -335,8 +340,19 @@ impl<'a> Indexer<'a> {
         Ok(affects_featured)
     }
 
+    /// Takes the currency from products that are being indexed. The feed does not announce a new currency, but it can change only while
+    /// the shop has no products.
+    fn follow_currency(&mut self, products: &[Product]) {
+        if let Some(product) = products.first() {
+            self.currency.clone_from(&product.price.currency);
+        }
+    }
+
     /// Loads the data that the index keeps only in memory. Changes that the feed repeats afterwards lead to the same state.
     async fn load_side_data(&mut self) -> Result<(), Failure> {
+        if let Some(currency) = self.search.products.catalog().currency().await? {
+            self.currency = currency;
+        }
         self.load_categories().await?;
         self.load_popularity().await?;
         let stock = self.search.products.stock().backend();
@@ -414,6 +430,7 @@ impl<'a> Indexer<'a> {
         let index = Index {
             snapshot,
             categories: Arc::clone(&self.categories),
+            currency: self.currency.clone(),
             is_damaged: Arc::clone(&self.is_damaged),
         };
         self.search.state.send_modify(|state| {

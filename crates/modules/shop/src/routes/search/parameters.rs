@@ -4,19 +4,22 @@ use stanchion_catalog::{
     ATTRIBUTE_NAME_RULE, DEFAULT_LIMIT, MAX_LIMIT, Scalar, Status, is_attribute_name, normalize_sku,
 };
 use stanchion_guard::Switch;
-use stanchion_search::{Mode, Query, Sort};
+use stanchion_search::{FilterValue, Mode, Query, Sort};
 use stanchion_web::extract::{Parameters, boolean, number, once, unknown};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::openapi::schema::{ObjectBuilder, Type};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
+use super::unmatched::SentFilters;
 use crate::Shop;
 
 const STOREFRONT_LIMIT: u32 = 24;
 const MAX_OFFSET: u32 = 1_000;
-/// Largest number of `attribute` parameters.
+/// Largest number of `attribute` parameters, of `slug` parameters, and of `sku` parameters.
 const MAX_VALUES: usize = 100;
+/// Largest number of `category` parameters. It is lower, because each one walks the tree of categories.
+const MAX_CATEGORIES: usize = 20;
 const SORTS: [(&str, Sort); 8] = [
     ("name", Sort::Name),
     ("-name", Sort::NameDescending),
@@ -41,10 +44,13 @@ impl PartialSchema for SortName {
 impl ToSchema for SortName {}
 
 /// A valid query with its cursor.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct SearchParameters {
     pub(crate) query: Query,
     pub(crate) cursor: Option<String>,
+    pub(crate) filters: SentFilters,
+    /// Whether a list has the private fields of its products.
+    pub(crate) details: bool,
 }
 
 impl SearchParameters {
@@ -54,20 +60,16 @@ impl SearchParameters {
         let mut read = Self::read(
             Mode::Storefront,
             parameters,
-            |query, name, value| match name {
-                "price_min" => once(&mut query.price_min, name, amount(name, &value)?),
-                "price_max" => once(&mut query.price_max, name, amount(name, &value)?),
-                "currency"
-                    if value.len() == 3 && value.bytes().all(|byte| byte.is_ascii_uppercase()) =>
-                {
-                    once(&mut query.currency, name, value)
+            |read, name, value| match name {
+                "price_min" => once(&mut read.query.price_min, name, amount(name, &value)?),
+                "price_max" => once(&mut read.query.price_max, name, amount(name, &value)?),
+                "in_stock" => once(&mut read.query.in_stock, name, boolean(name, &value)?),
+                "slug" => {
+                    read.query.slugs.insert(value.clone());
+                    read.add_alternative(name, &value, FilterValue::Slug(value.clone()), MAX_VALUES)
                 }
-                "currency" => Err(invalid(
-                    "`currency` must be an ISO 4217 code, such as `EUR`",
-                )),
-                "in_stock" => once(&mut query.in_stock, name, boolean(name, &value)?),
                 "facet" if value == "*" || is_attribute_name(&value) => {
-                    query.facets.push(value);
+                    read.query.facets.push(value);
                     Ok(())
                 }
                 "facet" => Err(invalid(format!("a facet {ATTRIBUTE_NAME_RULE}"))),
@@ -87,44 +89,60 @@ impl SearchParameters {
 
     /// Reads the parameters of `GET /v1/products`. Without `status`, the statuses are empty.
     pub(crate) fn of_list(parameters: Parameters) -> Result<Self, Problem> {
-        Self::read(Mode::Exact, parameters, |query, name, value| match name {
-            "sku" => once(&mut query.sku, name, normalize_sku(value)),
+        let mut details = None;
+        let mut read = Self::read(Mode::Exact, parameters, |read, name, value| match name {
+            "details" => once(&mut details, name, boolean(name, &value)?),
             "status" if value.parse::<Status>().is_ok() => {
-                query.statuses.push(value);
+                read.query.statuses.push(value);
                 Ok(())
             }
             "status" => Err(one_of(name, &Status::ALL.map(Status::as_str))),
-            _ => match name.strip_prefix("attr.") {
-                Some(attribute) => filter(query, attribute, &value),
-                None => Err(unknown(name)),
-            },
-        })
+            _ => {
+                let attribute = name.strip_prefix("attr.").ok_or_else(|| unknown(name))?;
+                let accepted = filter(&mut read.query, attribute, &value)?;
+                read.filters.add(name, &value, accepted);
+                Ok(())
+            }
+        })?;
+        read.details = details.unwrap_or_default();
+        Ok(read)
     }
 
     /// Reads the parameters that both routes have, and passes the others to `read_other`.
     fn read(
         mode: Mode,
         parameters: Parameters,
-        mut read_other: impl FnMut(&mut Query, &str, String) -> Result<(), Problem>,
+        mut read_other: impl FnMut(&mut Self, &str, String) -> Result<(), Problem>,
     ) -> Result<Self, Problem> {
-        let mut query = Query {
-            mode,
-            ..Query::default()
-        };
+        let mut read = Self::default();
+        read.query.mode = mode;
         let mut text = None;
         let mut sort = None;
         let mut limit = None;
-        let mut cursor = None;
         for (name, value) in parameters {
             match name.as_str() {
                 "q" => once(&mut text, &name, value)?,
-                "category" => once(&mut query.category, &name, value)?,
-                "has_image" => once(&mut query.has_image, &name, boolean(&name, &value)?)?,
+                "category" => {
+                    read.query.categories.insert(value.clone());
+                    read.add_alternative(
+                        &name,
+                        &value,
+                        FilterValue::Category(value.clone()),
+                        MAX_CATEGORIES,
+                    )?;
+                }
+                "sku" => {
+                    let sku = normalize_sku(value.clone());
+                    read.query.skus.insert(sku.clone());
+                    read.add_alternative(&name, &value, FilterValue::Sku(sku), MAX_VALUES)?;
+                }
+                "has_image" => once(&mut read.query.has_image, &name, boolean(&name, &value)?)?,
                 "attribute" => {
                     let pair = value.split_once(':');
-                    let (name, value) =
+                    let (attribute, wanted) =
                         pair.ok_or_else(|| invalid("`attribute` must have the form `NAME:VALUE`"))?;
-                    filter(&mut query, name, value)?;
+                    let accepted = filter(&mut read.query, attribute, wanted)?;
+                    read.filters.add(&name, &value, accepted);
                 }
                 "sort" => {
                     let known = SORTS.iter().find(|(known, _)| *known == value);
@@ -132,8 +150,8 @@ impl SearchParameters {
                     once(&mut sort, &name, known.1)?;
                 }
                 "limit" => once(&mut limit, &name, number(&name, &value)?)?,
-                "cursor" => once(&mut cursor, &name, value)?,
-                _ => read_other(&mut query, &name, value)?,
+                "cursor" => once(&mut read.cursor, &name, value)?,
+                _ => read_other(&mut read, &name, value)?,
             }
         }
         if mode == Mode::Exact && sort == Some(Sort::Relevance) && text.is_none() {
@@ -144,6 +162,7 @@ impl SearchParameters {
         } else {
             STOREFRONT_LIMIT
         };
+        let query = &mut read.query;
         query.limit = match limit.unwrap_or(default_limit) {
             limit @ 1..=MAX_LIMIT => limit as usize,
             _ => return Err(invalid("`limit` must be from 1 to 200")),
@@ -151,14 +170,44 @@ impl SearchParameters {
         query.text = text
             .filter(|text: &String| !text.trim().is_empty())
             .unwrap_or_default();
-        query.sort = match (sort, &query.category) {
-            (Some(Sort::Featured), None) => {
-                return Err(invalid("`sort=featured` needs `category`"));
+        // Each category has its own featured products, and there is no order between those of two categories.
+        let has_one_category = query.categories.len() == 1;
+        query.sort = match sort {
+            Some(Sort::Featured) if !has_one_category => {
+                return Err(invalid("`sort=featured` needs exactly one `category`"));
             }
-            (None, Some(_)) if mode == Mode::Storefront && query.text.is_empty() => Sort::Featured,
+            None if has_one_category && mode == Mode::Storefront && query.text.is_empty() => {
+                Sort::Featured
+            }
             _ => sort.unwrap_or_default(),
         };
-        Ok(Self { query, cursor })
+        Ok(read)
+    }
+
+    /// Notes a filter that a storefront can send with up to `max` values. A list takes only one.
+    fn add_alternative(
+        &mut self,
+        name: &str,
+        value: &str,
+        accepted: FilterValue,
+        max: usize,
+    ) -> Result<(), Problem> {
+        if self.query.mode == Mode::Exact {
+            once(&mut self.filters.get(name), name, value.to_owned())?;
+        }
+        self.filters.add(name, value, vec![accepted]);
+        if self
+            .filters
+            .parameters()
+            .filter(|(sent, _)| sent == name)
+            .count()
+            > max
+        {
+            return Err(invalid(format!(
+                "at most {max} values of `{name}` are allowed"
+            )));
+        }
+        Ok(())
     }
 
     /// Rejects a query that needs a feature that an operator has switched off.
@@ -173,7 +222,8 @@ impl SearchParameters {
     }
 }
 
-fn filter(query: &mut Query, name: &str, value: &str) -> Result<(), Problem> {
+/// Adds a filter by an attribute, and returns the values that it accepts.
+fn filter(query: &mut Query, name: &str, value: &str) -> Result<Vec<FilterValue>, Problem> {
     if !is_attribute_name(name) {
         return Err(invalid(format!("an attribute {ATTRIBUTE_NAME_RULE}")));
     }
@@ -185,13 +235,20 @@ fn filter(query: &mut Query, name: &str, value: &str) -> Result<(), Problem> {
     if query.attributes.values().flatten().count() >= MAX_VALUES {
         return Err(invalid("at most 100 attribute values are allowed"));
     }
-    let values = query.attributes.entry(name.to_owned()).or_default();
-    values.insert(value.to_owned());
+    let mut values = vec![value.to_owned()];
     // A list also accepts other forms of a number. The filter of a storefront must select exactly what its facet has counted.
     if query.mode == Mode::Exact {
         values.extend(Scalar::meanings(value).iter().map(Scalar::to_string));
     }
-    Ok(())
+    query
+        .attributes
+        .entry(name.to_owned())
+        .or_default()
+        .extend(values.clone());
+    Ok(values
+        .into_iter()
+        .map(|value| FilterValue::Attribute(name.to_owned(), value))
+        .collect())
 }
 
 fn amount(name: &str, value: &str) -> Result<i64, Problem> {

@@ -13,6 +13,7 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::representation::StockView;
 use crate::problems::to_problem;
+use crate::routes::search::UnmatchedFilter;
 use crate::routes::visibility::{can_read, can_read_inactive};
 use crate::stock_list::{StockQuery, StockSort};
 use crate::{Availability, Shop, ShopError};
@@ -29,6 +30,8 @@ pub(crate) struct StockPage {
     items: Vec<StockView>,
     /// Value of `cursor` for the next page; `null` on the last page.
     next_cursor: Option<String>,
+    /// The filter `location`, if no location has that code. The page is then empty.
+    unmatched_filters: Vec<UnmatchedFilter>,
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -95,8 +98,17 @@ pub(crate) async fn list_stock(
             .ok_or(ProblemKind::INVALID_CURSOR)
     });
     let after = after.transpose()?;
-    if let Some(code) = &query.location {
-        check_location(&shop, code).await?;
+    if let Some(code) = &query.location
+        && !is_location(&shop, code).await?
+    {
+        let unmatched = UnmatchedFilter {
+            name: "location".to_owned(),
+            value: code.clone(),
+        };
+        return Ok(Json(StockPage {
+            unmatched_filters: vec![unmatched],
+            ..StockPage::default()
+        }));
     }
     if !can_read_inactive(&caller)
         && !can_read(&caller, *query.status.get_or_insert(Status::Active))
@@ -124,16 +136,13 @@ pub(crate) async fn list_stock(
     Ok(Json(StockPage {
         items: items.collect(),
         next_cursor,
+        unmatched_filters: Vec::new(),
     }))
 }
 
-async fn check_location(shop: &Shop, code: &str) -> Result<(), Problem> {
+async fn is_location(shop: &Shop, code: &str) -> Result<bool, Problem> {
     let all = shop.sales.locations().list().await.map_err(to_problem)?;
-    if all.iter().all(|location| location.code != code) {
-        let detail = "`location` must be a location code";
-        return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(detail));
-    }
-    Ok(())
+    Ok(all.iter().any(|location| location.code == code))
 }
 
 /// Stands in for a SKU that is not UTF-8, and so cannot be looked up. Any other missing product has just been deleted.

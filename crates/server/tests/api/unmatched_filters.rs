@@ -1,0 +1,243 @@
+//! Whether a request for a list is valid never depends on the contents of the catalog.
+
+use reqwest::Method;
+use serde_json::{Value, json};
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, FromWorld, Pending as _, World, id_of, product};
+
+on_both_databases! {
+    a_listing_outlives_the_last_product_with_its_facet
+    an_unmatched_filter_is_named_and_matches_nothing
+    shoppers_cannot_tell_a_draft_from_nothing
+    categories_slugs_and_skus_can_be_repeated
+    a_cursor_outlives_its_category
+}
+
+/// A search, a list that the database selects, and one that the search index selects.
+const ROUTES: [&str; 3] = ["search?", "products?", "products?q=lamp&"];
+
+struct Shop {
+    world: World,
+    key: String,
+}
+
+impl FromWorld for Shop {
+    /// Creates the lamps `a` and `b` in `Desk`, and `c` in `Floor`.
+    async fn from_world(world: World) -> Self {
+        let key = world.key(&[Scope::CatalogWrite]).await;
+        let shop = Self { world, key };
+        for (sku, category) in [("a", "Desk"), ("b", "Desk"), ("c", "Floor")] {
+            shop.create(
+                sku,
+                "active",
+                category,
+                json!({"color": "moss", "watts": 40}),
+            )
+            .await;
+        }
+        shop
+    }
+}
+
+impl Shop {
+    /// Creates a product whose slug is its SKU, and returns its path.
+    async fn create(&self, sku: &str, status: &str, category: &str, attributes: Value) -> String {
+        let mut new = product(sku, status);
+        new["slug"] = sku.into();
+        new["category"] = category.into();
+        new["attributes"] = attributes;
+        let request = self.world.post_as(&self.key, "/v1/products").json(&new);
+        let created = request.fetch().created().await;
+        format!("/v1/products/{}", id_of(&created))
+    }
+
+    /// Reads the newest state without a key.
+    async fn public(&self, path: &str) -> Value {
+        let request = self.world.get(&format!("/v1/{path}"));
+        request
+            .header("cache-control", "no-cache, stale-if-error=0")
+            .fetch()
+            .ok()
+            .await
+    }
+}
+
+fn skus(page: &Value) -> Vec<&str> {
+    let items = page["items"].as_array().unwrap();
+    items
+        .iter()
+        .map(|item| item["sku"].as_str().unwrap())
+        .collect()
+}
+
+/// Writes the unmatched filters of a page as a query string.
+fn unmatched(page: &Value) -> String {
+    let filters = page["unmatched_filters"].as_array().unwrap();
+    let parameter = |filter: &Value| {
+        format!(
+            "{}={}",
+            filter["name"].as_str().unwrap(),
+            filter["value"].as_str().unwrap()
+        )
+    };
+    filters.iter().map(parameter).collect::<Vec<_>>().join("&")
+}
+
+async fn a_listing_outlives_the_last_product_with_its_facet(shop: Shop) {
+    let path = shop
+        .create("d", "active", "Garden", json!({"season": "summer"}))
+        .await;
+    let listing = "search?category=desk&facet=season&facet=color";
+    let before = shop.public(listing).await;
+    assert_eq!(skus(&before), ["b", "a"]);
+
+    let archive = shop
+        .world
+        .overwrite(Method::PATCH, &path)
+        .bearer_auth(&shop.key);
+    archive
+        .json(&json!({"status": "archived"}))
+        .fetch()
+        .ok()
+        .await;
+    assert_eq!(shop.public(listing).await, before);
+    let all = shop.public("search?facet=season").await;
+    assert_eq!((skus(&all), &*unmatched(&all)), (vec!["c", "b", "a"], ""));
+    assert_eq!(
+        all["facets"],
+        json!([{"name": "season", "values": [], "truncated": false}])
+    );
+}
+
+async fn an_unmatched_filter_is_named_and_matches_nothing(shop: Shop) {
+    let create = shop
+        .world
+        .request(Method::PUT, "/v1/categories/Empty")
+        .bearer_auth(&shop.key);
+    assert_eq!(create.json(&json!({})).status().await, 201);
+    for route in ROUTES {
+        for (query, expected) in [
+            ("category=Wall", "category=Wall"),
+            ("category=empty", "category=empty"),
+            ("category=", "category="),
+            ("attribute=Season:Summer", "attribute=Season:Summer"),
+            ("attribute=color:teal&category=desk", "attribute=color:teal"),
+            ("sku=z&category=desk", "sku=z"),
+            ("sku=a&category=Wall", "category=Wall"),
+            ("sku=z&category=Wall", "category=Wall&sku=z"),
+            // Each of these filters matches a product, only not the same one.
+            ("sku=c&category=desk", ""),
+        ] {
+            let page = shop.public(&format!("{route}{query}")).await;
+            assert_eq!(
+                (skus(&page), &*unmatched(&page)),
+                (vec![], expected),
+                "{route}{query}"
+            );
+        }
+    }
+    // Two spellings of one filter must not share an entry of the cache.
+    for query in ["attr.color=teal", "attribute=color:teal"] {
+        assert_eq!(
+            unmatched(&shop.public(&format!("products?{query}")).await),
+            query
+        );
+    }
+    let by_number = shop.public("products?attr.watts=40.0").await;
+    assert_eq!((skus(&by_number).len(), &*unmatched(&by_number)), (3, ""));
+    let drafts = shop.public("products?status=draft&category=desk").await;
+    assert_eq!(unmatched(&drafts), "category=desk");
+}
+
+async fn shoppers_cannot_tell_a_draft_from_nothing(shop: Shop) {
+    let mut paths = vec![
+        "search?slug=secret".to_owned(),
+        "search?facet=launch&facet=*".to_owned(),
+        "search?category=spring&facet=category".to_owned(),
+        "search?category=Spring&category=spring&category=desk&facet=category".to_owned(),
+    ];
+    for route in ROUTES {
+        for filter in [
+            "category=Spring",
+            "category=spring",
+            "sku=secret",
+            "attribute=launch:May",
+            "attribute=color:gold",
+        ] {
+            paths.push(format!("{route}{filter}"));
+        }
+    }
+    let mut before = Vec::new();
+    for path in &paths {
+        before.push(shop.public(path).await);
+    }
+    shop.create(
+        "secret",
+        "draft",
+        "Spring",
+        json!({"launch": "May", "color": "gold"}),
+    )
+    .await;
+    for (path, before) in paths.iter().zip(before) {
+        // An editor reads first, so that a cache would have the editor's page.
+        let own = shop
+            .world
+            .get_as(&shop.key, &format!("/v1/{path}"))
+            .fetch()
+            .ok()
+            .await;
+        if path.starts_with("products") {
+            assert_eq!(
+                (skus(&own), &*unmatched(&own)),
+                (vec!["secret"], ""),
+                "{path}"
+            );
+        }
+        assert_eq!(shop.public(path).await, before, "{path}");
+    }
+}
+
+async fn categories_slugs_and_skus_can_be_repeated(shop: Shop) {
+    for (query, expected, named) in [
+        ("category=Desk&category=floor", &["c", "b", "a"][..], ""),
+        ("category=floor&category=wall", &["c"], "category=wall"),
+        ("slug=a&slug=c&slug=z", &["c", "a"], "slug=z"),
+        ("sku=a&sku=c&sku=z", &["c", "a"], "sku=z"),
+        ("sku=a&sku=c&slug=a&slug=b", &["a"], ""),
+        (
+            "attribute=color:moss&attribute=color:teal",
+            &["c", "b", "a"],
+            "attribute=color:teal",
+        ),
+    ] {
+        let page = shop.public(&format!("search?{query}")).await;
+        assert_eq!(skus(&page), expected, "{query}");
+        assert_eq!(unmatched(&page), named, "{query}");
+        assert_eq!(page.get("category"), None, "{query}");
+    }
+}
+
+async fn a_cursor_outlives_its_category(shop: Shop) {
+    let mut next_pages = Vec::new();
+    for route in ROUTES {
+        let path = format!("{route}category=desk&limit=1");
+        let first = shop.public(&path).await;
+        let next = format!("{path}&cursor={}", first["next_cursor"].as_str().unwrap());
+        assert_eq!(skus(&shop.public(&next).await), ["a"], "{route}");
+        next_pages.push(next);
+    }
+    let rename = shop
+        .world
+        .request(Method::PATCH, "/v1/categories/Desk")
+        .bearer_auth(&shop.key);
+    rename.json(&json!({"slug": "office"})).fetch().ok().await;
+    for path in next_pages {
+        let page = shop.public(&path).await;
+        assert_eq!(
+            (skus(&page), &*unmatched(&page)),
+            (vec![], "category=desk"),
+            "{path}"
+        );
+    }
+}
