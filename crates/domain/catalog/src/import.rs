@@ -1,6 +1,7 @@
 //! Import of NDJSON and shop files with bounded memory. A line with errors is reported and skipped.
 
 mod batch;
+mod currency;
 mod line;
 mod lines;
 mod matching;
@@ -25,6 +26,7 @@ use tokio::task::JoinHandle;
 use utoipa::ToSchema;
 
 use batch::Batch;
+use currency::ImportCurrency;
 use line::SkuLine;
 pub use line::{BadLine, EarlierLine, Reason, parse_line};
 pub use lines::{Line, Lines};
@@ -45,7 +47,7 @@ const QUEUE: usize = 2;
 const MANY_CHANGES: u64 = 1_000;
 
 /// Options of an import.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
 pub struct ImportOptions {
     /// Whether each line is the complete product. Otherwise a line changes only the fields that it contains.
@@ -54,8 +56,8 @@ pub struct ImportOptions {
     pub allow_duplicates: bool,
     /// Whether the quantities of a shop file also apply to products that exist already.
     pub set_stock: bool,
-    /// Whether a shop file may give a stored product another currency. Otherwise its row is rejected.
-    pub change_currency: bool,
+    /// Currency of the prices. It is needed only while the shop has none, and must not differ from the shop's.
+    pub currency: Option<String>,
     /// Whether the import only reports, and writes nothing.
     pub dry_run: bool,
 }
@@ -174,13 +176,20 @@ impl Catalog {
         options: ImportOptions,
         events: mpsc::Sender<ImportEvent>,
     ) -> Result<ImportReport, ImportError> {
+        let currency = ImportCurrency::read(self, &options).await?;
         let (sender, parsed) = mpsc::channel(QUEUE);
         let seen = !options.allow_duplicates;
         let seen = seen.then(|| SeenSkus::new(self.import_skus()));
         // The parser works while the database writes. It ends when the channel is closed.
         let parser = tokio::spawn(parse(Lines::new(input), seen.clone(), sender));
         let result = self
-            .write_import(parsed, Content::Lines(seen, target), options, events)
+            .write_import(
+                parsed,
+                Content::Lines(seen, target),
+                options,
+                currency,
+                events,
+            )
             .await;
         let _parser_has_ended = parser.await;
         result
@@ -200,6 +209,7 @@ impl Catalog {
         options: ImportOptions,
         events: mpsc::Sender<ImportEvent>,
     ) -> Result<ImportReport, ImportError> {
+        let currency = ImportCurrency::read(self, &options).await?;
         let (sender, parsed) = mpsc::channel(QUEUE);
         let content = Content::Variants(Arc::new(FileImport {
             target: Arc::clone(&target),
@@ -207,7 +217,8 @@ impl Catalog {
         }));
         let parser = tokio::task::spawn_blocking(move || parse_file(reader, &*target, &sender));
         with_file(
-            self.write_import(parsed, content, options, events).await?,
+            self.write_import(parsed, content, options, currency, events)
+                .await?,
             parser,
         )
         .await
@@ -215,7 +226,7 @@ impl Catalog {
 
     /// Imports our own CSV like [`Catalog::import`], and passes its quantities to `target`.
     ///
-    /// A missing column changes nothing. A row with a `version` is rejected if it would change a product that has another one.
+    /// A missing column changes nothing. A row with a `version` is rejected if it would change a product that was edited since.
     ///
     /// # Errors
     /// [`ImportError`] if the file, the database or `target` fails.
@@ -226,13 +237,15 @@ impl Catalog {
         options: ImportOptions,
         events: mpsc::Sender<ImportEvent>,
     ) -> Result<ImportReport, ImportError> {
+        let currency = ImportCurrency::read(self, &options).await?;
         let (sender, parsed) = mpsc::channel(QUEUE);
         let content = Content::Sheet(Arc::clone(&target));
         let seen = SeenSkus::new(self.import_skus());
         let parser =
             tokio::task::spawn_blocking(move || sheet::parse(file, (&*target, &seen), &sender));
         with_file(
-            self.write_import(parsed, content, options, events).await?,
+            self.write_import(parsed, content, options, currency, events)
+                .await?,
             parser,
         )
         .await
@@ -243,16 +256,18 @@ impl Catalog {
         mut parsed: mpsc::Receiver<Parsed>,
         content: Content,
         options: ImportOptions,
+        currency: ImportCurrency,
         events: mpsc::Sender<ImportEvent>,
     ) -> Result<ImportReport, ImportError> {
         let mut summary = ImportSummary {
             stock: (!matches!(content, Content::Lines(..))).then(ImportedStock::default),
             ..ImportSummary::default()
         };
-        let writer = Writer::new(self, options, content, &events, &mut summary);
+        let dry_run = options.dry_run;
+        let writer = Writer::new(self, options, currency, content, &events, &mut summary);
         let result = write_parsed(&mut parsed, writer).await;
         drop(parsed);
-        if !options.dry_run && summary.created + summary.updated >= MANY_CHANGES {
+        if !dry_run && summary.created + summary.updated >= MANY_CHANGES {
             // With old statistics the planner assumes an empty table and chooses slow plans.
             if let Err(error) = self.refresh_statistics().await {
                 tracing::warn!(%error, "cannot update the query planner's statistics; listing products may be slow");

@@ -5,6 +5,7 @@ mod edit;
 mod identity;
 mod index;
 mod inventory;
+mod prices;
 mod product;
 mod sheet;
 mod table;
@@ -26,9 +27,10 @@ pub(crate) use self::identity::{Claim, OptionValues, Role, have_same_values};
 pub(crate) use self::index::Claims;
 use self::index::{Entry, Index};
 pub use self::inventory::{Inventory, InventoryLevel, InventoryRow};
+pub(crate) use self::prices::{Pricing, has_ended};
 pub(crate) use self::product::SHOP_ID;
 use self::product::{Mapper, Product};
-pub(crate) use self::sheet::SheetRow;
+pub(crate) use self::sheet::{RowContext, SheetRow};
 pub use self::sheet::{Sheet, SheetColumns};
 use self::table::{Row, Table};
 use crate::model::currency;
@@ -82,7 +84,7 @@ pub enum ShopFileError {
 pub struct Options {
     /// Currency of all prices.
     pub currency: String,
-    /// Current time, which decides whether a scheduled sale price applies.
+    /// Current time, which decides whether a sale is scheduled, running or over.
     pub now: Timestamp,
 }
 
@@ -296,12 +298,11 @@ impl<R: Read + Seek> Reader<R> {
                 .map(|at| values::one_line(&columns.headers[at]))
                 .collect(),
         };
-        let today = values::clip(&options.now.to_string(), 10).to_owned();
         let mapper = Mapper {
             index,
             warnings,
             currency,
-            today,
+            now: options.now,
             slugs: HashSet::new(),
             has_invalid_image: false,
         };

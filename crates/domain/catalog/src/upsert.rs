@@ -6,6 +6,7 @@
 //! If an attempt finishes no product, because of locks or changes, its products go to the end of the queue. The next attempt takes a
 //! single product, which can wait for its lock without blocking others, and each success doubles the number again.
 
+use stanchion_kernel::Timestamp;
 use stanchion_kernel::json::REQUIRED;
 use stanchion_store::StoreError::{Busy, Conflict, StatementTimeout};
 
@@ -88,14 +89,18 @@ impl Catalog {
         current: Option<&Product>,
         edit: Edit,
     ) -> Result<Option<Prepared>, CatalogError> {
-        match (current, edit) {
-            (Some(current), edit) => edited(current, &Precondition::Exists, &edit),
-            (None, Edit::Replace(new)) => Ok(Some(self.prepare(*new))),
-            (None, Edit::Patch(patch)) => {
-                let new = patch::apply(None, &patch).map_err(incomplete)?;
-                Ok(Some(self.prepare(new)))
-            }
+        match current {
+            Some(current) => edited(current, &Precondition::Exists, &edit),
+            None => Ok(Some(self.prepare(new_product(edit)?))),
         }
+    }
+}
+
+/// Returns the product that an edit creates if none has its SKU.
+pub(crate) fn new_product(edit: Edit) -> Result<NewProduct, CatalogError> {
+    match edit {
+        Edit::Replace(new) => Ok(*new),
+        Edit::Patch(patch) => patch::apply(None, &patch).map_err(incomplete),
     }
 }
 
@@ -196,7 +201,7 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
             let at = self.open[n];
             match self.prepare(catalog, at, current.as_ref()) {
                 Ok(Some(new)) => {
-                    self.record_findings(at, current.as_ref(), &new.product);
+                    self.record_findings(at, current.as_ref(), &new.product, catalog.clock.now());
                     written.push(at);
                     batch.push(new);
                 }
@@ -263,8 +268,14 @@ impl<F: Fn(usize, Option<&Product>) -> Result<Edit, CatalogError> + Send + Sync>
         }
     }
 
-    fn record_findings(&mut self, at: usize, old: Option<&Product>, new: &NewProduct) {
-        self.surprises[at] = surprises::find(old, new);
+    fn record_findings(
+        &mut self,
+        at: usize,
+        old: Option<&Product>,
+        new: &NewProduct,
+        now: Timestamp,
+    ) {
+        self.surprises[at] = surprises::find(old, new, now);
         if let Mode::DryRun(Some(preview)) = self.mode {
             preview.add(old, new);
         }

@@ -9,6 +9,7 @@ use clap::Args;
 use stanchion_catalog::shop_file::{Format, Warning};
 use stanchion_catalog::{ImportEvent, ImportOptions, ImportReport, ImportedImages, ImportedStock};
 use stanchion_shop::{Import, ImportInput, Products, ShopFileQueue};
+use stanchion_store::StoreError;
 use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
 use tokio_util::io::InspectReader;
@@ -36,7 +37,7 @@ pub(crate) struct Arguments {
     /// Print the report without writing anything
     #[arg(long)]
     dry_run: bool,
-    /// CSV: currency of the prices, such as EUR; required for Shopify and WooCommerce
+    /// Currency of the prices, such as EUR; needed only while the shop has none and the file does not state one
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
     /// CSV: also apply quantities to existing SKUs. An outdated file then overwrites the sales made since it was exported
@@ -45,9 +46,6 @@ pub(crate) struct Arguments {
     /// Inventory CSV: name of the location in the file that corresponds to `default`
     #[arg(long, value_name = "NAME")]
     default_location: Option<String>,
-    /// CSV: allow existing products to change their currency; otherwise such rows are rejected
-    #[arg(long)]
-    change_currency: bool,
     /// NDJSON: treat each line as the complete product, as in an export; missing fields get their default values
     #[arg(long)]
     replace: bool,
@@ -72,29 +70,39 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let stream = InspectReader::new(stream, move |bytes: &[u8]| {
         counted.fetch_add(bytes.len() as u64, Ordering::Relaxed);
     });
+    let is_missing =
+        |error: &anyhow::Error| matches!(error.downcast_ref(), Some(StoreError::Missing(_)));
+    let existing = match database::open(session).await {
+        Err(error) if arguments.create && is_missing(&error) => None,
+        opened => Some(opened?),
+    };
+    let shop_currency = match &existing {
+        Some(store) => session.catalog(store).currency().await?,
+        None => None,
+    };
     let settings = session.config.shop();
     let input = ImportInput {
         stream: Box::new(stream),
         file,
         directory: settings.media.directory(),
         queue: ShopFileQueue::default(),
-        currency: arguments.currency,
+        shop_currency,
         default_location: arguments.default_location,
         can_write_stock: true,
         options: ImportOptions {
             replace: arguments.replace,
             allow_duplicates: arguments.allow_duplicates,
             set_stock: arguments.set_stock,
-            change_currency: arguments.change_currency,
+            currency: arguments.currency,
             dry_run: arguments.dry_run,
         },
     };
     // A wrong file or option must not leave a new database.
     let import = Import::open(input, session.clock.now()).await?;
-    let (store, _temporary) = match (arguments.create, arguments.dry_run) {
-        (true, true) => database::open_or_temporary(session).await?,
-        (true, false) => (database::create(session).await?, None),
-        (false, _) => (database::open(session).await?, None),
+    let (store, _temporary) = match existing {
+        Some(store) => (store, None),
+        None if arguments.dry_run => database::open_or_temporary(session).await?,
+        None => (database::create(session).await?, None),
     };
     let products = Products::new(&session.host(store, "import").await?, &settings)?;
     let (sender, events) = mpsc::channel(EVENTS);

@@ -15,6 +15,8 @@ on_both_databases! {
     a_later_file_changes_only_what_it_states
     no_order_of_files_doubles_a_quantity_or_undoes_a_sale
     a_sheet_changes_only_the_cells_that_differ
+    only_a_file_with_dates_changes_a_sale_with_dates
+    every_export_preserves_sales_and_costs
     a_copy_in_another_batch_leaves_the_sku_to_the_original
     an_export_with_bundles_can_be_imported
     an_inventory_export_needs_the_right_to_change_stock
@@ -49,13 +51,18 @@ impl Shop {
         lines.collect()
     }
 
-    /// Returns the products by SKU, each with its `units`, those `at` each location, the `available`, `confirmed` and `unsellable` ones,
-    /// its `backorder_limit`, and the `listed` images of its imports.
+    /// Returns the products by SKU, each with its `price`, its `units`, those `at` each location, the `available`, `confirmed` and
+    /// `unsellable` ones, its `backorder_limit`, and the `listed` images of its imports.
     async fn products(&self) -> BTreeMap<String, Value> {
         let export = self.world.get_as(&self.key, "/v1/products/export");
+        let complete = self
+            .world
+            .get_as(&self.key, "/v1/products/export?complete=true");
+        let complete = complete.read_text().await;
         let mut products = BTreeMap::new();
-        for line in export.read_text().await.lines() {
-            let product: Value = serde_json::from_str(line).unwrap();
+        for (line, complete) in export.read_text().await.lines().zip(complete.lines()) {
+            let mut product: Value = serde_json::from_str(line).unwrap();
+            product["price"] = complete.parse::<Value>().unwrap()["price"].take();
             products.insert(product["sku"].as_str().unwrap().to_owned(), product);
         }
         let skus: Vec<_> = products.keys().cloned().collect();
@@ -247,6 +254,60 @@ async fn no_order_of_files_doubles_a_quantity_or_undoes_a_sale(shop: Shop) {
 
 async fn a_sheet_changes_only_the_cells_that_differ(shop: Shop) {
     run_cases(&shop, include_str!("later_imports/sheets.txt")).await;
+}
+
+async fn only_a_file_with_dates_changes_a_sale_with_dates(shop: Shop) {
+    run_cases(&shop, include_str!("later_imports/prices.txt")).await;
+}
+
+async fn every_export_preserves_sales_and_costs(shop: Shop) {
+    let sales = [
+        json!(null),
+        json!({"price": 500}),
+        json!({"price": 5_000}),
+        json!({"price": 501, "starts_at": "2001-01-01T00:00:00.000001Z", "ends_at": "2150-01-01T12:00:00.5+02:00"}),
+        json!({"price": 502, "ends_at": "2001-01-01T00:00:00Z"}),
+        json!({"price": 503, "starts_at": "2150-01-01T00:00:00Z"}),
+    ];
+    let line = |(at, sale): (usize, &Value)| {
+        let product = json!({"sku": format!("S{at}"), "name": "Lamp", "category": "lamps", "status": "active",
+            "regular_price": 900, "sale": sale, "cost": 321});
+        format!("{product}\n")
+    };
+    let file: String = sales.iter().enumerate().map(line).collect();
+    shop.import("currency=EUR", &file).await;
+    let expected = shop.products().await;
+    assert_eq!(expected.len(), sales.len());
+    let export = async |key: &str, query: &str| {
+        let path = format!("/v1/products/export?{query}");
+        shop.world.get_as(key, &path).read_text().await
+    };
+    let reader = shop.world.key(&[Scope::CatalogRead]).await;
+    for query in ["format=ndjson", "complete=true", "format=csv"] {
+        let public = export(&reader, query).await;
+        for private in ["cost", "\"price\":503", ",5.03,"] {
+            assert!(!public.contains(private), "{public}");
+        }
+        let report = shop.import("", &public).await;
+        assert_eq!(report[0]["summary"]["failed"], 0, "{report:?}");
+        let products = shop.products().await;
+        for sku in ["S0", "S1", "S3", "S4", "S5"] {
+            assert_eq!(products[sku], expected[sku], "{query}");
+        }
+        shop.import("", &file).await;
+
+        let mut exported = export(&shop.key, query).await;
+        let report = shop.import("", &exported).await;
+        assert_eq!(report[0]["summary"]["unchanged"], sales.len(), "{report:?}");
+        shop.clear().await;
+        if query == "format=csv" {
+            // A row with an id and a version cannot create a product.
+            let without_ids = |row: &str| format!("{}\n", row.splitn(3, ',').last().unwrap());
+            exported = exported.lines().map(without_ids).collect();
+        }
+        shop.import("", &exported).await;
+        assert_eq!(shop.products().await, expected, "{query}");
+    }
 }
 
 async fn run_cases(shop: &Shop, cases: &str) {

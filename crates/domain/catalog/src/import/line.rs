@@ -6,9 +6,9 @@ use utoipa::ToSchema;
 
 use super::seen::MAX_SKUS;
 use super::unique::UniqueFields;
-use crate::CatalogError;
 use crate::backend::Edit;
 use crate::model::{FieldError, NewProduct, Product, check_sku, normalize_sku};
+use crate::{CatalogError, Component};
 
 /// A line with errors.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -119,7 +119,7 @@ impl SkuLine {
             Err(CatalogError::Invalid(errors)) => errors,
             Err(error) => return Err(error.into()),
         };
-        if let Ok(patch) = fields(&text)
+        if let Ok(patch) = fields(&text, None)
             && let Err(CatalogError::Invalid(mut others)) = crate::patch::apply(None, &patch)
         {
             // Without a SKU it is unknown whether the line must be complete.
@@ -138,13 +138,28 @@ impl SkuLine {
     }
 
     /// The edit of the product with this SKU: a merge patch, or with `replace` the complete product.
-    pub(super) fn edit(&self, replace: bool) -> Result<Edit, CatalogError> {
-        let document = fields(&self.text)?;
+    pub(super) fn edit(
+        &self,
+        replace: bool,
+        current: Option<&Product>,
+    ) -> Result<Edit, CatalogError> {
+        let document = fields(&self.text, current)?;
         if replace {
             let product = NewProduct::from_json(document)?;
             return Ok(Edit::Replace(Box::new(product)));
         }
         Ok(Edit::Patch(document))
+    }
+
+    /// Returns the SKUs of the components that the line sets.
+    pub(super) fn components(&self) -> Vec<String> {
+        let mut document = fields(&self.text, None).unwrap_or_default();
+        let components: Vec<Component> =
+            serde_json::from_value(document["components"].take()).unwrap_or_default();
+        components
+            .into_iter()
+            .map(|component| normalize_sku(component.sku))
+            .collect()
     }
 }
 
@@ -166,13 +181,13 @@ fn weight(line: &str) -> usize {
 }
 
 /// Parses the fields that clients set.
-fn fields(line: &str) -> Result<serde_json::Value, CatalogError> {
+fn fields(line: &str, stored: Option<&Product>) -> Result<serde_json::Value, CatalogError> {
     if line.len() > MAX_WEIGHT / OBJECT_WEIGHT && weight(line) > MAX_WEIGHT {
         let reason = "it has far more JSON values than a product can have";
         return Err(CatalogError::InvalidPatch(reason.to_owned()));
     }
     let UniqueFields(document) = json::from_slice(line.as_bytes())?;
-    Ok(json::without(document, Product::READ_ONLY))
+    Ok(Product::without_read_only(document, stored))
 }
 
 /// Parses one line of an import: a merge patch, or with `replace` a complete product.
@@ -180,5 +195,5 @@ fn fields(line: &str) -> Result<serde_json::Value, CatalogError> {
 /// # Errors
 /// [`Reason`] if the line is invalid.
 pub fn parse_line(line: Vec<u8>, replace: bool) -> Result<Edit, Reason> {
-    Ok(SkuLine::read(1, line)?.edit(replace)?)
+    Ok(SkuLine::read(1, line)?.edit(replace, None)?)
 }

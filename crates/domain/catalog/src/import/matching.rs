@@ -13,7 +13,6 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use self::group::{Group, TAKEN};
-use super::ImportOptions;
 use super::stored::{self, Groups, Owners, Stored};
 use super::variants::FileImport;
 use crate::backend::Upserted;
@@ -31,7 +30,6 @@ pub(super) async fn apply(
     file: &FileImport,
     variants: &mut [Variant],
     outcomes: &mut [Option<Outcome>],
-    options: ImportOptions,
     warnings: &mut Warnings,
 ) -> Result<Vec<Listed>, CatalogError> {
     let ranges = product_ranges(variants);
@@ -78,7 +76,7 @@ pub(super) async fn apply(
                     row.matched.sets_options = sets_options;
                     accept(row, stored, is_whole, warnings);
                     if stored.is_none() {
-                        *outcome = row.join(&products, options.change_currency).err().map(Err);
+                        row.join(&products);
                     }
                 }
                 Err(reason) => *outcome = Some(Err(unmatched(reason))),
@@ -247,8 +245,8 @@ fn accept(row: &mut Variant, stored: Option<&Stored>, is_whole: bool, warnings: 
     if is_detached && identity.role == Role::Unknown && identity.columns.product {
         warn("unknown_parent");
     }
-    if row.has_high_sale_price(stored.map(|product| product.regular_price)) {
-        warn("high_sale_price");
+    if let Some(kind) = row.price_warning(stored.map(|product| product.pricing)) {
+        warn(kind);
     }
     // Without a quantity, a variation follows the column of its parent, which the file does not describe.
     if is_detached && !identity.is_shopify() && row.quantity.is_none() {

@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
+use crate::model::currency;
 use crate::{Edit, NewProduct, Product, patch};
 
 /// Largest number of products in a preview.
@@ -15,8 +16,17 @@ const MAX_PRODUCTS: usize = 200;
 const MAX_CHARS: usize = 160;
 /// Number of equal characters that a shortened value keeps before the first difference.
 const CONTEXT_CHARS: usize = 30;
+/// The fields that are amounts of money.
+const AMOUNTS: [&str; 3] = ["regular_price", "sale/price", "cost"];
 /// The fields that are listed for a new product.
-const MAIN_FIELDS: [&str; 3] = ["category", "price", "status"];
+const MAIN_FIELDS: [&str; 6] = [
+    "category",
+    "regular_price",
+    "sale/price",
+    "sale/starts_at",
+    "sale/ends_at",
+    "status",
+];
 
 /// A product that an import would create or change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, ToSchema)]
@@ -25,7 +35,7 @@ pub struct ProductChange {
     pub sku: String,
     /// Name after the import.
     pub name: String,
-    /// Whether the product would be created. Only its category, price and status are listed then.
+    /// Whether the product would be created. Only its category, prices and status are listed then.
     pub is_new: bool,
     /// The fields that would change.
     pub fields: Vec<FieldChange>,
@@ -34,11 +44,12 @@ pub struct ProductChange {
 /// A field that an import would change. A value of more than 160 characters is shortened to the text around its first difference.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct FieldChange {
-    /// A field of the product, `attributes/NAME`, `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the
-    /// units in unshipped orders.
-    #[schema(example = "price")]
+    /// A field of the product, `sale/price`, `sale/starts_at`, `sale/ends_at`, `attributes/NAME`, `private_attributes/NAME`, `quantity`,
+    /// `quantity/LOCATION`, or `confirmed` for the units in unshipped orders.
+    #[schema(example = "regular_price")]
     pub field: String,
-    /// Current value; `null` if there is none. `compare_at_amount` has the form of a `Price`.
+    /// Current value; `null` if there is none. `regular_price`, `sale/price` and `cost` are objects with `amount`, `decimal` and
+    /// `currency`.
     pub old: Value,
     /// Value after the import; `null` if there is none.
     pub new: Value,
@@ -52,10 +63,12 @@ impl Preview {
     /// Records the difference between a stored product and its replacement.
     pub(crate) fn add(&self, old: Option<&Product>, new: &NewProduct) {
         self.change(&new.sku, |change| {
+            let stored = old.map(|product| product.price.currency.as_str());
+            let currency = stored.or(new.currency.as_deref()).unwrap_or_default();
             let before = old
-                .map(|product| fields(json!(product.input())))
+                .map(|product| fields(&json!(product.input()), currency))
                 .unwrap_or_default();
-            let mut after = fields(json!(**new));
+            let mut after = fields(&json!(**new), currency);
             if old.is_none() {
                 after.retain(|name, _| MAIN_FIELDS.contains(&name.as_str()));
             }
@@ -117,21 +130,25 @@ impl Preview {
     }
 }
 
-/// Returns the fields of a product's JSON, with each attribute as a field of its own.
-fn fields(mut product: Value) -> BTreeMap<String, Value> {
-    if let Some(amount) = product["compare_at_amount"].as_i64() {
-        let currency = product["price"]["currency"].clone();
-        product["compare_at_amount"] = json!({"amount": amount, "currency": currency});
-    }
+/// Returns the fields of a product's JSON, with each attribute and each part of the sale as a field of its own.
+fn fields(product: &Value, currency: &str) -> BTreeMap<String, Value> {
     let mut fields = BTreeMap::new();
     for (name, value) in product.as_object().into_iter().flatten() {
-        match value.as_object().filter(|_| name.ends_with("attributes")) {
-            Some(attributes) => fields.extend(
-                attributes
+        match value.as_object() {
+            Some(parts) => fields.extend(
+                parts
                     .iter()
                     .map(|(key, value)| (format!("{name}/{key}"), value.clone())),
             ),
             None => drop(fields.insert(name.clone(), value.clone())),
+        }
+    }
+    fields.remove("currency");
+    for name in AMOUNTS {
+        if let Some(amount) = fields.get(name).and_then(Value::as_i64) {
+            let decimal = currency::decimal(amount, currency);
+            let money = json!({"amount": amount, "decimal": decimal, "currency": currency});
+            fields.insert(name.to_owned(), money);
         }
     }
     fields

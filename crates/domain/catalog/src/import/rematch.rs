@@ -29,7 +29,7 @@ pub(super) async fn apply(
     file: &FileImport,
     (variants, groups): (&[Variant], &[Listed]),
     outcomes: &mut [Option<Outcome>],
-    options: ImportOptions,
+    options: &ImportOptions,
     warnings: &mut Warnings,
 ) -> Result<(), CatalogError> {
     let denied = variants
@@ -64,7 +64,14 @@ pub(super) async fn apply(
         }
         for (old, new) in renames {
             let at = listed[new].at;
-            let renamed = rename(file, &products[old], &variants[at], options, warnings);
+            let renamed = rename(
+                catalog,
+                file,
+                &products[old],
+                &variants[at],
+                options,
+                warnings,
+            );
             outcomes[at] = match renamed.await {
                 Err(error @ CatalogError::Store(_)) => return Err(error),
                 // The write by SKU decides.
@@ -81,15 +88,16 @@ pub(super) async fn apply(
 }
 
 async fn rename(
+    catalog: &Catalog,
     file: &FileImport,
     product: &Product,
     variant: &Variant,
-    options: ImportOptions,
+    options: &ImportOptions,
     warnings: &mut Warnings,
 ) -> Result<(), CatalogError> {
-    let patch = variant.edit(Some(product), options.change_currency)?;
+    let patch = variant.edit(Some(product));
     let new = patch::apply(Some(product), &patch)?;
-    let mut found = surprises::find(Some(product), &new);
+    let mut found = surprises::find(Some(product), &new, catalog.clock.now());
     file.target.rename(product, patch, variant.quantity).await?;
     if options.dry_run {
         file.target.preview().add(Some(product), &new);

@@ -64,7 +64,7 @@ impl Pools {
         target: &dyn ImportTarget,
         (variants, groups): (&[Variant], &[Listed]),
         outcomes: &mut [Option<Outcome>],
-        options: ImportOptions,
+        options: &ImportOptions,
     ) -> Result<Self, CatalogError> {
         let mut pools = Self::default();
         let owners = sharing_owners(catalog, variants).await?;
@@ -162,7 +162,7 @@ async fn create(
     variant: &Variant,
     stock: &StatedStock,
     is_unproven: bool,
-    options: ImportOptions,
+    options: &ImportOptions,
 ) -> Outcome {
     let edit = |_, current: Option<&Product>| match current {
         None => {

@@ -2,11 +2,12 @@
 
 use std::collections::{HashMap, HashSet};
 use std::io::{Read, Seek};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::mpsc;
 
 use super::batch::Batch;
+use super::currency::ImportCurrency;
 use super::line::SkuLine;
 use super::lines::MAX_LINE;
 use super::seen::SeenSkus;
@@ -15,7 +16,7 @@ use super::writer::Written;
 use super::{BadLine, ImportOptions, Parsed, Reason};
 use crate::backend::{Edit, Upserted};
 use crate::model::reject;
-use crate::shop_file::{Report, Sheet, SheetRow, Warnings};
+use crate::shop_file::{Report, RowContext, Sheet, SheetRow, Warnings};
 use crate::upsert::Mode;
 use crate::{Catalog, CatalogError, Product, check_sku};
 
@@ -67,11 +68,12 @@ pub(super) async fn write(
     target: Arc<dyn ImportTarget>,
     lines: Vec<SkuLine>,
     options: ImportOptions,
+    currency: ImportCurrency,
 ) -> Written {
     let mut written = Written::new(Vec::new(), Warnings::default(), Ok(()));
     let result = async {
         let rows = find_skus(&catalog, lines, &mut written).await?;
-        write_rows(&catalog, &*target, &rows, options, &mut written).await
+        write_rows(&catalog, &*target, &rows, &options, &currency, &mut written).await
     };
     written.result = result.await;
     written
@@ -127,7 +129,8 @@ async fn write_rows(
     catalog: &Catalog,
     target: &dyn ImportTarget,
     rows: &[(SkuLine, SheetRow)],
-    options: ImportOptions,
+    options: &ImportOptions,
+    currency: &ImportCurrency,
     written: &mut Written,
 ) -> Result<(), CatalogError> {
     let stated = |(line, row): &(SkuLine, SheetRow), is_new| {
@@ -149,13 +152,28 @@ async fn write_rows(
         (false, false) => Mode::Write(Some(&counts)),
     };
     let skus: Vec<_> = rows.iter().map(|(line, _)| line.sku.as_str()).collect();
+    let price_warnings = Mutex::new(vec![None; rows.len()]);
     let edit = |at: usize, current: Option<&Product>| {
-        rows[at]
-            .1
-            .patch(skus[at], current, options)
-            .map(Edit::Patch)
+        let context = RowContext {
+            currency: currency.get(),
+            set_stock: options.set_stock,
+            now: catalog.clock.now(),
+        };
+        let row = rows[at].1.patch(skus[at], current, context)?;
+        price_warnings
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)[at] = row.warning;
+        currency.apply(Edit::Patch(row.patch), current)
     };
     let mut edited = catalog.edit_by_sku(&skus, edit, mode).await;
+    let price_warnings = price_warnings
+        .into_inner()
+        .unwrap_or_else(PoisonError::into_inner);
+    for (at, warning) in price_warnings.into_iter().enumerate() {
+        if let (Some(kind), Some(Ok(_))) = (warning, &edited.outcomes[at]) {
+            edited.surprises[at].push((kind, skus[at].to_owned()));
+        }
+    }
     let stocks: Vec<_> = rows
         .iter()
         .zip(&edited.outcomes)

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use serde_json::{Value, json};
 
-use crate::shop_file::{ORIGINAL_SKU, OptionValues, SHOP_ID, Variant};
+use crate::shop_file::{ORIGINAL_SKU, OptionValues, Pricing, SHOP_ID, Variant};
 use crate::{Catalog, CatalogError, Product};
 
 /// The fields of a stored product that rows are compared with.
@@ -16,8 +16,7 @@ pub(super) struct Stored {
     pub names: Vec<String>,
     pub options: OptionValues,
     pub position: i64,
-    /// The price without a sale.
-    pub regular_price: i64,
+    pub pricing: Pricing,
     pub original_sku: Option<String>,
     pub shop_id: Option<String>,
     /// Whether the row with its `shop_id` has another SKU.
@@ -30,7 +29,6 @@ impl Stored {
         let private = json!(product.private_attributes.reveal());
         let text = |value: &Value| value.as_str().map_or(value.to_string(), str::to_owned);
         let option = |name: &String| (name.clone(), text(&attributes[name]));
-        let crossed_out = product.compare_at_amount.unwrap_or(0);
         Self {
             sku: product.sku.clone(),
             name: product.name.clone(),
@@ -38,7 +36,7 @@ impl Stored {
             names: product.options.clone(),
             options: product.options.iter().map(option).collect(),
             position: product.position.unwrap_or(0),
-            regular_price: product.price.amount.max(crossed_out),
+            pricing: Pricing::of(product),
             original_sku: attributes.get(ORIGINAL_SKU).map(text),
             shop_id: private.get(SHOP_ID).map(text),
             is_renamed: false,

@@ -124,6 +124,7 @@ pub(super) async fn write(
     mut variants: Vec<Variant>,
     options: ImportOptions,
 ) -> Written {
+    let options = &options;
     let mut outcomes: Vec<Option<Outcome>> = variants.iter().map(|_| None).collect();
     let mut is_set = false;
     let mut warnings = Warnings::default();
@@ -131,15 +132,8 @@ pub(super) async fn write(
     let write = async {
         let target = &*file.target;
         let warnings = &mut warnings;
-        let groups = matching::apply(
-            &catalog,
-            &file,
-            &mut variants,
-            &mut outcomes,
-            options,
-            warnings,
-        )
-        .await?;
+        let groups =
+            matching::apply(&catalog, &file, &mut variants, &mut outcomes, warnings).await?;
         let matched = (&variants[..], &groups[..]);
         pools = Pools::prepare(&catalog, target, matched, &mut outcomes, options).await?;
         for pool in &pools.stocks {
@@ -199,7 +193,7 @@ async fn write_products(
     target: &dyn ImportTarget,
     variants: &[Variant],
     outcomes: &mut [Option<Outcome>],
-    options: ImportOptions,
+    options: &ImportOptions,
     warnings: &mut Warnings,
 ) -> Result<(), CatalogError> {
     let open = variants
@@ -224,8 +218,7 @@ async fn write_products(
     let skus: Vec<&str> = open.iter().map(|variant| variant.sku.as_str()).collect();
     let edit = |at: usize, current: Option<&Product>| {
         matching::check_owner(open[at], current)?;
-        let patch = open[at].edit(current, options.change_currency)?;
-        Ok(Edit::Patch(patch))
+        Ok(Edit::Patch(open[at].edit(current)))
     };
     let edited = catalog.edit_by_sku(&skus, edit, mode).await;
     for (slot, outcome) in slots.into_iter().zip(edited.outcomes) {
@@ -242,7 +235,7 @@ async fn later_stock(
     target: &dyn ImportTarget,
     (variants, pools): (&[Variant], &Pools),
     outcomes: &mut [Option<Outcome>],
-    options: ImportOptions,
+    options: &ImportOptions,
 ) -> Result<(), CatalogError> {
     let existed = |at: &usize| matches!(outcomes[*at], Some(Ok(how)) if how != Upserted::Created);
     let own = (0..variants.len())

@@ -5,15 +5,16 @@ use tokio::sync::mpsc;
 use tokio::task::{Id, JoinError, JoinSet};
 
 use super::batch::Batch;
+use super::currency::ImportCurrency;
 use super::line::SkuLine;
 use super::seen::SeenSkus;
 use super::variants::{FileImport, ImportTarget};
 use super::{BadLine, ImportEvent, ImportFailure, ImportOptions, ImportSummary, sheet, variants};
-use crate::backend::{Edit, Upserted};
-use crate::model::{normalize_sku, reject};
+use crate::backend::Upserted;
+use crate::model::reject;
 use crate::shop_file::Warnings;
 use crate::upsert::{Edited, Mode};
-use crate::{Catalog, CatalogError, Component, Product};
+use crate::{Catalog, CatalogError, Product};
 
 /// Largest size of the waiting lines of bundles. Beyond it they are written, and fail if their components come later in the file.
 const MAX_BUNDLE_BYTES: usize = 64 << 20;
@@ -60,6 +61,7 @@ pub(super) enum Content {
 pub(super) struct Writer<'a> {
     catalog: &'a Catalog,
     options: ImportOptions,
+    currency: ImportCurrency,
     content: Content,
     events: &'a mpsc::Sender<ImportEvent>,
     summary: &'a mut ImportSummary,
@@ -75,6 +77,7 @@ impl<'a> Writer<'a> {
     pub(super) fn new(
         catalog: &'a Catalog,
         options: ImportOptions,
+        currency: ImportCurrency,
         content: Content,
         events: &'a mpsc::Sender<ImportEvent>,
         summary: &'a mut ImportSummary,
@@ -82,6 +85,7 @@ impl<'a> Writer<'a> {
         Self {
             catalog,
             options,
+            currency,
             content,
             events,
             summary,
@@ -104,6 +108,8 @@ impl<'a> Writer<'a> {
     pub(super) async fn start(&mut self, mut batch: Batch) -> Result<(), ImportFailure> {
         // One more than the database can write, so that the next batch is prepared in the meantime.
         while self.running.len() > self.catalog.parallel_upserts()
+            // The first currency in the file counts, and not that of the fastest batch.
+            || (self.currency.get().is_none() && !self.running.is_empty())
             || self
                 .running
                 .values()
@@ -118,13 +124,15 @@ impl<'a> Writer<'a> {
             self.finish_all().await?;
         }
         let catalog = self.catalog.clone();
-        let options = self.options;
+        let options = self.options.clone();
+        let currency = self.currency.clone();
         let task = match &self.content {
             Content::Lines(seen, target) => {
                 let write = write_batch(
                     catalog,
                     batch.take_lines(),
                     options,
+                    currency,
                     seen.clone(),
                     target.clone(),
                 );
@@ -132,8 +140,13 @@ impl<'a> Writer<'a> {
             }
             Content::Sheet(target) => {
                 let [lines, _] = batch.take_lines();
-                self.tasks
-                    .spawn(sheet::write(catalog, Arc::clone(target), lines, options))
+                self.tasks.spawn(sheet::write(
+                    catalog,
+                    Arc::clone(target),
+                    lines,
+                    options,
+                    currency,
+                ))
             }
             Content::Variants(file) => {
                 let file = Arc::clone(file);
@@ -159,23 +172,23 @@ impl<'a> Writer<'a> {
         }
         result?;
         let lines = std::mem::take(&mut self.bundles);
-        let replace = self.options.replace;
-        let is_bundle = |line: &SkuLine| {
-            line.edit(replace)
-                .is_ok_and(|edit| !components(&edit).is_empty())
-        };
         let in_file = lines
             .iter()
-            .map(|line| (line.sku.as_str(), is_bundle(line)))
+            .map(|line| (line.sku.as_str(), !line.components().is_empty()))
             .collect();
         for line in &lines {
-            let outcome = match (&self.content, line.edit(replace)) {
-                (Content::Lines(seen, Some(target)), Ok(edit)) => {
+            let outcome = match &self.content {
+                Content::Lines(seen, Some(target)) => {
                     target.check()?;
-                    match check_components(self.catalog, &edit, &in_file, seen.as_ref()).await {
-                        Ok(()) => target.write_bundle(&line.sku, edit).await,
-                        Err(error) => Err(error),
-                    }
+                    let write = async {
+                        check_components(self.catalog, line, &in_file, seen.as_ref()).await?;
+                        let stored = self.catalog.pick_by_sku(&[&line.sku], Some).await?;
+                        let current = stored.get(&line.sku);
+                        let edit = line.edit(self.options.replace, current)?;
+                        let edit = self.currency.apply(edit, current)?;
+                        target.write_bundle(&line.sku, edit).await
+                    };
+                    write.await
                 }
                 _ => Err(CatalogError::ChangesComponents),
             };
@@ -230,29 +243,15 @@ impl<'a> Writer<'a> {
     }
 }
 
-/// Returns the SKUs of the components that an edit sets.
-fn components(edit: &Edit) -> Vec<String> {
-    let components: Vec<Component> = match edit {
-        Edit::Replace(new) => new.components.clone(),
-        Edit::Patch(patch) => {
-            serde_json::from_value(patch["components"].clone()).unwrap_or_default()
-        }
-    };
-    components
-        .into_iter()
-        .map(|component| normalize_sku(component.sku))
-        .collect()
-}
-
 /// Checks the components of a line against the catalog as the whole file leaves it, so that the result depends neither on the order of
 /// the lines nor on whether they are written. `in_file` says for each SKU whose components change whether it becomes a bundle.
 async fn check_components(
     catalog: &Catalog,
-    edit: &Edit,
+    line: &SkuLine,
     in_file: &HashMap<&str, bool>,
     seen: Option<&SeenSkus>,
 ) -> Result<(), CatalogError> {
-    let skus = components(edit);
+    let skus = line.components();
     let mut errors = Vec::new();
     let skus: Vec<_> = skus.iter().map(String::as_str).collect();
     let stored = catalog
@@ -280,6 +279,7 @@ async fn write_batch(
     catalog: Catalog,
     [mut lines, mut repeated]: [Vec<SkuLine>; 2],
     options: ImportOptions,
+    currency: ImportCurrency,
     seen: Option<SeenSkus>,
     target: Option<Arc<dyn ImportTarget>>,
 ) -> Written {
@@ -291,7 +291,7 @@ async fn write_batch(
             outcomes,
             surprises,
             result,
-        } = write(&catalog, &lines, options, target.as_deref()).await;
+        } = write(&catalog, &lines, &options, &currency, target.as_deref()).await;
         for (found, line) in surprises.into_iter().zip(&lines) {
             warnings.add_all(line.number, found);
         }
@@ -337,7 +337,8 @@ async fn write_batch(
 async fn write(
     catalog: &Catalog,
     lines: &[SkuLine],
-    options: ImportOptions,
+    options: &ImportOptions,
+    currency: &ImportCurrency,
     target: Option<&dyn ImportTarget>,
 ) -> Edited {
     let skus: Vec<&str> = lines.iter().map(|line| line.sku.as_str()).collect();
@@ -346,7 +347,9 @@ async fn write(
     } else {
         Mode::Write(None)
     };
-    let edit = |at: usize, _: Option<&Product>| lines[at].edit(options.replace);
+    let edit = |at: usize, current: Option<&Product>| {
+        currency.apply(lines[at].edit(options.replace, current)?, current)
+    };
     catalog.edit_by_sku(&skus, edit, mode).await
 }
 

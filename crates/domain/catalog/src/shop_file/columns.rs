@@ -113,7 +113,7 @@ impl Columns {
         } else {
             let found: String = headers.join(", ").chars().take(100).collect();
             format!(
-                "the file is not a product export: it needs Stanchion's columns such as `sku` and `price`, Shopify's `Handle` and \
+                "the file is not a product export: it needs Stanchion's columns such as `sku` and `regular_price`, Shopify's `Handle` and \
                  `Variant Price`, or WooCommerce's `SKU` and `Regular price`, but begins with {found:?}"
             )
         };

@@ -13,11 +13,12 @@ use serde_json::{Value, json};
 
 use super::Variant;
 use super::identity::Role;
+use super::prices::{Prices, Pricing};
 use super::product::UNCATEGORIZED;
 use super::values::{clip, join, paragraphs};
 use crate::model::input::MAX_DESCRIPTION_HTML;
-use crate::model::{MAX_DESCRIPTION, html, reject};
-use crate::{CatalogError, Product, Status};
+use crate::model::{MAX_DESCRIPTION, html};
+use crate::{Product, Status};
 
 /// Attribute with the SKU cell of a variant that has a derived SKU.
 pub(crate) const ORIGINAL_SKU: &str = "original_sku";
@@ -25,8 +26,6 @@ pub(crate) const ORIGINAL_SKU: &str = "original_sku";
 const HIDDEN_BY: &str = "hidden_by";
 /// Private attribute that marks a variation whose component is the stock of its parent.
 pub(crate) const SHARES_STOCK: &str = "shares_stock";
-/// Private attribute with a sale price whose dates did not include the day of its import.
-const INACTIVE_SALE: &str = "inactive_sale_price";
 /// Private attribute that names the paragraphs of the description.
 const DESCRIPTION_PARTS: &str = "description_parts";
 const PARTS: [&str; 3] = ["short", "long", "variation"];
@@ -49,38 +48,6 @@ pub(crate) struct Cells {
     pub(super) lacks_type: bool,
     /// Attributes of the patch whose visibility the file does not give.
     pub(super) unplaced: Vec<String>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Prices {
-    pub currency: String,
-    pub has_column: bool,
-    /// The price of Shopify, or the regular price of WooCommerce.
-    pub regular: Option<i64>,
-    pub compare_at: Cell,
-    pub sale: Cell,
-    /// Whether the sale applies today; `None` if that depends on a missing column.
-    pub is_sale_today: Option<bool>,
-}
-
-/// An optional amount.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Cell {
-    /// The column is missing, or the value is invalid.
-    #[default]
-    Unknown,
-    Empty,
-    Amount(i64),
-}
-
-impl Cell {
-    pub(super) fn or(self, stored: Option<i64>) -> Option<i64> {
-        match self {
-            Self::Unknown => stored,
-            Self::Empty => None,
-            Self::Amount(amount) => Some(amount),
-        }
-    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -119,14 +86,7 @@ pub(crate) struct Match {
 
 impl Variant {
     /// Returns the JSON Merge Patch that applies the row to a stored product, or that creates one from `{}`.
-    ///
-    /// # Errors
-    /// [`CatalogError::Invalid`] if the row has amounts in another currency than `current`, unless `change_currency` allows that.
-    pub fn edit(
-        &self,
-        current: Option<&Product>,
-        change_currency: bool,
-    ) -> Result<Value, CatalogError> {
+    pub fn edit(&self, current: Option<&Product>) -> Value {
         let mut patch = self.patch.clone();
         let mut cells = self.cells.clone();
         let private = json!(current.and_then(|product| product.private_attributes.reveal()));
@@ -137,7 +97,7 @@ impl Variant {
             cells.keep_category(current, &mut patch);
             cells.keep_visibility(&private, &mut patch);
         }
-        let is_priced = self.price(current, change_currency, &private, &mut patch)?;
+        let is_priced = self.price(current, &mut patch);
         self.status(current, is_priced, &private, &mut cells, &mut patch);
         let starts_untracked = current.is_none() && cells.stock.starts_untracked;
         if let Some(is_tracked) = cells.stock.is_tracked.or(starts_untracked.then_some(false)) {
@@ -146,29 +106,19 @@ impl Variant {
         cells.describe(current, &private, &mut patch);
         self.place(current, &mut patch);
         if current.is_some() {
-            return Ok(patch);
+            return patch;
         }
         let mut new = self.defaults.clone();
         json_patch::merge(&mut new, &patch);
-        Ok(new)
+        new
     }
 
     /// Lets a new variant take the fields of its product that the file lacks from the `stored` variants. Otherwise a price list with
     /// a further size would publish a draft, and outside of its category.
-    ///
-    /// # Errors
-    /// As for [`Variant::edit`], if the stored variants have another currency.
-    pub(crate) fn join(
-        &mut self,
-        stored: &[Product],
-        change_currency: bool,
-    ) -> Result<(), CatalogError> {
+    pub(crate) fn join(&mut self, stored: &[Product]) {
         let Some(other) = stored.iter().find(|variant| variant.unreadable.is_empty()) else {
-            return Ok(());
+            return;
         };
-        self.cells
-            .prices
-            .base(Some(other), false, change_currency)?;
         self.defaults["category"] = json!(other.category);
         self.defaults["collections"] = json!(other.collections);
         self.defaults["description"] = json!(other.description);
@@ -193,7 +143,6 @@ impl Variant {
             let columns = ["status", "published", "visibility", "type"].into_iter();
             self.cells.hiding_others = columns.filter(hides).collect();
         }
-        Ok(())
     }
 
     fn main_status_column(&self) -> &'static str {
@@ -217,21 +166,20 @@ impl Variant {
         json!({
             "name": format!("{} (shared stock)", clip(name, 180)),
             "category": self.patch.get("category").unwrap_or(&self.defaults["category"]),
-            "price": {"amount": 0, "currency": self.cells.prices.currency},
+            "regular_price": 0,
+            "currency": self.cells.prices.currency,
         })
     }
 
     /// Whether the file has a price column, and the row has no price.
     pub(crate) fn lacks_price(&self) -> bool {
         let prices = &self.cells.prices;
-        prices.has_column && prices.sale.or(None).or(prices.regular).is_none()
+        prices.has_column && prices.sale.price.or(None).or(prices.price).is_none()
     }
 
-    /// Whether the sale price is of no effect, because it is above the regular price of the row or of the stored product.
-    pub(crate) fn has_high_sale_price(&self, stored: Option<i64>) -> bool {
-        let prices = &self.cells.prices;
-        let regular = prices.regular.or(stored.filter(|amount| *amount > 0));
-        regular.is_some() && prices.sale.or(None) > regular
+    /// Returns the kind of a warning if shoppers will not pay what the row says.
+    pub(crate) fn price_warning(&self, stored: Option<Pricing>) -> Option<&'static str> {
+        self.cells.prices.apply(stored.unwrap_or_default()).warning
     }
 
     /// Removes all that a variant has from its product. An empty cell of a variation means "as the parent".
@@ -246,8 +194,8 @@ impl Variant {
         if let Some(weight) = all.get("weight_grams").filter(is_own) {
             patch["weight_grams"] = weight.clone();
         }
-        if let Some(cost) = all["private_attributes"].get("cost").filter(is_own) {
-            patch["private_attributes"]["cost"] = cost.clone();
+        if let Some(cost) = all.get("cost").filter(is_own) {
+            patch["cost"] = cost.clone();
         }
         cells.hidden.retain(|_, is_hidden| *is_hidden);
         cells.lacks_type = false;
@@ -257,46 +205,20 @@ impl Variant {
         }
     }
 
-    /// Sets the price and the crossed-out price. Returns whether the product has a price, which a stored 0 may only stand in for.
-    fn price(
-        &self,
-        current: Option<&Product>,
-        change_currency: bool,
-        private: &Value,
-        patch: &mut Value,
-    ) -> Result<bool, CatalogError> {
+    /// Sets the regular price and the sale. Returns whether the product has a price.
+    fn price(&self, current: Option<&Product>, patch: &mut Value) -> bool {
         let prices = &self.cells.prices;
-        let has_cost = patch["private_attributes"]["cost"].is_number();
-        let stored = prices.base(current, has_cost, change_currency)?;
-        let old = stored
-            .map(|product| product.price.amount)
-            .filter(|amount| *amount > 0);
-        let old_crossed_out = stored.and_then(|product| product.compare_at_amount);
-        let (amount, crossed_out) = if self.identity.is_shopify() {
-            let crossed_out = prices.compare_at.or(old_crossed_out);
-            (prices.regular.or(old), crossed_out)
-        } else {
-            let was_on_sale = old_crossed_out > stored.map(|product| product.price.amount);
-            let old_sale = stored
-                .filter(|_| was_on_sale)
-                .map(|product| product.price.amount);
-            let regular = prices.regular.or(old_crossed_out.max(old));
-            let sale = prices.sale_today(old_sale, private, patch);
-            let sale = sale.filter(|amount| regular.is_none() || Some(*amount) < regular);
-            (sale.or(regular), regular)
-        };
-        let is_stated = prices.regular.is_some()
-            || [prices.sale, prices.compare_at] != [Cell::Unknown; 2]
-            || (current.is_none() && prices.has_column);
-        if is_stated {
-            if amount.is_some() || prices.has_column || stored.is_some() {
-                let currency = stored.map_or(&prices.currency, |product| &product.price.currency);
-                patch["price"] = json!({"amount": amount.unwrap_or(0), "currency": currency});
-            }
-            patch["compare_at_amount"] =
-                json!(crossed_out.filter(|crossed_out| *crossed_out > amount.unwrap_or(0)));
+        let stored = current.map(Pricing::of).unwrap_or_default();
+        let new = prices.apply(stored);
+        let needs_price = current.is_none() && (new.is_priced || prices.has_column);
+        patch["currency"] = prices.currency.clone().into();
+        if needs_price || (current.is_some() && new.pricing.regular != stored.regular) {
+            patch["regular_price"] = new.pricing.regular.into();
         }
-        Ok(amount.is_some())
+        if new.pricing.sale != stored.sale {
+            patch["sale"] = json!(new.pricing.sale);
+        }
+        new.is_priced
     }
 
     fn status(
@@ -370,50 +292,6 @@ impl Variant {
         }
         let options = identity.filled().filter(|_| !identity.is_duplicate);
         patch["options"] = options.map(|slot| slot.name.clone()).collect();
-    }
-}
-
-impl Prices {
-    /// Returns the stored product if its amounts can stand in for missing cells.
-    fn base<'a>(
-        &self,
-        current: Option<&'a Product>,
-        has_cost: bool,
-        change_currency: bool,
-    ) -> Result<Option<&'a Product>, CatalogError> {
-        let others = self.sale.or(None).or(self.compare_at.or(None));
-        let has_amounts = has_cost || self.regular.or(others).is_some();
-        let Some(other) =
-            current.filter(|product| has_amounts && product.price.currency != self.currency)
-        else {
-            return Ok(current);
-        };
-        let next_step = match (change_currency, self.regular) {
-            (true, Some(_)) => return Ok(None),
-            (true, None) => "add its price",
-            (false, _) => {
-                "correct the currency, or use `--change-currency` or `change_currency=true`"
-            }
-        };
-        let old = &other.price.currency;
-        let new = &self.currency;
-        let mut errors = Vec::new();
-        let message = format!("is {new}, but the product is priced in {old}: {next_step}");
-        reject(&mut errors, "/price/currency", &message);
-        Err(CatalogError::Invalid(errors))
-    }
-
-    /// Returns the sale price that applies today, and records one that does not.
-    fn sale_today(&self, old: Option<i64>, private: &Value, patch: &mut Value) -> Option<i64> {
-        if self.sale == Cell::Unknown {
-            return old;
-        }
-        let sale = self.sale.or(None);
-        let is_today = self
-            .is_sale_today
-            .unwrap_or(private[INACTIVE_SALE].as_i64() != sale);
-        patch["private_attributes"][INACTIVE_SALE] = json!(sale.filter(|_| !is_today));
-        sale.filter(|_| is_today)
     }
 }
 

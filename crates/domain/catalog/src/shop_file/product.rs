@@ -3,6 +3,7 @@
 use std::collections::{HashSet, VecDeque};
 
 use serde_json::{Map, Value, json};
+use stanchion_kernel::Timestamp;
 
 use super::edit::{Cells, join_description};
 use super::identity::{Role, Slug};
@@ -51,8 +52,7 @@ pub(super) struct Mapper {
     pub index: Index,
     pub warnings: Warnings,
     pub currency: String,
-    /// Date in the form `2030-01-31`.
-    pub today: String,
+    pub now: Timestamp,
     /// Hashes of the slugs so far.
     pub slugs: HashSet<u64>,
     /// Whether the present product has an image whose URL is invalid.

@@ -11,7 +11,7 @@ use std::io::{Read, Seek};
 
 use serde_json::{Value, json};
 
-pub(crate) use self::row::SheetRow;
+pub(crate) use self::row::{RowContext, SheetRow};
 use super::index::bad_row;
 use super::table::Table;
 use super::{Format, Report, ShopFileError};
@@ -19,14 +19,17 @@ use crate::model::currency;
 use crate::{BadLine, Product};
 
 /// The columns in the order of an export. Those of the attributes follow.
-const FIXED: [&str; 22] = [
+const FIXED: [&str; 25] = [
     "id",
     "version",
     "sku",
     "name",
     "status",
-    "price",
-    "compare_at_price",
+    "regular_price",
+    "sale_price",
+    "sale_starts_at",
+    "sale_ends_at",
+    "cost",
     "currency",
     "exported_quantity",
     "quantity",
@@ -43,6 +46,11 @@ const FIXED: [&str; 22] = [
     "seo_title",
     "seo_description",
 ];
+/// The columns that only an export with private fields has. Other exports leave out sales that are not in effect, and without the date
+/// columns, an import does not take that for their removal.
+const PRIVATE: [&str; 3] = ["sale_starts_at", "sale_ends_at", "cost"];
+/// Another header for `regular_price`, which price lists often have.
+const PRICE: &str = "price";
 /// The prefix of the columns of each field with attributes.
 const ATTRIBUTES: [(&str, &str); 2] = [
     ("attribute:", "attributes"),
@@ -56,7 +64,8 @@ const MAX_NAMES: usize = 100_000;
 /// Returns the usual spelling of a header; `None` if it is not one of ours. The name of an attribute keeps its case.
 fn column(header: &str) -> Option<String> {
     let Some((prefix, name)) = header.split_once(':') else {
-        return Some(header.to_lowercase()).filter(|name| FIXED.contains(&&**name));
+        return Some(header.to_lowercase())
+            .filter(|name| name == PRICE || FIXED.contains(&&**name));
     };
     let prefix = format!("{}:", prefix.to_lowercase());
     ATTRIBUTES
@@ -89,9 +98,10 @@ fn attribute(column: &str) -> Option<(&'static str, &str)> {
 fn value<'a>(document: &'a Value, column: &str) -> &'a Value {
     match (column, attribute(column)) {
         (_, Some((field, name))) => &document[field][name],
-        ("price", _) => &document["price"]["amount"],
         ("currency", _) => &document["price"]["currency"],
-        ("compare_at_price", _) => &document["compare_at_amount"],
+        ("sale_price" | "sale_starts_at" | "sale_ends_at", _) => {
+            &document["sale"][column.trim_start_matches("sale_")]
+        }
         _ => &document[column],
     }
 }
@@ -149,7 +159,8 @@ impl SheetColumns {
     fn names(&self) -> impl Iterator<Item = &str> {
         let fixed = FIXED
             .into_iter()
-            .filter(|name| self.has_quantity || !name.ends_with("quantity"));
+            .filter(|name| self.has_quantity || !name.ends_with("quantity"))
+            .filter(|name| self.has_private || !PRIVATE.contains(name));
         fixed.chain(self.attributes.keys().map(String::as_str))
     }
 
@@ -157,7 +168,11 @@ impl SheetColumns {
     ///
     /// The column `quantity` stays empty, so that an import sets only the quantities that the merchant has entered.
     pub fn line(&self, product: &Product, on_hand: Option<i64>) -> Vec<u8> {
-        let document = json!(product.with_private_fields());
+        let document = if self.has_private {
+            json!(product.with_private_fields())
+        } else {
+            json!(product)
+        };
         line(
             self.names()
                 .map(|column| match (column, value(&document, column)) {
@@ -165,12 +180,15 @@ impl SheetColumns {
                         on_hand.map(|units| units.to_string()).unwrap_or_default()
                     }
                     ("id", _) => product.id.to_string(),
-                    ("price" | "compare_at_price", amount) => {
+                    ("regular_price" | "sale_price" | "cost", amount) => {
                         let decimals = currency::decimals(&product.price.currency);
                         amount
                             .as_i64()
                             .map(|amount| cells::write_amount(amount, decimals))
                             .unwrap_or_default()
+                    }
+                    ("sale_starts_at" | "sale_ends_at", time) => {
+                        cells::protect(cells::text(time).replace(".000000Z", "Z"))
                     }
                     ("track_stock", _) => if product.track_stock { "yes" } else { "no" }.to_owned(),
                     (_, value) => cells::protect(cells::text(value)),
@@ -194,18 +212,12 @@ type NumberedRow = Result<(u64, SheetRow), BadLine>;
 pub struct Sheet<R> {
     table: Table<R>,
     columns: Vec<Option<String>>,
-    /// Currency of the rows that name none.
-    currency: Option<String>,
     rows: u64,
 }
 
 impl<R: Read + Seek> Sheet<R> {
     /// Reads the whole input once from its start, so an unreadable file fails before its first row.
-    pub fn open(input: R, currency: Option<String>) -> Result<Self, ShopFileError> {
-        let currency = currency.map(|code| code.to_uppercase());
-        if let Some(unknown) = currency.as_ref().filter(|code| !currency::is_known(code)) {
-            return Err(ShopFileError::Currency(unknown.clone()));
-        }
+    pub fn open(input: R) -> Result<Self, ShopFileError> {
         let mut table = Table::open(input)?;
         let columns: Vec<_> = table
             .columns
@@ -223,6 +235,12 @@ impl<R: Read + Seek> Sheet<R> {
                 "the file has the column `{twice}` twice: remove one"
             )));
         }
+        let has = |name: &str| seen.iter().any(|column| *column == name);
+        if has(PRICE) && has("regular_price") {
+            let reason =
+                "the columns `price` and `regular_price` both set the regular price: remove one";
+            return Err(ShopFileError::Invalid(reason.to_owned()));
+        }
         // The export starts with a byte order mark, which becomes letters in front of the first header if it is read in another encoding.
         let first = table.columns.headers.first().map_or("", String::as_str);
         if columns.first() == Some(&None)
@@ -237,7 +255,6 @@ impl<R: Read + Seek> Sheet<R> {
         Ok(Self {
             table,
             columns,
-            currency,
             rows: 0,
         })
     }
@@ -266,7 +283,7 @@ impl<R: Read + Seek> Sheet<R> {
                 cells.filter_map(|(column, cell)| Some((column.clone()?, cells::read(cell))));
             return Ok(Some(Ok((
                 row.place.0.into(),
-                SheetRow::new(cells.collect(), self.currency.clone()),
+                SheetRow::new(cells.collect()),
             ))));
         }
         Ok(None)

@@ -1,17 +1,21 @@
 //! The fields of a single variant.
 
 use std::collections::HashSet;
+use std::time::Duration;
 
 use serde_json::{Value, json};
+use stanchion_kernel::Timestamp;
 
-use super::edit::{Cell, Match, ORIGINAL_SKU, Prices, StockCells};
+use super::edit::{Match, ORIGINAL_SKU, StockCells};
 use super::identity::{Claim, Identity, KeyColumns, Role, Slot};
 use super::index::{bad_row, hash, sku};
+use super::prices::{Cell, Prices, Pricing, SaleCells};
 use super::product::{MAX_IMAGES, Mapper, Product, UNCATEGORIZED, attribute_name};
 use super::table::Row;
 use super::values::{ONE, clip, last_mark, number, round};
 use super::{ImageColumns, ImageLink, Variant};
 use crate::model::input::{MAX_ATTRIBUTE_TEXT, MAX_NAME, MAX_OPTIONS, MAX_SKU, MAX_WEIGHT};
+use crate::model::price::LAST_TIME;
 use crate::model::{barcode, currency};
 use crate::{BACKORDER_LIMIT, BadLine, MAX_VARIANTS, StatedQuantity, StatedStock, normalize_sku};
 
@@ -19,6 +23,19 @@ use crate::{BACKORDER_LIMIT, BadLine, MAX_VARIANTS, StatedQuantity, StatedStock,
 const MAX_QUANTITY: i64 = 1_000_000_000_000;
 /// Number of option columns after which the empty ones are not recorded.
 const MAX_SLOTS: usize = 32;
+const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// Reads the day of a cell such as `2030-03-16 23:59:59`, and returns the time `offset` after its start; `None` if it is invalid. The file
+/// does not name its time zone, so this is UTC.
+fn day(text: Option<&str>, offset: Duration) -> Option<Cell<Timestamp>> {
+    let Some(text) = text.filter(|text| !text.is_empty()) else {
+        return Some(text.map_or(Cell::Unknown, |_| Cell::Empty));
+    };
+    let start: Timestamp = format!("{}T00:00:00Z", clip(text, 10)).parse().ok()?;
+    // Shops write 9999-12-31 for a sale without an end.
+    let time = start.saturating_add(offset).min(LAST_TIME);
+    (start >= Timestamp::default()).then_some(Cell::Filled(time))
+}
 
 /// Whether a row allows backorders; `None` if it does not say.
 fn backorders(row: &Row) -> Option<bool> {
@@ -59,7 +76,7 @@ impl Mapper {
         self.measures(row, source("weight"), &mut patch);
         let cost = self.optional(row, "cost", source("cost").get("cost"));
         if cost != Cell::Unknown {
-            patch["private_attributes"]["cost"] = json!(cost.or(None));
+            patch["cost"] = json!(cost.or(None));
         }
         let (quantity, backorders) = self.stock(product, row, &mut cells.stock);
         cells.stock.is_own = is_variation && has_own_stock(row, parent, quantity);
@@ -120,7 +137,7 @@ impl Mapper {
         Some(round(amount, unit))
     }
 
-    fn optional(&mut self, row: &Row, field: &str, text: Option<&str>) -> Cell {
+    fn optional(&mut self, row: &Row, field: &str, text: Option<&str>) -> Cell<i64> {
         let Some(text) = text.filter(|text| !text.is_empty()) else {
             return text.map_or(Cell::Unknown, |_| Cell::Empty);
         };
@@ -128,58 +145,66 @@ impl Mapper {
         if amount.is_none() {
             self.warnings.add(row, "invalid_value", field);
         }
-        amount.map_or(Cell::Unknown, Cell::Amount)
+        amount.map_or(Cell::Unknown, Cell::Filled)
     }
 
-    /// Returns the sale price of WooCommerce and, if the file tells, whether it applies today.
-    fn sale(&mut self, row: &Row) -> (Cell, Option<bool>) {
-        let sale = self.optional(row, "sale price", row.get("sale_price"));
-        if sale.or(None).is_none() {
-            return (sale, None);
+    /// Reads the sale of WooCommerce, which includes the day on which it ends.
+    fn sale(&mut self, row: &Row) -> SaleCells {
+        let price = self.optional(row, "sale price", row.get("sale_price"));
+        if price == Cell::Unknown {
+            return SaleCells::default();
         }
-        let [start, end] = ["sale_start", "sale_end"].map(|field| clip(row.text(field), 10));
-        let is_date =
-            |text: &str| text.is_empty() || (text.len() == 10 && text.find('-') == Some(4));
-        if !is_date(start) || !is_date(end) {
+        let dates = day(row.get("sale_start"), Duration::ZERO).zip(day(row.get("sale_end"), DAY));
+        let never_starts = |(start, end): &(Cell<Timestamp>, Cell<Timestamp>)| {
+            let end = end.or(None);
+            end > Some(self.now) && end <= start.or(None)
+        };
+        let Some((starts_at, ends_at)) = dates.filter(|dates| !never_starts(dates)) else {
+            // The dates of a sale that the row removes do not matter.
+            if price == Cell::Empty {
+                return SaleCells {
+                    price,
+                    starts_at: Cell::Empty,
+                    ends_at: Cell::Empty,
+                };
+            }
             self.warnings.add(row, "invalid_value", "date of the sale");
-            return (Cell::Unknown, None);
+            return SaleCells::default();
+        };
+        SaleCells {
+            price,
+            starts_at,
+            ends_at,
         }
-        if !start.is_empty() || !end.is_empty() {
-            self.warnings
-                .add(row, "scheduled_sale", &format!("{start}..{end}"));
-        }
-        let is_today = start <= &*self.today && (end.is_empty() || end >= &*self.today);
-        let has_dates = row.get("sale_start").and(row.get("sale_end")).is_some();
-        (sale, (has_dates || !is_today).then_some(is_today))
     }
 
     fn prices(&mut self, row: &Row) -> Result<Prices, BadLine> {
         let text = row.text("price");
         let has_column = row.get("price").is_some();
-        let regular = self.amount(row, text);
-        if regular.is_none() && text.contains(char::is_numeric) {
+        let price = self.amount(row, text);
+        if price.is_none() && text.contains(char::is_numeric) {
             let text = clip(text, 40);
             let reason = format!("the price {text:?} is not an amount such as 19.90");
             return Err(bad_row(row.place.0, &reason));
         }
-        let (sale, is_sale_today) = self.sale(row);
-        let compare_at = self.optional(row, "compare-at price", row.get("compare_at"));
-        let is_on_sale = sale.or(None).is_some() && is_sale_today != Some(false);
-        if regular.is_none() && !is_on_sale && has_column {
+        let prices = Prices {
+            currency: self.currency.clone(),
+            now: self.now,
+            is_shopify: row.is_shopify(),
+            has_column,
+            price,
+            sale: self.sale(row),
+            compare_at: self.optional(row, "compare-at price", row.get("compare_at")),
+        };
+        if has_column && !prices.apply(Pricing::default()).is_priced {
             self.warnings.add(row, "no_price", row.text("name"));
         }
-        if compare_at.or(None) > Some(0) && compare_at.or(None) <= regular {
+        let compare_at = prices.compare_at.or(None);
+        if compare_at > Some(0) && compare_at <= price {
             self.warnings
                 .add(row, "low_compare_at", row.text("compare_at"));
         }
-        Ok(Prices {
-            currency: self.currency.clone(),
-            has_column,
-            regular,
-            compare_at,
-            sale,
-            is_sale_today,
-        })
+        Ok(prices)
     }
 
     /// Parses a weight or a quantity, in which a unit would change the meaning.

@@ -18,7 +18,7 @@ const GUIDE: &str = include_str!("../../../../../docs/moving.md");
 
 /// Returns the product that a variant creates in an empty catalog, unless an earlier row has its SKU.
 fn created(variant: &Variant) -> Value {
-    variant.edit(None, false).unwrap()
+    variant.edit(None)
 }
 
 fn describe(variant: &Variant) -> Value {
@@ -144,7 +144,12 @@ fn slugs_and_derived_skus_do_not_depend_on_the_order_of_rows() {
             .flat_map(|product| &product.variants)
             .map(created);
         patches
-            .map(|patch| format!("{} {} {}", patch["sku"], patch["slug"], patch["price"]))
+            .map(|patch| {
+                format!(
+                    "{} {} {}",
+                    patch["sku"], patch["slug"], patch["regular_price"]
+                )
+            })
             .collect::<BTreeSet<_>>()
     });
     assert_eq!(results[0], results[1]);

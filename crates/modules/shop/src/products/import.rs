@@ -55,8 +55,8 @@ pub struct ImportInput {
     pub directory: PathBuf,
     /// Queue in which a shop file waits for the earlier ones.
     pub queue: ShopFileQueue,
-    /// Currency of the prices in a shop file.
-    pub currency: Option<String>,
+    /// The shop's currency, if it has one.
+    pub shop_currency: Option<String>,
     /// Name of the location in an inventory export that is `default` here.
     pub default_location: Option<String>,
     /// Whether the caller may change the stock of existing products. Otherwise a row fails if it would do so as a side effect.
@@ -89,9 +89,7 @@ impl Source {
         now: Timestamp,
     ) -> Result<Self, ShopFileError> {
         Ok(match (format, currency) {
-            (Some(Format::Stanchion), currency) => {
-                Self::Sheet(Box::new(Sheet::open(file, currency)?), turn)
-            }
+            (Some(Format::Stanchion), _) => Self::Sheet(Box::new(Sheet::open(file)?), turn),
             (Some(Format::Shopify | Format::WooCommerce), Some(currency)) => {
                 let reader = Reader::open(file, &shop_file::Options { currency, now })?;
                 Self::ShopFile(Box::new(reader), turn)
@@ -113,15 +111,14 @@ impl Import {
         let can_write_stock = input.can_write_stock;
         let stream = Cursor::new(start).chain(input.stream);
         let refuse = |reason: &str| Err(ImportFailure::Options(reason.to_owned()));
-        let currency = match (format, input.currency) {
-            (format, _)
-                if input.default_location.is_some() && format != Some(Format::ShopifyInventory) =>
-            {
+        let currency = options.currency_for(input.shop_currency)?;
+        match format {
+            _ if input.default_location.is_some() && format != Some(Format::ShopifyInventory) => {
                 return refuse(
                     "the default location option applies only to a Shopify inventory export: leave it out",
                 );
             }
-            (None, None) if !options.set_stock && !options.change_currency => {
+            None if !options.set_stock => {
                 let source = Source::Lines(Box::new(stream));
                 return Ok(Self {
                     source,
@@ -129,9 +126,9 @@ impl Import {
                     options,
                 });
             }
-            (None, _) => {
+            None => {
                 return refuse(
-                    "the currency and stock options apply only to CSV, but this is NDJSON: leave them out",
+                    "the option to set the stock applies only to CSV, but this is NDJSON: leave it out",
                 );
             }
             _ if options.replace || options.allow_duplicates => {
@@ -139,14 +136,13 @@ impl Import {
                     "the options to replace products and to allow duplicates apply only to NDJSON, but this is CSV: leave them out",
                 );
             }
-            (Some(Format::ShopifyInventory | Format::Stanchion), currency) => currency,
-            (_, None) => {
+            Some(Format::Shopify | Format::WooCommerce) if currency.is_none() => {
                 return refuse(
-                    "a CSV export does not name its currency: add it, as in `--currency EUR` or `?currency=EUR`",
+                    "the shop has no currency yet, and this export does not name one: add it, as in `--currency EUR` or `?currency=EUR`",
                 );
             }
-            (_, currency) => currency,
-        };
+            Some(_) => {}
+        }
         let file = match input.file {
             Some(file) => file,
             None => spool(stream, input.directory).await?,
@@ -161,13 +157,8 @@ impl Import {
                 now,
             )
         };
-        let source = match tokio::task::spawn_blocking(open)
-            .await
-            .map_err(io::Error::other)?
-        {
-            Err(error @ ShopFileError::Currency(_)) => return refuse(&error.to_string()),
-            source => source.map_err(io::Error::from)?,
-        };
+        let opened = tokio::task::spawn_blocking(open).await;
+        let source = opened.map_err(io::Error::other)?.map_err(io::Error::from)?;
         Ok(Self {
             source,
             can_write_stock,
@@ -285,7 +276,7 @@ impl Products {
                 target.complete(report);
             }
             // An import that an outage has stopped before its first commit must not empty the cache.
-            if !options.dry_run
+            if !target.dry_run
                 && !matches!(
                     &outcome,
                     Err(ImportError {

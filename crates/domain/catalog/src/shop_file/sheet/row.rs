@@ -4,18 +4,34 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Timestamp, Uuid};
 
-use super::{attribute, cells, value};
+use super::{PRICE, attribute, cells, value};
 use crate::model::{FieldError, currency, normalize_sku};
+use crate::shop_file::prices::{Cell, SaleCells, has_ended};
 use crate::shop_file::product::UNCATEGORIZED;
-use crate::{CatalogError, ImportOptions, Product, StatedQuantity};
+use crate::{CatalogError, Product, StatedQuantity};
 
 /// The cells of a row by their columns.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SheetRow {
     cells: BTreeMap<String, String>,
-    currency: Option<String>,
+}
+
+/// What the rows of an import have in common.
+#[derive(Clone, Copy)]
+pub(crate) struct RowContext<'a> {
+    /// `None` until the first new product has stated it.
+    pub currency: Option<&'a str>,
+    pub set_stock: bool,
+    pub now: Timestamp,
+}
+
+/// The effect of a row.
+pub(crate) struct RowPatch {
+    pub patch: Value,
+    /// Kind of the warning, if shoppers will not pay what the row says.
+    pub warning: Option<&'static str>,
 }
 
 /// An error of a column.
@@ -32,10 +48,8 @@ fn invalid<T>(column: &str, message: impl Into<String>) -> Result<T, CatalogErro
 }
 
 impl SheetRow {
-    pub(super) fn new(cells: BTreeMap<String, String>, default_currency: Option<String>) -> Self {
-        let own = cells.get("currency").filter(|code| !code.is_empty());
-        let currency = own.map(|code| code.to_uppercase()).or(default_currency);
-        Self { cells, currency }
+    pub(super) fn new(cells: BTreeMap<String, String>) -> Self {
+        Self { cells }
     }
 
     /// Returns a cell that exists and is not empty.
@@ -76,8 +90,8 @@ impl SheetRow {
         &self,
         sku: &str,
         current: Option<&Product>,
-        options: ImportOptions,
-    ) -> Result<Value, CatalogError> {
+        context: RowContext<'_>,
+    ) -> Result<RowPatch, CatalogError> {
         if self
             .id()?
             .is_some_and(|id| Some(id) != current.map(|product| product.id))
@@ -87,7 +101,10 @@ impl SheetRow {
                 "is not the SKU of the product with this `id`: restore the SKU, or clear `id` and `version` to create a new product",
             );
         }
-        let sets_stock = self.quantity(current.is_none())?.is_some() && options.set_stock;
+        let sets_stock = self.quantity(current.is_none())?.is_some() && context.set_stock;
+        let stated = self.filled("currency").map(str::to_uppercase);
+        currency::check(context.currency, stated.as_deref())?;
+        let currency = context.currency.or(stated.as_deref()).unwrap_or_default();
         let stored = json!(current.map(Product::with_private_fields));
         let mut patch = json!({});
         let mut errors = Vec::new();
@@ -96,16 +113,16 @@ impl SheetRow {
                 errors.push(error(column, message));
             }
         }
-        errors.extend(
-            self.set_prices(&mut patch, current, options.change_currency)
-                .err(),
-        );
+        let warning = self.set_prices(&mut patch, &mut errors, current, currency, context.now);
         errors.extend(self.align_descriptions(&mut patch).err());
         // An old row without an effect is accepted, so that a file can be imported again after a failure.
         let has_effect = sets_stock || !errors.is_empty() || patch != json!({});
         match (current, self.filled("version")) {
             (Some(current), Some(version))
-                if has_effect && version != current.version.to_string() =>
+                if has_effect
+                    && !version
+                        .parse()
+                        .is_ok_and(|read| current.is_unedited_since(read)) =>
             {
                 let now = current.version;
                 return invalid(
@@ -117,81 +134,101 @@ impl SheetRow {
             }
             (None, _) => {
                 patch["sku"] = sku.into();
+                patch["currency"] = currency.into();
                 patch["category"] = self.filled("category").unwrap_or(UNCATEGORIZED).into();
             }
             _ => {}
         }
         if errors.is_empty() {
-            Ok(patch)
+            Ok(RowPatch { patch, warning })
         } else {
             Err(CatalogError::Invalid(errors))
         }
     }
 
+    /// Parses a cell. `parse` returns what it must be instead.
+    fn cell<T>(
+        &self,
+        errors: &mut Vec<FieldError>,
+        column: &str,
+        parse: impl Fn(&str) -> Result<T, String>,
+    ) -> Cell<T> {
+        match self.cells.get(column).map(String::as_str) {
+            None => Cell::Unknown,
+            Some("") => Cell::Empty,
+            Some(cell) => parse(cell).map_or_else(
+                |message| {
+                    errors.push(error(column, message));
+                    Cell::Unknown
+                },
+                Cell::Filled,
+            ),
+        }
+    }
+
+    /// Adds the amounts and the sale that differ from the stored ones. Returns the kind of a warning.
     fn set_prices(
         &self,
         patch: &mut Value,
+        errors: &mut Vec<FieldError>,
         current: Option<&Product>,
-        change_currency: bool,
-    ) -> Result<(), FieldError> {
-        let has_amount = self
-            .filled("price")
-            .or(self.filled("compare_at_price"))
-            .is_some();
-        let stated = self
-            .currency
-            .as_ref()
-            .filter(|_| has_amount || self.filled("currency").is_some());
-        let old = current.map(|product| &product.price.currency);
-        let currency = match (stated, old) {
-            (Some(new), Some(old)) if new != old && !change_currency => {
-                let advice =
-                    "correct the currency, or use `--change-currency` or `change_currency=true`";
-                return Err(error(
-                    "currency",
-                    format!("is {new}, but the product is priced in {old}: {advice}"),
-                ));
-            }
-            (Some(new), Some(old)) if new != old && self.filled("price").is_none() => {
-                return Err(error("price", "is required when the currency changes"));
-            }
-            (Some(currency), _) | (None, Some(currency)) => currency,
-            (None, None) if has_amount => {
-                return Err(error(
-                    "currency",
-                    "is required for a new product: add the column or `--currency`",
-                ));
-            }
-            (None, None) => return Ok(()),
-        };
+        currency: &str,
+        now: Timestamp,
+    ) -> Option<&'static str> {
         let decimals = currency::decimals(currency);
-        let base = current.filter(|_| old == Some(currency));
-        let amount = |column| {
-            let invalid = || {
-                error(
-                    column,
-                    format!(
-                        "must be an amount in {currency} with at most {decimals} decimals, without thousands separators"
-                    ),
-                )
-            };
-            self.filled(column)
-                .map(|cell| cells::read_amount(cell, decimals).ok_or_else(invalid))
-                .transpose()
+        let amount = |cell: &str| {
+            cells::read_amount(cell, decimals).ok_or_else(|| {
+                format!("must be an amount in {currency} with at most {decimals} decimals, without thousands separators")
+            })
         };
-        if let Some(price) = amount("price")?
-            .filter(|price| Some(*price) != base.map(|product| product.price.amount))
-        {
-            patch["price"] = json!({"amount": price, "currency": currency});
+        let time = |cell: &str| {
+            let message = "must be a time with its offset from UTC, such as 2030-01-31T23:00:00Z";
+            cell.parse::<Timestamp>().map_err(|_| message.to_owned())
+        };
+        let price = self.cell(errors, PRICE, amount).or(None);
+        let regular = self
+            .cell(errors, "regular_price", amount)
+            .or(None)
+            .or(price);
+        if regular.is_some() && regular != current.map(|product| product.regular_price) {
+            patch["regular_price"] = json!(regular);
         }
-        // An amount in the old currency would be wrong in the new one.
-        let crossed_out = amount("compare_at_price")?;
-        if base.is_none_or(|product| {
-            self.cells.contains_key("compare_at_price") && product.compare_at_amount != crossed_out
-        }) {
-            patch["compare_at_amount"] = json!(crossed_out);
+        let old_cost = current.and_then(|product| product.cost);
+        let cost = self.cell(errors, "cost", amount).or(old_cost);
+        if cost != old_cost {
+            patch["cost"] = json!(cost);
         }
-        Ok(())
+        let sale_cells = SaleCells {
+            price: self.cell(errors, "sale_price", amount),
+            starts_at: self.cell(errors, "sale_starts_at", time),
+            ends_at: self.cell(errors, "sale_ends_at", time),
+        };
+        let old_sale = current.and_then(|product| product.sale);
+        let sale = sale_cells.apply(old_sale, now);
+        let date = sale_cells
+            .starts_at
+            .or(None)
+            .or(sale_cells.ends_at.or(None));
+        if date.is_some() && old_sale.is_none() && !self.cells.contains_key("sale_price") {
+            errors.push(error("sale_price", "is required for a sale with dates"));
+        }
+        if sale != old_sale {
+            patch["sale"] = json!(sale);
+        }
+        if sale_cells.is_overruled(old_sale, now) {
+            return Some("kept_sale");
+        }
+        let sale = sale?;
+        let regular = regular.or(current.map(|product| product.regular_price))?;
+        let has_new_price = old_sale.is_none_or(|old| old.price != sale.price);
+        if has_new_price && sale.price > regular {
+            Some("high_sale_price")
+        } else if has_new_price && old_sale.is_some() && has_ended(&sale, now) {
+            Some("ended_sale")
+        } else {
+            let is_hidden = price.is_some() && sale.is_in_effect(regular, now);
+            (is_hidden && sale_cells.price == Cell::Unknown).then_some("hidden_price")
+        }
     }
 
     /// A new text removes the HTML, which must not happen while the row still has that.
@@ -228,8 +265,12 @@ fn set(patch: &mut Value, column: &str, cell: &str, stored: &Value) -> Result<()
         "sku",
         "exported_quantity",
         "quantity",
-        "price",
-        "compare_at_price",
+        PRICE,
+        "regular_price",
+        "sale_price",
+        "sale_starts_at",
+        "sale_ends_at",
+        "cost",
         "currency",
     ]
     .contains(&column);

@@ -33,10 +33,12 @@ pub(crate) fn read(
         .collect();
     let mut taken = HashSet::new();
     for variant in products.iter().flat_map(|product| &product.variants) {
-        let document = variant
-            .edit(None, false)
-            .expect("a new product has no other currency");
-        if document.get("name").and(document.get("price")).is_some() {
+        let document = variant.edit(None);
+        if document
+            .get("name")
+            .and(document.get("regular_price"))
+            .is_some()
+        {
             let new = NewProduct::from_json(document)
                 .unwrap_or_else(|error| panic!("{error:?} in {variant:?}"));
             assert_eq!(new.sku, variant.sku);

@@ -20,7 +20,7 @@ use crate::{Shop, export_sheet};
 ///
 /// The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If the
 /// database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
-/// export. Only callers with `catalog:write` get `private_attributes` and `components`.
+/// export. Only callers with `catalog:write` get `private_attributes`, `components`, `cost` and sales that are not in effect.
 ///
 /// With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns. Callers with
 /// `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.

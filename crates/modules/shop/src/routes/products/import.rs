@@ -91,12 +91,10 @@ type Outcome = Result<ImportReport, ImportError>;
             Missing fields then get their default values"),
         ("allow_duplicates" = Option<bool>, Query, description = "NDJSON: whether several lines can have the same SKU. The last \
             one wins. By default, only the first one is imported"),
-        ("currency" = Option<String>, Query, description = "CSV: ISO 4217 currency code of the prices. Required for \
-            Shopify and WooCommerce"),
+        ("currency" = Option<String>, Query, description = "ISO 4217 currency code of the prices. Needed only while the shop \
+            has no currency and the file does not state one. A code that differs from the shop's currency is refused"),
         ("set_stock" = Option<bool>, Query, description = "CSV: whether to also apply quantities to existing SKUs. \
             Requires the scope `stock:write`"),
-        ("change_currency" = Option<bool>, Query, description = "CSV: whether existing products may change their currency. By default, \
-            such rows are rejected"),
         ("default_location" = Option<String>, Query, description = "Inventory CSV: name of the location in the file that corresponds to \
             `default`"),
         ("dry_run" = Option<bool>, Query, description = "Whether to only report what would change, without writing. \
@@ -112,7 +110,7 @@ pub(crate) async fn import_products(
     parameters: Parameters,
     request: Request,
 ) -> Result<Response, Problem> {
-    let (options, currency, default_location) = read(parameters)?;
+    let (options, default_location) = read(parameters)?;
     if options.set_stock && !caller.scopes.allows(Scope::StockWrite) {
         return Err(forbidden(Scope::StockWrite));
     }
@@ -120,6 +118,8 @@ pub(crate) async fn import_products(
         require_media_type(request.headers(), &MEDIA_TYPES)?;
     }
     shop.products.check_imports()?;
+    let shop_currency = shop.products.catalog().currency().await;
+    let shop_currency = shop_currency.map_err(|error| from_catalog(&error))?;
     let input = body::chunks(
         request.into_body(),
         shop.host.http.body_limits().read_timeout,
@@ -131,7 +131,7 @@ pub(crate) async fn import_products(
         file: None,
         directory: shop.settings.media.directory(),
         queue: shop.shop_files.clone(),
-        currency,
+        shop_currency,
         default_location,
         can_write_stock: caller.scopes.allows(Scope::StockWrite),
         options,
@@ -159,20 +159,16 @@ pub(crate) async fn import_products(
     Ok(ndjson(body))
 }
 
-/// Reads the options, the currency and the default location.
-fn read(
-    parameters: Parameters,
-) -> Result<(ImportOptions, Option<String>, Option<String>), Problem> {
+/// Reads the options and the default location.
+fn read(parameters: Parameters) -> Result<(ImportOptions, Option<String>), Problem> {
     let (mut replace, mut allow_duplicates, mut set_stock, mut dry_run, mut currency) =
         Default::default();
-    let mut change_currency = None;
     let mut default_location = None;
     for (name, value) in parameters {
         match name.as_str() {
             "replace" => once(&mut replace, &name, boolean(&name, &value)?)?,
             "allow_duplicates" => once(&mut allow_duplicates, &name, boolean(&name, &value)?)?,
             "set_stock" => once(&mut set_stock, &name, boolean(&name, &value)?)?,
-            "change_currency" => once(&mut change_currency, &name, boolean(&name, &value)?)?,
             "dry_run" => once(&mut dry_run, &name, boolean(&name, &value)?)?,
             "default_location" => once(&mut default_location, &name, value)?,
             "currency" => once(&mut currency, &name, value)?,
@@ -183,10 +179,10 @@ fn read(
         replace: replace.unwrap_or_default(),
         allow_duplicates: allow_duplicates.unwrap_or_default(),
         set_stock: set_stock.unwrap_or_default(),
-        change_currency: change_currency.unwrap_or_default(),
+        currency,
         dry_run: dry_run.unwrap_or_default(),
     };
-    Ok((options, currency, default_location))
+    Ok((options, default_location))
 }
 
 type Running = (mpsc::Receiver<ImportEvent>, AbortOnDropHandle<Outcome>);
