@@ -9,13 +9,15 @@ mod vocabulary;
 
 use stanchion_kernel::Entropy;
 
-pub use product::{Attribute, Attributes, Price, Product, Status, Variant};
+pub use product::{Attribute, Attributes, Product, Sale, Status, Variant};
 use vocabulary::{Category, Extra, Noun, VOCABULARY};
 
 /// Number of generated demo products. The demo adds a bundle to them.
 pub const PRODUCTS: usize = 2_400;
 /// Seed of the demo products.
 pub const SEED: u64 = 20_261_124;
+/// Currency of the demo products.
+const CURRENCY: &str = "EUR";
 /// Collection of the products with a reduced price.
 pub(crate) const SALE: &str = "sale";
 /// Number of sizes of a product with variants. Each comes in two colors.
@@ -32,7 +34,10 @@ pub fn products(seed: u64, count: usize) -> impl Iterator<Item = Product> {
         let number = index / categories.len();
         let mut product = compose(&dice, &categories[at], number + 1);
         if index.is_multiple_of(7) {
-            product.compare_at_amount = Some((product.price.amount / 80 + 1) * 100);
+            // The drawn price has the usual ending, so it is the one that shoppers pay.
+            let price = product.regular_price;
+            product.regular_price = (price / 80 + 1) * 100;
+            product.sale = Some(Sale { price });
             product.collections.push(SALE);
         }
         if !categories[at].has_variants {
@@ -60,7 +65,7 @@ pub(crate) fn bundle() -> (Product, Vec<String>) {
     let pans = products(SEED, PRODUCTS)
         .filter(|product| product.category == "kitchen" && product.status == Status::Active);
     let pans: Vec<_> = pans.take(2).collect();
-    let amount = pans.iter().map(|pan| pan.price.amount).sum::<i64>();
+    let amount = pans.iter().map(Product::price).sum::<i64>();
     let mut set = Product {
         sku: "KIT-SET".to_owned(),
         name: "Set of two pans".to_owned(),
@@ -68,11 +73,13 @@ pub(crate) fn bundle() -> (Product, Vec<String>) {
             "The set contains one {} and one {}.",
             pans[0].name, pans[1].name
         ),
-        compare_at_amount: Some(amount),
+        regular_price: amount,
+        sale: Some(Sale {
+            price: amount / 1_000 * 900,
+        }),
         collections: vec![SALE],
         ..pans[0].clone()
     };
-    set.price.amount = amount / 1_000 * 900;
     set.attributes.0.retain(|(name, _)| *name == "color");
     set.variant = Some(Variant {
         slug: slug(&set),
@@ -167,14 +174,12 @@ fn compose(dice: &Random, words: &'static Category<'static>, serial: usize) -> P
         name: name(dice, words, noun, &properties),
         description: description(dice, words, noun, &properties),
         category: words.name,
-        price: Price {
-            amount: price(dice, noun),
-            currency: "EUR",
-        },
+        regular_price: price(dice, noun),
+        sale: None,
+        currency: CURRENCY,
         attributes: attributes(dice, words, noun, &properties),
         status: status(dice),
         variant: None,
-        compare_at_amount: None,
         collections: Vec::new(),
     }
 }

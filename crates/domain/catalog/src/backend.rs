@@ -1,7 +1,7 @@
 //! Operations that a database provides for the catalog, with one module for each database.
 
 #[cfg(test)]
-mod plans;
+pub(crate) mod plans;
 mod portable;
 pub(crate) mod postgres;
 pub(crate) mod sqlite;
@@ -48,7 +48,7 @@ pub const CATEGORY_TOPIC: &str = "category";
 pub enum Precondition {
     /// The product exists.
     Exists,
-    /// The product has one of these revisions.
+    /// The product has one of these revisions, or has since only seen the start or end of a sale.
     OneOf(Vec<Revision>),
     /// The product has this SKU and these components.
     SameStock(String, Vec<Component>),
@@ -61,10 +61,13 @@ impl Precondition {
     }
 
     /// Returns [`CatalogError::RevisionConflict`] if the condition does not hold for `current`.
-    fn check(&self, current: &Product) -> Result<(), CatalogError> {
+    pub fn check(&self, current: &Product) -> Result<(), CatalogError> {
+        let is_current = |read: &Revision| {
+            read.updated_at == current.updated_at && current.is_unedited_since(read.version)
+        };
         match self {
             Self::Exists => Ok(()),
-            Self::OneOf(revisions) if revisions.contains(&current.revision()) => Ok(()),
+            Self::OneOf(revisions) if revisions.iter().any(is_current) => Ok(()),
             Self::SameStock(sku, components)
                 if (sku, components) == (&current.sku, &current.components) =>
             {
@@ -183,11 +186,11 @@ pub trait CatalogStore:
     /// Reads all products, and lists the first `limit` of those that are unreadable.
     async fn find_unreadable(&self, limit: usize) -> Result<Vec<Unreadable>, CatalogError>;
 
-    /// Creates products, and returns them in the same order.
+    /// Creates products, and returns them in the same order. If the shop has no currency, the first one that is stated sets it.
     ///
     /// # Errors
-    /// [`CatalogError::SkuTaken`] or a [group conflict](CatalogError::is_group_conflict) of any of them. The others may be written to
-    /// `tx` then, so the caller must roll it back.
+    /// [`CatalogError::SkuTaken`], a [group conflict](CatalogError::is_group_conflict), or [`CatalogError::Invalid`] for the currency of any
+    /// of them. The others may be written to `tx` then, so the caller must roll it back.
     async fn create(
         &self,
         tx: Option<&mut Tx>,
@@ -240,7 +243,8 @@ pub trait CatalogStore:
     /// read. After an error no product is written, but new categories can remain.
     ///
     /// # Errors
-    /// A [group conflict](CatalogError::is_group_conflict) of any of the products, or an error of `on_create`.
+    /// A [group conflict](CatalogError::is_group_conflict) of any of the products, [`CatalogError::Invalid`] for the currency of a new one,
+    /// or an error of `on_create`.
     async fn upsert(
         &self,
         batch: Vec<Prepared>,
@@ -486,8 +490,15 @@ pub(crate) fn edited(
         Edit::Replace(new) => (**new).clone(),
         Edit::Patch(patch) => crate::patch::apply(Some(current), patch)?,
     };
+    let product = product.in_currency(&current.price.currency)?;
     let has_effect = !current.unreadable.is_empty() || *product != current.to_input()?;
     Ok(has_effect.then(|| Prepared::next(current, product)))
+}
+
+/// Lists the currency that each new product of a batch states.
+fn stated_currencies(batch: &[Prepared]) -> impl Iterator<Item = Option<&str>> {
+    let created = batch.iter().filter(|new| new.version == 1);
+    created.map(|new| new.product.currency.as_deref())
 }
 
 /// Commits an upsert that has written these versions of the first products of `batch`.
@@ -507,7 +518,7 @@ async fn commit_upsert(
 }
 
 /// The entry of the change feed for a product that was written. New products have version 1.
-fn written(id: Uuid, version: i64) -> Change {
+pub(crate) fn written(id: Uuid, version: i64) -> Change {
     let kind = if version == 1 {
         Kind::Created
     } else {
@@ -611,9 +622,7 @@ fn merge(lists: Vec<Vec<Listed>>, query: &CheckedQuery) -> Vec<Listed> {
 fn listed(query: &CheckedQuery, product: Product, row: RowKey) -> Listed {
     let key = match query.sort {
         Sort::Name | Sort::NameDescending => SortKey::Name(crate::sort_key(&product.name)),
-        Sort::Price | Sort::PriceDescending => {
-            SortKey::Price(product.price.currency.clone(), product.price.amount)
-        }
+        Sort::Price | Sort::PriceDescending => SortKey::Price(product.price.amount),
         Sort::Newest => SortKey::Newest,
         Sort::Popular => SortKey::Popularity(product.popularity),
     };

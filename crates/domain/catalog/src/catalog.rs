@@ -27,6 +27,7 @@ const CURSOR_CONTEXT: &str = "stanchion 2026-11 catalog cursor check";
 /// All methods of [`CatalogStore`] can be called on it as well: changes of products, images and categories.
 #[derive(Clone, Debug)]
 pub struct Catalog {
+    pub(crate) store: Store,
     backend: Arc<dyn CatalogStore>,
     reads: Arc<ReadBatcher>,
     pub(crate) views: Arc<ViewBatcher>,
@@ -60,17 +61,9 @@ impl Catalog {
             }
         };
         let cursor_key = store.instance().derive_key(CURSOR_CONTEXT);
-        Self::with_port(backend, ids, store.clock().clone(), cursor_key)
-    }
-
-    /// Creates a catalog on any backend. `cursor_key` is a secret that all servers of a database share.
-    pub fn with_port(
-        backend: Arc<dyn CatalogStore>,
-        ids: Ids,
-        clock: Clock,
-        cursor_key: [u8; 32],
-    ) -> Self {
+        let clock = store.clock().clone();
         Self {
+            store: store.clone(),
             reads: Arc::new(ReadBatcher::new(Arc::clone(&backend))),
             views: Arc::new(view_batcher(Arc::clone(&backend), clock.clone())),
             upserts: Arc::new(Semaphore::new(backend.parallel_upserts())),
@@ -132,7 +125,7 @@ impl Catalog {
     /// # Errors
     /// [`CatalogError::InvalidQuery`], [`CatalogError::InvalidCursor`], or [`CatalogError::Store`].
     pub async fn list(&self, query: &ListQuery) -> Result<Page, CatalogError> {
-        let checked = query.check()?;
+        let mut checked = query.check()?;
         let fingerprint = query.fingerprint(checked.sort);
         let after = match &query.cursor {
             Some(text) => {
@@ -141,6 +134,12 @@ impl Catalog {
             }
             None => None,
         };
+        // The fingerprint has the category as it was given, so that a cursor stays valid if the category gets another slug or is deleted.
+        if let Some(category) = &mut checked.category
+            && let Some(known) = self.backend.category_path(category).await?.pop()
+        {
+            *category = known.name;
+        }
         let mut found = self.backend.list(&checked, after.as_ref()).await?;
         let mut size = SizeLimit::new(MAX_PAGE_BYTES);
         let page = found.iter().take(checked.limit as usize);
@@ -159,7 +158,8 @@ impl Catalog {
     /// Creates a product, in `tx` if it is given.
     ///
     /// # Errors
-    /// [`CatalogError::SkuTaken`], a [group conflict](CatalogError::is_group_conflict) or [`CatalogError::Store`].
+    /// [`CatalogError::SkuTaken`], a [group conflict](CatalogError::is_group_conflict), [`CatalogError::Invalid`] for its currency, or
+    /// [`CatalogError::Store`].
     pub async fn create(
         &self,
         tx: Option<&mut Tx>,

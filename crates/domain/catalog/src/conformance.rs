@@ -6,6 +6,7 @@ mod groups;
 mod images;
 mod imports;
 mod lists;
+mod prices;
 mod reads;
 mod views;
 mod writes;
@@ -50,6 +51,11 @@ macro_rules! conformance_cases {
             writes::a_rejected_write_leaves_a_shared_transaction_usable,
             writes::every_write_appears_once_in_the_feed,
             fields::every_changed_field_is_stored_with_a_new_version,
+            prices::the_database_and_the_model_agree_on_the_price,
+            prices::a_sale_starts_and_ends_once_and_keeps_preconditions_valid,
+            prices::the_history_has_each_change_once_across_pages,
+            prices::the_first_stated_currency_is_that_of_the_shop,
+            prices::concurrent_writers_agree_on_one_currency,
             reads::concurrent_reads_get_their_own_products,
             reads::statuses_are_read_by_sku,
             reads::a_read_after_a_write_returns_the_new_version,
@@ -71,6 +77,7 @@ macro_rules! conformance_cases {
             imports::an_invalid_line_is_reported_and_skipped,
             imports::a_line_changes_only_its_fields,
             imports::a_line_with_a_new_sku_must_be_complete,
+            imports::the_first_new_product_decides_the_currency,
             imports::a_replacing_import_resets_missing_fields,
             imports::a_second_line_with_a_sku_is_reported,
             imports::a_valid_line_replaces_earlier_ones_with_errors,
@@ -125,7 +132,7 @@ fn product(sku: &str, name: &str) -> NewProduct {
 fn product_with(sku: &str, name: &str, change: impl FnOnce(&mut ProductInput)) -> NewProduct {
     let mut input: ProductInput = serde_json::from_value(serde_json::json!({
         "sku": sku, "name": name, "category": "things", "status": "active",
-        "price": {"amount": 100, "currency": "EUR"},
+        "regular_price": 100, "currency": "EUR",
     }))
     .expect("a product's JSON");
     change(&mut input);

@@ -17,8 +17,8 @@ pub struct Position {
 pub enum SortKey {
     /// Sort key of the name.
     Name(String),
-    /// Currency and amount.
-    Price(String, i64),
+    /// The amount that a shopper pays.
+    Price(i64),
     /// None: the row gives the order.
     Newest,
     /// Popularity of the product.
@@ -52,10 +52,7 @@ mod tests {
     fn a_cursor_is_read_as_it_was_written() {
         for position in [
             position(SortKey::Name("lamp ☀".into()), RowKey::Number(-4)),
-            position(
-                SortKey::Price("EUR".into(), 12),
-                RowKey::Id(Uuid::from_u128(9)),
-            ),
+            position(SortKey::Price(12), RowKey::Id(Uuid::from_u128(9))),
             position(SortKey::Newest, RowKey::Number(i64::MAX)),
             position(SortKey::Popularity(1_200), RowKey::Number(5)),
         ] {
@@ -71,9 +68,8 @@ mod tests {
             statuses: vec![crate::Status::Active],
             ..ListQuery::default()
         };
-        let text =
-            "R-M1MN0eLMF122I7_vmpRHsia2V5Ijp7IlByaWNlIjpbIkVVUiIsMTJdfSwicm93Ijp7Ik51bWJlciI6M319";
-        let expected = position(SortKey::Price("EUR".into(), 12), RowKey::Number(3));
+        let text = "WySY09DQ1EBjoFAOZ7kZH3sia2V5Ijp7IlByaWNlIjoxMn0sInJvdyI6eyJOdW1iZXIiOjN9fQ";
+        let expected = position(SortKey::Price(12), RowKey::Number(3));
         let fingerprint = query.fingerprint(Sort::Price);
         assert_eq!(cursors().write(&fingerprint, &expected), text);
         assert_eq!(cursors().read(&fingerprint, text), Some(expected));

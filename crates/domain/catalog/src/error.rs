@@ -35,6 +35,12 @@ pub enum CatalogError {
     /// The slug has [`MAX_VARIANTS`](crate::MAX_VARIANTS) variants.
     #[error("a slug can have at most {} variants", crate::MAX_VARIANTS)]
     TooManyVariants,
+    /// The shop has products, so its currency cannot change.
+    #[error("the shop has products in {currency}, so its currency cannot change")]
+    CurrencyInUse {
+        /// The shop's currency.
+        currency: String,
+    },
     /// The category has products or subcategories.
     #[error("the category has products or subcategories; move or delete them first")]
     CategoryInUse,

@@ -13,7 +13,7 @@ const PAGE: u32 = 500;
 pub struct ExportOptions {
     /// Whether the lines are complete products with their ids and versions.
     pub complete: bool,
-    /// Whether the lines contain the private attributes and the components.
+    /// Whether the lines contain the [private fields](Product::has_private_fields).
     pub private: bool,
 }
 
@@ -25,6 +25,8 @@ impl ExportOptions {
             (false, true) => serde_json::to_vec(&product.input()),
             (false, false) => serde_json::to_vec(&ProductInput {
                 components: Vec::new(),
+                sale: product.current_sale,
+                cost: None,
                 ..product.input_with(&product.attributes, None)
             }),
         }
@@ -34,7 +36,7 @@ impl ExportOptions {
 impl Catalog {
     /// Exports all products with the given statuses as NDJSON, by SKU, in chunks of whole lines.
     ///
-    /// A line has the fields of a product that can be imported, except for its private attributes and components. Each chunk shows one state of the
+    /// A line has the fields of a product that can be imported, except for its private ones. Each chunk shows one state of the
     /// database. Changes during the export may be missing. An unreadable product ends it with [`CatalogError::Unreadable`].
     pub fn export(
         &self,
@@ -43,7 +45,7 @@ impl Catalog {
         self.export_with(statuses, ExportOptions::default())
     }
 
-    /// Exports products like [`Catalog::export`]. With their private attributes, an import that
+    /// Exports products like [`Catalog::export`]. With their private fields, an import that
     /// [replaces](crate::ImportOptions::replace) products restores them exactly.
     pub fn export_with(
         &self,

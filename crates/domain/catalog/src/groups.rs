@@ -41,8 +41,8 @@ pub struct GroupSummary {
     pub updated_at: Timestamp,
 }
 
-/// Returns a string that changes whenever one of the variants changes, or one is added or removed. Unreadable variants do not count,
-/// because readers do not get them.
+/// Returns a string that changes whenever one of the variants changes, or one is added or removed. The start or end of a sale does not
+/// count, and neither do unreadable variants, because readers do not get them.
 pub fn group_revision(variants: &[Product]) -> String {
     let mut hasher = blake3::Hasher::new();
     for variant in variants
@@ -50,7 +50,7 @@ pub fn group_revision(variants: &[Product]) -> String {
         .filter(|variant| variant.unreadable.is_empty())
     {
         hasher.update(variant.id.as_bytes());
-        hasher.update(&variant.version.to_le_bytes());
+        hasher.update(&variant.edited_version.to_le_bytes());
         hasher.update(&variant.updated_at.as_micros().to_le_bytes());
     }
     hasher.finalize().to_hex()[..32].to_owned()

@@ -14,6 +14,7 @@ mod migrations;
 mod model;
 mod patch;
 mod popularity;
+mod prices;
 mod public_url;
 mod query;
 mod read_batcher;
@@ -38,9 +39,11 @@ pub use model::{
     ATTRIBUTE_NAME_RULE, AddedImage, AttributeValue, Attributes, AttributesJson, Category,
     CategoryEdit, CategoryInput, CategoryLink, Component, FieldError, Image, ImageEdit, ImageList,
     ImagePatch, ImageState, ImportedImages, InboxImage, InboxOrigin, InboxPlace, ListedImage,
-    NewImage, NewProduct, Price, PriceInput, PrivateAttributes, Product, ProductInput, Rendition,
-    Revision, SavedCategory, Scalar, Status, check_sku, is_attribute_name, is_slug, normalize_sku,
+    Money, NewImage, NewProduct, Price, PrivateAttributes, Product, ProductInput, Rendition,
+    Revision, Sale, SavedCategory, Scalar, Status, check_sku, currency, is_attribute_name, is_slug,
+    normalize_sku,
 };
+pub use prices::{PriceChange, PriceHistory};
 pub use query::{DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_PAGE_BYTES, Page, Sort, sort_key};
 pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH, MAX_FEATURED};
 pub use unreadable::Unreadable;

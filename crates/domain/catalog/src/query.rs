@@ -23,10 +23,10 @@ pub enum Sort {
     /// By name, descending.
     #[serde(rename = "-name")]
     NameDescending,
-    /// By currency and price.
+    /// By the price that a shopper pays.
     #[serde(rename = "price")]
     Price,
-    /// By currency and price, both descending.
+    /// By price, descending.
     #[serde(rename = "-price")]
     PriceDescending,
     /// Newest products first.
@@ -67,7 +67,7 @@ impl Sort {
 pub struct ListQuery {
     /// Exact SKU of the product.
     pub sku: Option<String>,
-    /// Name of a category. It includes its descendants, and products that have one of them among their collections.
+    /// Name or slug of a category. It includes its descendants, and products that have one of them among their collections.
     pub category: Option<String>,
     /// Accepted statuses; empty for all.
     pub statuses: Vec<Status>,

@@ -16,7 +16,7 @@ use crate::CatalogError;
 use crate::error::corrupt;
 use crate::model::ProductInput;
 use crate::model::{
-    AttributesJson, Category, Image, NewProduct, Price, PrivateAttributes, Product,
+    AttributesJson, Category, Image, NewProduct, Price, PrivateAttributes, Product, Sale,
 };
 use crate::query::sort_key;
 
@@ -49,6 +49,8 @@ pub(crate) enum Column {
     Json(&'static str, fn(&Prepared) -> Option<&str>),
     Integer(&'static str, fn(&Prepared) -> Option<i64>),
     Boolean(&'static str, fn(&Prepared) -> bool),
+    /// On SQLite, its name has the suffix `_us`.
+    Time(&'static str, fn(&Prepared) -> Option<Timestamp>),
 }
 
 /// All columns that clients set, and those that are derived from them.
@@ -65,8 +67,11 @@ pub(crate) const COLUMNS: &[Column] = &[
         new.product.seo_description.as_deref()
     }),
     Column::Text("category", |new| Some(&new.product.category)),
-    Column::Integer("price_amount", |new| Some(new.product.price.amount)),
-    Column::Text("price_currency", |new| Some(&new.product.price.currency)),
+    Column::Integer("regular_price", |new| Some(new.product.regular_price)),
+    Column::Integer("sale_price", |new| Some(new.product.sale?.price)),
+    Column::Time("sale_starts_at", |new| new.product.sale?.starts_at),
+    Column::Time("sale_ends_at", |new| new.product.sale?.ends_at),
+    Column::Integer("cost", |new| new.product.cost),
     Column::Json("attributes", |new| Some(&new.attributes)),
     Column::Text("status", |new| Some(new.product.status.as_str())),
     Column::Boolean("track_stock", |new| new.product.track_stock),
@@ -76,12 +81,12 @@ pub(crate) const COLUMNS: &[Column] = &[
     Column::Json("options", |new| new.options.as_deref()),
     Column::Text("options_key", |new| new.options_key.as_deref()),
     Column::Integer("position", |new| new.product.position),
-    Column::Integer("compare_at_amount", |new| new.product.compare_at_amount),
     Column::Json("collections", |new| new.collections.as_deref()),
     Column::Json("private_attributes", |new| {
         new.private_attributes.as_deref()
     }),
     Column::Json("components", |new| new.components.as_deref()),
+    Column::Integer("edited_version", |new| Some(new.version)),
 ];
 
 /// A row of a query for products or categories. Columns are read by name.
@@ -93,7 +98,12 @@ pub(crate) trait ProductRow {
     /// The bytes of a text; `None` for NULL.
     fn bytes(&self, column: &str) -> Result<Option<&[u8]>, CatalogError>;
     fn id(&self) -> Result<Uuid, CatalogError>;
-    fn time(&self, column: &str) -> Result<Timestamp, CatalogError>;
+    fn optional_time(&self, column: &str) -> Result<Option<Timestamp>, CatalogError>;
+
+    fn time(&self, column: &str) -> Result<Timestamp, CatalogError> {
+        let time = self.optional_time(column)?;
+        time.ok_or_else(|| corrupt(&format_args!("`{column}` is NULL")))
+    }
 }
 
 /// Reads a product from a row of either database. A value that cannot be read gets a placeholder and an entry in
@@ -103,6 +113,13 @@ pub(crate) fn read_product(row: &impl ProductRow) -> Result<Product, CatalogErro
     let unreadable = Vec::new();
     let mut fields = Fields { row, unreadable };
     let attributes = fields.attributes("attributes")?;
+    let regular_price = row.value("regular_price")?;
+    let sale = read_sale(row)?;
+    let price = Price::new(
+        row.value("price_amount")?,
+        regular_price,
+        row.value("currency")?,
+    );
     Ok(Product {
         id: row.id()?,
         sku: fields.text("sku")?.unwrap_or_default(),
@@ -112,10 +129,11 @@ pub(crate) fn read_product(row: &impl ProductRow) -> Result<Product, CatalogErro
         seo_title: fields.text("seo_title")?,
         seo_description: fields.text("seo_description")?,
         category: fields.text("category")?.unwrap_or_default(),
-        price: Price {
-            amount: row.value("price_amount")?,
-            currency: fields.text("price_currency")?.unwrap_or_default(),
-        },
+        regular_price,
+        sale,
+        current_sale: sale.filter(|_| price.compare_at.is_some()),
+        price,
+        cost: row.value("cost")?,
         attributes: attributes.unwrap_or_else(AttributesJson::empty),
         status: status.parse().map_err(|()| corrupt(&status))?,
         track_stock: row.value("track_stock")?,
@@ -124,17 +142,28 @@ pub(crate) fn read_product(row: &impl ProductRow) -> Result<Product, CatalogErro
         slug: fields.text("slug")?,
         options: fields.list("options")?,
         position: row.value("position")?,
-        compare_at_amount: row.value("compare_at_amount")?,
         collections: fields.list("collections")?,
         private_attributes: PrivateAttributes(fields.attributes("private_attributes")?),
         components: fields.list("components")?,
         images: fields.images()?,
         popularity: row.value("popularity")?,
         version: row.value("version")?,
+        edited_version: row.value("edited_version")?,
         created_at: row.time("created_at")?,
         updated_at: row.time("updated_at")?,
         unreadable: fields.unreadable,
     })
+}
+
+fn read_sale(row: &impl ProductRow) -> Result<Option<Sale>, CatalogError> {
+    let Some(price) = row.value("sale_price")? else {
+        return Ok(None);
+    };
+    Ok(Some(Sale {
+        price,
+        starts_at: row.optional_time("sale_starts_at")?,
+        ends_at: row.optional_time("sale_ends_at")?,
+    }))
 }
 
 /// Reads a category from a row of either database. Bytes that are not UTF-8 are replaced, because products and the search need the whole
@@ -257,7 +286,8 @@ impl Column {
             Self::Text(name, _)
             | Self::Json(name, _)
             | Self::Integer(name, _)
-            | Self::Boolean(name, _) => name,
+            | Self::Boolean(name, _)
+            | Self::Time(name, _) => name,
         }
     }
 

@@ -76,7 +76,7 @@ pub struct CachedProduct {
     pub revision: Revision,
     /// Status of the product.
     pub status: Status,
-    /// Whether the product has private attributes or components. No cache contains them.
+    /// Whether the product has [private fields](Product::has_private_fields). No cache contains them.
     pub has_private_fields: bool,
 }
 
@@ -127,14 +127,12 @@ pub fn json(value: &impl serde::Serialize) -> Result<Bytes, CatalogError> {
 pub enum ListKey {
     /// A page of products.
     Products(ListQuery),
-    /// The same for a caller with `catalog:write`, for whom no category is hidden.
-    EditorProducts(ListQuery),
     /// A page of products that the search index selects.
     Search {
         /// Hash of the text, the filters and the order.
         fingerprint: [u8; 16],
-        /// Whether the caller has `catalog:write`.
-        is_editor: bool,
+        /// Names and values of the filters as they were sent, because `unmatched_filters` repeats them.
+        filters: Vec<(String, String)>,
         /// Number of products on the page.
         limit: usize,
         /// `next_cursor` of the previous page.
@@ -450,11 +448,14 @@ impl ListKey {
     /// Approximate size in bytes.
     fn bytes(&self) -> usize {
         let query = match self {
-            Self::Products(query) | Self::EditorProducts(query) => query,
-            Self::Group { slug: text, .. }
-            | Self::Search {
-                cursor: Some(text), ..
+            Self::Products(query) => query,
+            Self::Search {
+                filters, cursor, ..
+            } => {
+                let texts = filters.iter().flat_map(|(name, value)| [name, value]);
+                return texts.chain(cursor).map(String::len).sum();
             }
+            Self::Group { slug: text, .. }
             | Self::Groups {
                 cursor: Some(text), ..
             } => return text.len(),

@@ -54,6 +54,8 @@ problem_kinds! {
     TOO_MANY_IMAGES = "too-many-images", CONFLICT, "Too many images";
     /// The category has products or subcategories.
     CATEGORY_IN_USE = "category-in-use", CONFLICT, "Category not empty";
+    /// The shop has products, so its `currency` cannot change.
+    CURRENCY_IN_USE = "currency-in-use", CONFLICT, "Currency in use";
     /// The change feed no longer has all changes since the cursor.
     CURSOR_EXPIRED = "cursor-expired", GONE, "Cursor expired";
     /// The image is damaged, too large, or in an unsupported format.
@@ -95,6 +97,13 @@ problem_sets! {
     ];
     /// Problems of getting or exporting products.
     ReadProblems = [ShopProblem::PRODUCT_UNREADABLE];
+    /// Problems of reading the history of a price.
+    PriceHistoryProblems = [ProblemKind::NOT_FOUND, ProblemKind::INVALID_CURSOR];
+    /// Problems of setting the shop's currency.
+    PutShopProblems = [
+        ProblemKind::INVALID_JSON, ShopProblem::CURRENCY_IN_USE, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::VALIDATION,
+    ];
     /// Problems of getting a group.
     GroupProblems = [ProblemKind::NOT_FOUND];
     /// Problems of updating a group.
@@ -346,6 +355,9 @@ pub(crate) fn from_catalog(error: &CatalogError) -> Problem {
         CatalogError::CategoryInUse => {
             Problem::new(ShopProblem::CATEGORY_IN_USE).detail(error.to_string())
         }
+        CatalogError::CurrencyInUse { currency } => Problem::new(ShopProblem::CURRENCY_IN_USE)
+            .detail(error.to_string())
+            .with("currency", currency.clone()),
         CatalogError::InvalidCursor => Problem::new(ProblemKind::INVALID_CURSOR),
         CatalogError::InvalidQuery(why) => {
             Problem::new(ProblemKind::BAD_REQUEST).detail(why.clone())

@@ -241,6 +241,15 @@ impl Products {
         self.write(delete, |_| Some(id)).await.map(drop)
     }
 
+    /// Sets the shop's currency.
+    ///
+    /// # Errors
+    /// Those of [`Catalog::set_currency`].
+    pub async fn set_currency(&self, code: &str) -> Result<(), ShopError> {
+        self.check_writable()?;
+        Ok(self.0.catalog.set_currency(code).await?)
+    }
+
     /// Counts a view. It changes neither the version of the product nor the cache. With `read-only` the view is dropped, because a
     /// storefront could do nothing about an error.
     pub async fn count_view(&self, view: View) -> Result<(), ShopError> {
@@ -278,6 +287,21 @@ impl Products {
             return Err(CatalogError::NotFound.into());
         }
         Ok(())
+    }
+
+    /// Reads a product from the database in preparation for a change, and fails as that change would if the precondition does not hold.
+    pub(crate) async fn read_if(
+        &self,
+        id: Uuid,
+        precondition: &Precondition,
+    ) -> Result<Product, ShopError> {
+        let found = self.0.catalog.backend().products(&[id]).await?.pop();
+        let product = found.ok_or(CatalogError::NotFound);
+        let checked = product.and_then(|product| precondition.check(&product).map(|()| product));
+        if checked.is_err() {
+            self.0.cache.catch_up().await;
+        }
+        Ok(checked?)
     }
 
     /// Runs a write to the catalog with its rules. `written` names the changed products, which are evicted if the feed cannot be read.

@@ -14,6 +14,7 @@ mod products;
 mod replay;
 mod reservations;
 mod search;
+mod shop;
 mod stock;
 mod visibility;
 
@@ -36,6 +37,7 @@ const SELL: Access = Key(StockWrite);
 pub(crate) fn all() -> Vec<Route<Arc<Shop>>> {
     [
         of_products(),
+        of_prices(),
         of_groups(),
         of_categories(),
         of_images(),
@@ -76,6 +78,14 @@ fn of_products() -> Vec<Route<Arc<Shop>>> {
         .compressed(),
         Route::new(routes!(changes::list_changes), Key(ChangesRead), Reads)
             .kind(RouteKind::LongPoll),
+    ]
+}
+
+fn of_prices() -> Vec<Route<Arc<Shop>>> {
+    vec![
+        Route::new(routes!(products::prices::list_price_changes), EDIT, Lists),
+        Route::new(routes!(shop::get_shop), READ, Reads),
+        Route::new(routes!(shop::replace_shop), EDIT, Writes),
     ]
 }
 

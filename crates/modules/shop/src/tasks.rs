@@ -2,6 +2,7 @@
 
 pub(crate) mod cache;
 mod popularity;
+mod prices;
 mod stock;
 mod unreadable;
 
@@ -21,7 +22,8 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(15);
 /// of that period, so that objects do not outlive it by much.
 const MAX_IMAGE_SWEEP_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Starts the tasks that only servers run. They also run while the switch `read-only` is enabled, so that reservations still expire.
+/// Starts the tasks that only servers run. They also run while the switch `read-only` is enabled, so that reservations still expire and
+/// sales still end.
 pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: &ShopSettings) {
     let host = products.host();
     let stock = products.stock();
@@ -29,6 +31,11 @@ pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: 
     let catalog = (host.store.clone(), products.catalog().clone());
     background.run("unreadable-products", catalog.clone(), unreadable::watch);
     background.run("popularity", catalog, popularity::maintain);
+    background.run(
+        "sale-dates",
+        products.catalog().clone(),
+        prices::follow_sales,
+    );
     background.run("stock-sweep", stock.clone(), stock::sweep);
     background.run("stock-prune", stock.clone(), stock::prune);
     background.run("stock-unshipped", stock.clone(), stock::measure_unshipped);

@@ -71,7 +71,11 @@ pub(crate) async fn prepare(products: &Products, keys: &Keys) -> anyhow::Result<
 
 async fn fill(shop: &Products) -> anyhow::Result<()> {
     let catalog = shop.catalog();
-    let products = demo::products(demo::SEED, demo::PRODUCTS).map(|product| to_new(json!(product)));
+    // The amounts are made up, so they can be in any currency that the shop has already chosen.
+    let currency = catalog.currency().await?;
+    let currency = currency.as_deref().unwrap_or(demo::CURRENCY);
+    let products =
+        demo::products(demo::SEED, demo::PRODUCTS).map(|product| to_new(json!(product), currency));
     let products: Vec<_> = products.collect::<anyhow::Result<_>>()?;
     add_categories(catalog)
         .await
@@ -91,7 +95,7 @@ async fn fill(shop: &Products) -> anyhow::Result<()> {
     add_orders(shop.stock(), &products)
         .await
         .context("cannot add the demo orders")?;
-    add_bundle(shop)
+    add_bundle(shop, currency)
         .await
         .context("cannot add the demo bundle")?;
     feature(catalog, &products)
@@ -107,8 +111,9 @@ async fn fill(shop: &Products) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn to_new(product: Value) -> anyhow::Result<NewProduct> {
-    let input: ProductInput = serde_json::from_value(product)?;
+fn to_new(product: Value, currency: &str) -> anyhow::Result<NewProduct> {
+    let mut input: ProductInput = serde_json::from_value(product)?;
+    input.currency = Some(currency.to_owned());
     input
         .check()
         .map_err(|errors| anyhow::anyhow!("invalid demo product: {errors:?}"))
@@ -130,14 +135,14 @@ async fn add_locations(shop: &Products) -> Result<(), ShopError> {
     Ok(())
 }
 
-async fn add_bundle(shop: &Products) -> anyhow::Result<()> {
+async fn add_bundle(shop: &Products, currency: &str) -> anyhow::Result<()> {
     let (bundle, parts) = demo::bundle();
     let mut bundle = json!(bundle);
     bundle["components"] = parts
         .iter()
         .map(|sku| json!({"sku": sku, "quantity": 1}))
         .collect();
-    match shop.create(to_new(bundle)?).await {
+    match shop.create(to_new(bundle, currency)?).await {
         Ok(_) | Err(ShopError::Catalog(CatalogError::SkuTaken { .. })) => Ok(()),
         Err(error) => Err(error.into()),
     }

@@ -12,8 +12,13 @@ pub struct Product {
     pub description: String,
     /// Name of the category.
     pub category: &'static str,
-    /// Price of the product.
-    pub price: Price,
+    /// Price without a sale, in minor units.
+    pub regular_price: i64,
+    /// Reduction of the price.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sale: Option<Sale>,
+    /// ISO 4217 currency code.
+    pub currency: &'static str,
     /// Further properties.
     pub attributes: Attributes,
     /// Sale status.
@@ -21,12 +26,16 @@ pub struct Product {
     /// Place in a group of variants.
     #[serde(flatten)]
     pub variant: Option<Variant>,
-    /// Price before a reduction, in minor units.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub compare_at_amount: Option<i64>,
     /// Further categories.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub collections: Vec<&'static str>,
+}
+
+impl Product {
+    /// Returns the price that a shopper pays, in minor units.
+    pub fn price(&self) -> i64 {
+        self.sale.map_or(self.regular_price, |sale| sale.price)
+    }
 }
 
 /// Fields that make a product a variant of others.
@@ -41,13 +50,11 @@ pub struct Variant {
     pub position: usize,
 }
 
-/// An amount of money.
+/// A sale without a start or an end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub struct Price {
-    /// Amount in minor units, as in cents.
-    pub amount: i64,
-    /// ISO 4217 currency code.
-    pub currency: &'static str,
+pub struct Sale {
+    /// Reduced price in minor units, such as cents.
+    pub price: i64,
 }
 
 /// Sale status of a product.

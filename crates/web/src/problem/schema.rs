@@ -31,7 +31,7 @@ pub struct ProblemSchema {
 #[derive(ToSchema)]
 pub struct FieldProblem {
     /// JSON Pointer (RFC 6901) to the field.
-    #[schema(example = "/price/currency")]
+    #[schema(example = "/currency")]
     pointer: String,
     /// Cause of the error.
     #[schema(example = "is not an active ISO 4217 code")]

@@ -13,6 +13,12 @@ CREATE TABLE stanchion_catalog.categories (
 );
 CREATE INDEX categories_by_parent ON stanchion_catalog.categories (parent);
 
+-- It has no row until the currency is set. A transaction that creates products shares a lock on the row.
+CREATE TABLE stanchion_catalog.shop (
+    id bigint PRIMARY KEY CHECK (id = 1),
+    currency text COLLATE "C" NOT NULL CHECK (length(currency) = 3)
+);
+
 CREATE TABLE stanchion_catalog.products (
     id uuid PRIMARY KEY,
     sku text COLLATE "C" NOT NULL CHECK (length(sku) BETWEEN 1 AND 64),
@@ -24,13 +30,33 @@ CREATE TABLE stanchion_catalog.products (
     seo_description text,
     -- No foreign key, because the row of a deleted product must not keep its category.
     category text NOT NULL,
-    price_amount bigint NOT NULL CHECK (price_amount BETWEEN 0 AND 1000000000000000),
-    price_currency text COLLATE "C" NOT NULL CHECK (length(price_currency) = 3),
+    regular_price bigint NOT NULL CHECK (regular_price BETWEEN 0 AND 1000000000000000),
+    sale_price bigint CHECK (sale_price BETWEEN 0 AND 1000000000000000),
+    sale_starts_at timestamptz,
+    sale_ends_at timestamptz CHECK (sale_ends_at > sale_starts_at),
+    cost bigint CHECK (cost BETWEEN 0 AND 1000000000000000),
+    -- A copy of the shop's currency, so that a read needs only this table. A foreign key would slow down imports.
+    currency text COLLATE "C" NOT NULL CHECK (length(currency) = 3),
+    -- The last time at which a server found that the sale had started or ended.
+    repriced_at timestamptz,
+    -- The price that is paid as of the last write, and the time at which a sale will change it.
+    price_amount bigint NOT NULL GENERATED ALWAYS AS (CASE
+        WHEN sale_starts_at > greatest(updated_at, repriced_at) OR sale_ends_at <= greatest(updated_at, repriced_at) THEN regular_price
+        WHEN sale_price < regular_price THEN sale_price
+        ELSE regular_price
+    END) STORED,
+    price_changes_at timestamptz GENERATED ALWAYS AS (CASE
+        WHEN sale_price IS NULL OR sale_price >= regular_price THEN NULL
+        WHEN sale_starts_at > greatest(updated_at, repriced_at) THEN sale_starts_at
+        WHEN sale_ends_at > greatest(updated_at, repriced_at) THEN sale_ends_at
+    END) STORED,
     -- Not `jsonb`, because responses contain this text as it is, and no statement looks into it.
     attributes json NOT NULL CHECK (json_typeof(attributes) = 'object'),
     status text COLLATE "C" NOT NULL CHECK (status IN ('draft', 'active', 'archived')),
     track_stock boolean NOT NULL DEFAULT true,
     version bigint NOT NULL CHECK (version >= 1),
+    -- The version that the last edit of the fields has made. Editors may overwrite any version from this one on.
+    edited_version bigint NOT NULL DEFAULT 1,
     created_at timestamptz NOT NULL,
     updated_at timestamptz NOT NULL CHECK (updated_at >= created_at),
     deleted_at timestamptz,
@@ -43,7 +69,6 @@ CREATE TABLE stanchion_catalog.products (
     -- Hash of the names and values of the options.
     options_key text COLLATE "C",
     position bigint CHECK (position BETWEEN 0 AND 1000000000),
-    compare_at_amount bigint CHECK (compare_at_amount BETWEEN 0 AND 1000000000000000),
     collections jsonb CHECK (jsonb_typeof(collections) = 'array'),
     private_attributes json CHECK (json_typeof(private_attributes) = 'object'),
     components json CHECK (json_typeof(components) = 'array')
@@ -57,13 +82,13 @@ CREATE INDEX products_by_barcode ON stanchion_catalog.products (barcode) WHERE d
 CREATE INDEX products_newest ON stanchion_catalog.products (status, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_name ON stanchion_catalog.products (status, name_key, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_price
-    ON stanchion_catalog.products (status, price_currency, price_amount, id) WHERE deleted_at IS NULL;
+    ON stanchion_catalog.products (status, price_amount, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_newest_in_category
     ON stanchion_catalog.products (category, status, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_name_in_category
     ON stanchion_catalog.products (category, status, name_key, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_price_in_category
-    ON stanchion_catalog.products (category, status, price_currency, price_amount, id) WHERE deleted_at IS NULL;
+    ON stanchion_catalog.products (category, status, price_amount, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_popularity
     ON stanchion_catalog.products (status, popularity, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_popularity_in_category
@@ -71,6 +96,34 @@ CREATE INDEX products_by_popularity_in_category
 CREATE UNIQUE INDEX products_by_options
     ON stanchion_catalog.products (slug, options_key) WHERE deleted_at IS NULL AND slug IS NOT NULL;
 CREATE INDEX products_ungrouped ON stanchion_catalog.products (id) WHERE deleted_at IS NULL AND slug IS NULL;
+CREATE INDEX products_by_price_change
+    ON stanchion_catalog.products (price_changes_at) WHERE deleted_at IS NULL AND price_changes_at IS NOT NULL;
+
+-- The prices that edits have replaced.
+CREATE TABLE stanchion_catalog.former_prices (
+    product_id uuid NOT NULL,
+    replaced_at timestamptz NOT NULL,
+    regular_price bigint NOT NULL,
+    sale_price bigint,
+    sale_starts_at timestamptz,
+    sale_ends_at timestamptz,
+    PRIMARY KEY (product_id, replaced_at)
+);
+
+-- Only a manual update can repeat a time.
+CREATE FUNCTION stanchion_catalog.remember_prices() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO stanchion_catalog.former_prices
+    VALUES (old.id, new.updated_at, old.regular_price, old.sale_price, old.sale_starts_at, old.sale_ends_at) ON CONFLICT DO NOTHING;
+    RETURN NULL;
+END
+$$;
+
+CREATE TRIGGER prices_changed AFTER UPDATE OF regular_price, sale_price, sale_starts_at, sale_ends_at ON stanchion_catalog.products
+    FOR EACH ROW WHEN (
+        (old.regular_price, old.sale_price, old.sale_starts_at, old.sale_ends_at)
+        IS DISTINCT FROM (new.regular_price, new.sale_price, new.sale_starts_at, new.sale_ends_at))
+    EXECUTE FUNCTION stanchion_catalog.remember_prices();
 
 -- The product that has last left a slug. It counts only while no product has that slug.
 CREATE TABLE stanchion_catalog.former_slugs (

@@ -12,6 +12,12 @@ CREATE TABLE stanchion_catalog_categories (
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX stanchion_catalog_categories_by_parent ON stanchion_catalog_categories (parent);
 
+-- It has no row until the currency is set.
+CREATE TABLE stanchion_catalog_shop (
+    id INTEGER PRIMARY KEY CHECK (id = 1),
+    currency TEXT NOT NULL CHECK (currency GLOB '[A-Z][A-Z][A-Z]')
+) STRICT;
+
 CREATE TABLE stanchion_catalog_products (
     -- The order in which products were committed: SQLite writes one transaction after another.
     number INTEGER PRIMARY KEY,
@@ -25,12 +31,33 @@ CREATE TABLE stanchion_catalog_products (
     seo_description TEXT,
     -- No foreign key, because the row of a deleted product must not keep its category.
     category TEXT NOT NULL,
-    price_amount INTEGER NOT NULL CHECK (price_amount BETWEEN 0 AND 1000000000000000),
-    price_currency TEXT NOT NULL CHECK (length(price_currency) = 3),
+    regular_price INTEGER NOT NULL CHECK (regular_price BETWEEN 0 AND 1000000000000000),
+    sale_price INTEGER CHECK (sale_price BETWEEN 0 AND 1000000000000000),
+    sale_starts_at_us INTEGER,
+    sale_ends_at_us INTEGER CHECK (sale_ends_at_us > sale_starts_at_us),
+    cost INTEGER CHECK (cost BETWEEN 0 AND 1000000000000000),
+    -- A copy of the shop's currency, so that a read needs only this table.
+    currency TEXT NOT NULL CHECK (currency GLOB '[A-Z][A-Z][A-Z]'),
+    -- The last time at which a server found that the sale had started or ended.
+    repriced_at_us INTEGER,
+    -- The price that is paid as of the last write, and the time at which a sale will change it.
+    price_amount INTEGER NOT NULL GENERATED ALWAYS AS (CASE
+        WHEN sale_starts_at_us > max(updated_at_us, ifnull(repriced_at_us, 0)) THEN regular_price
+        WHEN sale_ends_at_us <= max(updated_at_us, ifnull(repriced_at_us, 0)) THEN regular_price
+        WHEN sale_price < regular_price THEN sale_price
+        ELSE regular_price
+    END) STORED,
+    price_changes_at_us INTEGER GENERATED ALWAYS AS (CASE
+        WHEN sale_price IS NULL OR sale_price >= regular_price THEN NULL
+        WHEN sale_starts_at_us > max(updated_at_us, ifnull(repriced_at_us, 0)) THEN sale_starts_at_us
+        WHEN sale_ends_at_us > max(updated_at_us, ifnull(repriced_at_us, 0)) THEN sale_ends_at_us
+    END) STORED,
     attributes TEXT NOT NULL CHECK (json_type(attributes) = 'object'),
     status TEXT NOT NULL CHECK (status IN ('draft', 'active', 'archived')),
     track_stock INTEGER NOT NULL DEFAULT 1 CHECK (track_stock IN (0, 1)),
     version INTEGER NOT NULL CHECK (version >= 1),
+    -- The version that the last edit of the fields has made. Editors may overwrite any version from this one on.
+    edited_version INTEGER NOT NULL DEFAULT 1,
     created_at_us INTEGER NOT NULL,
     updated_at_us INTEGER NOT NULL CHECK (updated_at_us >= created_at_us),
     deleted_at_us INTEGER,
@@ -43,7 +70,6 @@ CREATE TABLE stanchion_catalog_products (
     -- Hash of the names and values of the options.
     options_key TEXT,
     position INTEGER CHECK (position BETWEEN 0 AND 1000000000),
-    compare_at_amount INTEGER CHECK (compare_at_amount BETWEEN 0 AND 1000000000000000),
     collections TEXT CHECK (json_type(collections) = 'array'),
     private_attributes TEXT CHECK (json_type(private_attributes) = 'object'),
     components TEXT CHECK (json_type(components) = 'array')
@@ -62,13 +88,13 @@ CREATE INDEX stanchion_catalog_products_newest
 CREATE INDEX stanchion_catalog_products_by_name
     ON stanchion_catalog_products (status, name_key) WHERE deleted_at_us IS NULL;
 CREATE INDEX stanchion_catalog_products_by_price
-    ON stanchion_catalog_products (status, price_currency, price_amount) WHERE deleted_at_us IS NULL;
+    ON stanchion_catalog_products (status, price_amount) WHERE deleted_at_us IS NULL;
 CREATE INDEX stanchion_catalog_products_newest_in_category
     ON stanchion_catalog_products (category, status) WHERE deleted_at_us IS NULL;
 CREATE INDEX stanchion_catalog_products_by_name_in_category
     ON stanchion_catalog_products (category, status, name_key) WHERE deleted_at_us IS NULL;
 CREATE INDEX stanchion_catalog_products_by_price_in_category
-    ON stanchion_catalog_products (category, status, price_currency, price_amount) WHERE deleted_at_us IS NULL;
+    ON stanchion_catalog_products (category, status, price_amount) WHERE deleted_at_us IS NULL;
 CREATE INDEX stanchion_catalog_products_by_popularity
     ON stanchion_catalog_products (status, popularity) WHERE deleted_at_us IS NULL;
 CREATE INDEX stanchion_catalog_products_by_popularity_in_category
@@ -77,6 +103,29 @@ CREATE UNIQUE INDEX stanchion_catalog_products_by_options
     ON stanchion_catalog_products (slug, options_key) WHERE deleted_at_us IS NULL AND slug IS NOT NULL;
 CREATE INDEX stanchion_catalog_products_ungrouped
     ON stanchion_catalog_products (id) WHERE deleted_at_us IS NULL AND slug IS NULL;
+CREATE INDEX stanchion_catalog_products_by_price_change
+    ON stanchion_catalog_products (price_changes_at_us) WHERE deleted_at_us IS NULL AND price_changes_at_us IS NOT NULL;
+
+-- The prices that edits have replaced.
+CREATE TABLE stanchion_catalog_former_prices (
+    product_id BLOB NOT NULL CHECK (length(product_id) = 16),
+    replaced_at_us INTEGER NOT NULL,
+    regular_price INTEGER NOT NULL,
+    sale_price INTEGER,
+    sale_starts_at_us INTEGER,
+    sale_ends_at_us INTEGER,
+    PRIMARY KEY (product_id, replaced_at_us)
+) STRICT, WITHOUT ROWID;
+
+-- Only a manual update can repeat a time.
+CREATE TRIGGER stanchion_catalog_prices_changed
+AFTER UPDATE OF regular_price, sale_price, sale_starts_at_us, sale_ends_at_us ON stanchion_catalog_products
+WHEN (old.regular_price, old.sale_price, old.sale_starts_at_us, old.sale_ends_at_us)
+    IS NOT (new.regular_price, new.sale_price, new.sale_starts_at_us, new.sale_ends_at_us)
+BEGIN
+    INSERT INTO stanchion_catalog_former_prices
+    VALUES (old.id, new.updated_at_us, old.regular_price, old.sale_price, old.sale_starts_at_us, old.sale_ends_at_us) ON CONFLICT DO NOTHING;
+END;
 
 -- The product that has last left a slug. It counts only while no product has that slug.
 CREATE TABLE stanchion_catalog_former_slugs (

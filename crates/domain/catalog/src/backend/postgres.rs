@@ -145,6 +145,7 @@ fn statement(name: &'static str, template: &str) -> Statement {
             Column::Text(..) | Column::Json(..) => "text",
             Column::Integer(..) => "bigint",
             Column::Boolean(..) => "boolean",
+            Column::Time(..) => "timestamptz",
         };
         format!("${}::{element}[]", index + 1 + FIRST_PARAMETERS)
     });
@@ -183,7 +184,8 @@ impl ProductRow for PgRow {
         Ok(self.try_get("id")?)
     }
 
-    fn time(&self, column: &str) -> Result<Timestamp, CatalogError> {
-        Ok(StoredTime::get(self.try_get(column)?))
+    fn optional_time(&self, column: &str) -> Result<Option<Timestamp>, CatalogError> {
+        let time: Option<StoredTime> = self.try_get(column)?;
+        Ok(time.map(StoredTime::get))
     }
 }

@@ -61,16 +61,17 @@ const FIRST_PARAMETERS: usize = 2;
 
 /// A statement in which the placeholders for the columns of products are filled.
 fn statement(name: &'static str, template: &str) -> Statement {
+    let stored = |column: &Column| match column {
+        Column::Time(name, _) => format!("{name}_us"),
+        other => other.name().to_owned(),
+    };
     let text = template
         .replace("{product}", include_str!("sqlite/product_columns.sql"))
         .replace(
             "{selected}",
-            &Column::list(|_, column| format!("p.{}", column.name())),
+            &Column::list(|_, column| format!("p.{} AS {}", stored(column), column.name())),
         )
-        .replace(
-            "{columns}",
-            &Column::list(|_, column| column.name().to_owned()),
-        )
+        .replace("{columns}", &Column::list(|_, column| stored(column)))
         .replace(
             "{parameters}",
             &Column::list(|index, _| format!("?{}", index + 1 + FIRST_PARAMETERS)),
@@ -112,7 +113,8 @@ impl ProductRow for Row<'_> {
         Ok(Uuid::from_bytes(self.get("id")?))
     }
 
-    fn time(&self, column: &str) -> Result<Timestamp, CatalogError> {
-        Ok(Timestamp::from_micros(self.get(column)?))
+    fn optional_time(&self, column: &str) -> Result<Option<Timestamp>, CatalogError> {
+        let micros: Option<i64> = self.get(column)?;
+        Ok(micros.map(Timestamp::from_micros))
     }
 }

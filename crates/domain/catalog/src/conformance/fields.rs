@@ -1,11 +1,12 @@
 use serde_json::{Value, json};
+use stanchion_kernel::Timestamp;
 
 use super::imports::import;
 use super::{Subject, attributes};
 use crate::backend::{Edit, Precondition};
-use crate::model::{Component, NewProduct, PriceInput, Product, ProductInput, Status};
+use crate::model::{Component, NewProduct, Product, ProductInput, Sale, Status};
 
-/// A product in which every field depends on `n`, from 0 to 2. Optional fields are not set for 0.
+/// A product in which every field depends on `n`, from 0 to 2. Optional fields with a single value are not set for 0.
 fn input(n: usize) -> ProductInput {
     ProductInput {
         sku: format!("A-{n}"),
@@ -15,10 +16,14 @@ fn input(n: usize) -> ProductInput {
         seo_title: (n > 0).then(|| format!("Title {n}")),
         seo_description: (n > 0).then(|| format!("Summary {n}")),
         category: format!("category {n}"),
-        price: PriceInput {
-            amount: [100, 200, 300][n],
-            currency: ["EUR", "USD", "CHF"][n].to_owned(),
-        },
+        regular_price: [100, 200, 300][n],
+        sale: Some(Sale {
+            price: [50, 0, 400][n],
+            starts_at: [None, Some(year(2001)), Some(year(2101))][n],
+            ends_at: [None, Some(year(2002)), Some(year(2102))][n],
+        }),
+        cost: [None, Some(0), Some(40)][n],
+        currency: Some("EUR".to_owned()),
         attributes: attributes(json!({"color": format!("color {n}"), "size": n})),
         status: Status::ALL[n],
         track_stock: n != 1,
@@ -30,7 +35,6 @@ fn input(n: usize) -> ProductInput {
             .map(|name| (*name).to_owned())
             .collect(),
         position: [None, Some(0), Some(7)][n],
-        compare_at_amount: [None, Some(0), Some(400)][n],
         components: (0..n)
             .map(|n| Component {
                 sku: format!("PART-{n}"),
@@ -38,8 +42,12 @@ fn input(n: usize) -> ProductInput {
             })
             .collect(),
         collections: (0..n).map(|n| format!("collection {n}")).collect(),
-        private_attributes: Some(attributes(json!({"cost": n}))),
+        private_attributes: Some(attributes(json!({"shelf": n}))),
     }
+}
+
+fn year(year: u16) -> Timestamp {
+    serde_json::from_value(json!(format!("{year}-01-01T00:00:00Z"))).expect("a time")
 }
 
 /// JSON Pointers of all fields.
@@ -84,6 +92,10 @@ pub(super) async fn every_changed_field_is_stored_with_a_new_version(subject: Su
     } = subject.create(valid(&products[0])).await;
     for field in fields(&products[1]) {
         let entry = field.split('/').nth(1).expect("a field");
+        if entry == "currency" {
+            // The shop has one currency, which cannot change while it has products.
+            continue;
+        }
         for way in ["PATCH", "PUT", "import"] {
             if way == "import" && matches!(entry, "sku" | "components") {
                 // An import with another SKU creates another product, and one with other components needs the stock.

@@ -6,7 +6,7 @@ use super::imports::import;
 use crate::{CatalogError, Edit, MAX_VARIANTS, NewProduct, Product, Reason};
 
 fn variant(sku: &str, slug: Option<&str>, size: impl Into<Value>) -> Value {
-    json!({"sku": sku, "name": "Tee", "category": "tops", "price": {"amount": 1, "currency": "EUR"},
+    json!({"sku": sku, "name": "Tee", "category": "tops", "regular_price": 1, "currency": "EUR",
         "slug": slug, "options": slug.map_or(json!([]), |_| json!(["size"])), "attributes": {"size": size.into()}})
 }
 

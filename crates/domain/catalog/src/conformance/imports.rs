@@ -58,7 +58,7 @@ async fn export(subject: &Subject) -> Vec<u8> {
 
 fn line(sku: &str, name: &str) -> String {
     format!(
-        r#"{{"sku":"{sku}","name":"{name}","category":"c","price":{{"amount":5,"currency":"EUR"}},"status":"active"}}"#
+        r#"{{"sku":"{sku}","name":"{name}","category":"c","regular_price":5,"currency":"EUR","status":"active"}}"#
     )
 }
 
@@ -108,7 +108,7 @@ pub(super) async fn an_invalid_line_is_reported_and_skipped(subject: Subject) {
     assert!(matches!(bad.last(), Some((9, Reason::NotUtf8))));
     assert_eq!(
         bad[1].1.to_string(),
-        "/price/currency is not an active ISO 4217 code"
+        "/currency is not an active ISO 4217 code"
     );
     assert_eq!(subject.skus(&active()).await, ["Z", "A"]);
 }
@@ -133,10 +133,10 @@ async fn tent(subject: &Subject) -> Product {
 
 pub(super) async fn a_line_changes_only_its_fields(subject: Subject) {
     let mut expected = tent(&subject).await;
-    let line = r#"{"sku":"TENT","price":{"amount":5},"attributes":{"poles":null,"size":"L"}}"#;
+    let line = r#"{"sku":"TENT","regular_price":5,"attributes":{"poles":null,"size":"L"}}"#;
     let (summary, bad) = import(&subject, line).await;
     assert_eq!((summary.updated, bad), (1, Vec::new()));
-    expected.price.amount = 5;
+    expected.regular_price = 5;
     expected.attributes = attributes(json!({"color": "moss", "size": "L"}));
     assert_eq!(
         stored(&subject, "TENT")
@@ -152,7 +152,7 @@ pub(super) async fn a_line_changes_only_its_fields(subject: Subject) {
 pub(super) async fn a_line_with_a_new_sku_must_be_complete(subject: Subject) {
     let (summary, bad) = import(
         &subject,
-        r#"{"sku":"NEW","price":{"amount":5,"currency":"EUR"}}"#,
+        r#"{"sku":"NEW","regular_price":5,"currency":"EUR"}"#,
     )
     .await;
     assert_eq!((summary.created, summary.failed), (0, 1));
@@ -161,6 +161,31 @@ pub(super) async fn a_line_with_a_new_sku_must_be_complete(subject: Subject) {
         "/name is required, because no product has this SKU; /category is required, because no product has this SKU"
     );
     assert!(subject.skus(&active()).await.is_empty());
+}
+
+pub(super) async fn the_first_new_product_decides_the_currency(subject: Subject) {
+    // The lines in yen fill a batch of their own, which must not overtake the first one.
+    let text = [
+        line("INVALID", "").replace("EUR", "USD"),
+        line("UNSTATED", "Early").replace(r#","currency":"EUR""#, ""),
+        lines(998),
+        lines(50).replace("S-", "YEN-").replace("EUR", "JPY"),
+        line("FOLLOWS", "Late").replace(r#","currency":"EUR""#, ""),
+    ]
+    .join("\n");
+    let dry_run = ImportOptions {
+        dry_run: true,
+        ..ImportOptions::default()
+    };
+    let currency = async || subject.catalog.currency().await.expect("a result");
+    let foreseen = import_with(&subject, text.clone(), dry_run).await;
+    assert_eq!(currency().await, None);
+    let (summary, bad) = import(&subject, text).await;
+    assert_eq!((summary.created, summary.failed), (999, 52));
+    assert!(bad[1].1.to_string().starts_with("/currency is required"));
+    assert!(bad[2].1.to_string().starts_with("/currency is JPY"));
+    assert_eq!(foreseen, (summary, bad));
+    assert_eq!(currency().await.as_deref(), Some("EUR"));
 }
 
 pub(super) async fn a_replacing_import_resets_missing_fields(subject: Subject) {
@@ -209,7 +234,7 @@ pub(super) async fn errors_name_fields_and_types_of_json(subject: Subject) {
         "sku;name;price",
         "{\"sku\":\"A\",}",
         r#"{"sku":7}"#,
-        r#"{"sku":"A","name":"A","category":"a","price":{"amount":"5","currency":"EUR"}}"#,
+        r#"{"sku":"A","name":"A","category":"a","regular_price":"5","currency":"EUR"}"#,
         r#"{"sku":"B","name":"B","name":"C"}"#,
     ]
     .join("\n");
@@ -221,15 +246,15 @@ pub(super) async fn errors_name_fields_and_types_of_json(subject: Subject) {
             "is not a product: each line must be a JSON object (NDJSON)",
             "is not a product: trailing comma at column 12",
             "/sku must be a string",
-            "/price/amount must be an integer in minor units of the currency, such as 4950 for 49.50 EUR",
+            "/regular_price must be an integer in minor units of the currency, such as 4950 for 49.50 EUR",
             "/name is a duplicate",
         ]
     );
 }
 
 pub(super) async fn all_errors_of_a_line_are_reported(subject: Subject) {
-    let fields = r#""name":"","category":5,"price":[1,"EUR"],"attributes":{"a/b":[{},1,[]],"c:d":1},"color":1,"barcode":"1""#;
-    let all = "/attributes/a~1b/0 /attributes/a~1b/2 /attributes/c:d /barcode /category /color /name /price";
+    let fields = r#""name":"","category":5,"regular_price":[1,"EUR"],"attributes":{"a/b":[{},1,[]],"c:d":1},"color":1,"barcode":"1""#;
+    let all = "/attributes/a~1b/0 /attributes/a~1b/2 /attributes/c:d /barcode /category /color /name /regular_price";
     for (replace, sku, more) in [
         (false, "\"A\"", ""),
         (true, "\"A\"", ""),
@@ -265,7 +290,7 @@ pub(super) async fn the_last_of_several_allowed_lines_with_a_sku_wins(subject: S
         ..ImportOptions::default()
     };
     let text = [line("A", "First"), line("B", "Other"), line("A", "Second")].join("\n");
-    let (summary, _) = import_with(&subject, text, allowed).await;
+    let (summary, _) = import_with(&subject, text, allowed.clone()).await;
     assert_eq!((summary.created, summary.updated), (2, 1));
     assert_eq!(subject.named("Second").await, ["A"]);
     let many: String = (0..40)
@@ -318,7 +343,7 @@ pub(super) async fn an_import_keeps_concurrent_edits(subject: Subject) {
     let (summary, _) = import(&subject, lines(PRODUCTS)).await;
     assert_eq!(summary.created, PRODUCTS as u64);
     let prices = |amount: usize| -> String {
-        let line = |n| format!("{{\"sku\":\"S-{n:05}\",\"price\":{{\"amount\":{amount}}}}}\n");
+        let line = |n| format!("{{\"sku\":\"S-{n:05}\",\"regular_price\":{amount}}}\n");
         (0..PRODUCTS).map(line).collect()
     };
     let describe = async {
@@ -345,7 +370,7 @@ pub(super) async fn an_import_keeps_concurrent_edits(subject: Subject) {
 
 pub(super) async fn export_import_export_is_byte_identical(subject: Subject) {
     let mut text = lines(1_100);
-    text += r#"{"sku":"é","name":"x\u2028y","description":"a\"b\n","category":"c d","price":{"amount":0,"currency":"JPY"},"attributes":{"z":1.50,"a":[true,"x",1e2],"n":-0.0},"status":"draft"}"#;
+    text += r#"{"sku":"é","name":"x\u2028y","description":"a\"b\n","category":"c d","regular_price":9,"sale":{"price":0,"ends_at":"2150-01-01T00:00:00.25Z"},"attributes":{"z":1.50,"a":[true,"x",1e2],"n":-0.0},"status":"draft"}"#;
     let (summary, bad) = import(&subject, text).await;
     assert_eq!((summary.created, bad), (1_101, Vec::new()));
     let first = export(&subject).await;

@@ -1,6 +1,6 @@
 use super::{Subject, active, product_with};
 use crate::CatalogError;
-use crate::model::{AttributeValue, Scalar, Status};
+use crate::model::{AttributeValue, Sale, Scalar, Status};
 use crate::query::{ListQuery, MAX_PAGE_BYTES, Sort};
 
 fn sorted(sort: Sort, limit: u32) -> ListQuery {
@@ -15,8 +15,9 @@ pub(super) async fn pages_contain_every_product_once_in_order(subject: Subject) 
     let names = ["delta", "Álpha", "charlie", "Bravo", "echo"];
     for (n, name) in names.iter().enumerate() {
         let new = product_with(&format!("S-{n}"), name, |input| {
-            input.price.amount = [300, 200, 200, 100, 50][n];
-            input.price.currency = if n == 4 { "USD" } else { "EUR" }.to_owned();
+            // The order follows the price that is paid.
+            input.regular_price = [300, 200, 200, 900, 400][n];
+            input.sale = (n == 3).then(|| Sale::open_ended(100));
         });
         subject.create(new).await;
     }

@@ -10,7 +10,7 @@ use crate::model::Status;
 pub(super) async fn a_product_is_read_as_it_was_written(subject: Subject) {
     let new = product_with("A-1", "Ünïcode ☂ 'quoted' \"twice\"", |input| {
         input.description = "Line one.\nLine two; DROP TABLE products; --\t%_\\".to_owned();
-        input.price.amount = 1_000_000_000_000_000;
+        input.regular_price = 1_000_000_000_000_000;
         input.attributes = attributes(json!({
             "text": "a'b\"c\\",
             "whole": i64::MIN,
@@ -122,7 +122,7 @@ pub(super) async fn a_merge_patch_changes_only_its_fields(subject: Subject) {
             input.attributes = attributes(json!({"color": "red", "watts": 40}));
         }))
         .await;
-    let patch = json!({"price": {"amount": 7}, "attributes": {"watts": null, "new": true}});
+    let patch = json!({"regular_price": 7, "attributes": {"watts": null, "new": true}});
     let update = |patch| subject.edit(created.id, Edit::Patch(patch));
     let patched = update(patch).await.expect("patched");
     assert_eq!(
@@ -132,7 +132,8 @@ pub(super) async fn a_merge_patch_changes_only_its_fields(subject: Subject) {
     let stored = serde_json::to_value(&patched.attributes).expect("a result");
     assert_eq!(stored, json!({"color": "red", "new": true}));
     for bad in [
-        json!({"price": null}),
+        json!({"regular_price": null}),
+        json!({"price": {"amount": 9}}),
         json!({"version": 9}),
         json!([]),
         json!({"name": 1}),

@@ -1,3 +1,10 @@
+//! Currencies of ISO 4217. A shop has only one.
+
+use super::FieldError;
+use crate::CatalogError;
+
+pub(super) const UNKNOWN: &str = "is not an active ISO 4217 code";
+
 /// Active currency codes of ISO 4217, without funds, metals and test codes.
 const CODES: [&str; 158] = [
     "AED", "AFN", "ALL", "AMD", "AOA", "ARS", "AUD", "AWG", "AZN", "BAM", "BBD", "BDT", "BGN",
@@ -16,16 +23,74 @@ const CODES: [&str; 158] = [
 ];
 
 /// Whether `code` is an active currency code of ISO 4217.
-pub(crate) fn is_known(code: &str) -> bool {
+pub fn is_known(code: &str) -> bool {
     CODES.contains(&code)
 }
 
 /// Returns the number of decimal places of a known currency.
-pub(crate) fn decimals(code: &str) -> u32 {
-    let none = "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF";
+pub fn decimals(code: &str) -> u32 {
     match code {
         "BHD" | "IQD" | "JOD" | "KWD" | "LYD" | "OMR" | "TND" => 3,
-        _ if none.contains(code) => 0,
+        "BIF" | "CLP" | "DJF" | "GNF" | "ISK" | "JPY" | "KMF" | "KRW" | "PYG" | "RWF" | "UGX"
+        | "VND" | "VUV" | "XAF" | "XOF" | "XPF" => 0,
         _ => 2,
+    }
+}
+
+/// Writes an amount in minor units, which is not negative, as a decimal number: 1900 is `19.00` in EUR and `1900` in JPY.
+pub fn decimal(amount: i64, code: &str) -> String {
+    let decimals = decimals(code);
+    let unit = 10_i64.pow(decimals);
+    match decimals as usize {
+        0 => amount.to_string(),
+        width => format!("{}.{:0width$}", amount / unit, amount % unit),
+    }
+}
+
+/// Checks the currency that a new product has `stated` against that of the `shop`. At least one of them is needed.
+///
+/// # Errors
+/// [`CatalogError::Invalid`] for the field `/currency`.
+pub fn check(shop: Option<&str>, stated: Option<&str>) -> Result<(), CatalogError> {
+    match (shop, stated) {
+        (None, None) => Err(invalid(
+            "is required, because the shop has no currency yet: state it once, as in `\"currency\": \"EUR\"`",
+        )),
+        (Some(shop), Some(stated)) if shop != stated => Err(invalid(&format!(
+            "is {stated}, but the shop's currency is {shop}, and a shop has only one"
+        ))),
+        _ => Ok(()),
+    }
+}
+
+pub(crate) fn check_known(code: &str) -> Result<(), CatalogError> {
+    if is_known(code) {
+        Ok(())
+    } else {
+        Err(invalid(UNKNOWN))
+    }
+}
+
+fn invalid(message: &str) -> CatalogError {
+    CatalogError::Invalid(vec![FieldError {
+        pointer: "/currency".to_owned(),
+        message: message.to_owned(),
+    }])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_decimal_has_the_minor_units_of_iso_4217() {
+        for (amount, code, expected) in [
+            (5, "EUR", "0.05"),
+            (500_000, "PKR", "5000.00"),
+            (1_900, "JPY", "1900"),
+            (1_050, "KWD", "1.050"),
+        ] {
+            assert_eq!(decimal(amount, code), expected);
+        }
     }
 }

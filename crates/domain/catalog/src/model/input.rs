@@ -1,11 +1,14 @@
 use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
+use stanchion_kernel::Timestamp;
 use unicode_normalization::UnicodeNormalization as _;
 use unicode_normalization::char::is_combining_mark;
 use utoipa::ToSchema;
 
-use super::{AttributeValue, Attributes, Scalar, Status, barcode, currency, html};
+use super::price::{amount_at, check_amount};
+use super::{AttributeValue, Attributes, Sale, Scalar, Status, barcode, currency, html};
+use crate::CatalogError;
 
 /// Largest length of a SKU, in characters.
 pub(crate) const MAX_SKU: usize = 64;
@@ -19,8 +22,6 @@ pub(crate) const MAX_DESCRIPTION_HTML: usize = 100_000;
 pub(crate) const MAX_SEO_DESCRIPTION: usize = 1_000;
 /// Largest length of a category name, in characters.
 pub(crate) const MAX_CATEGORY: usize = 200;
-/// Largest price in minor units. The sum of a few thousand prices still fits into 64 bits.
-const MAX_AMOUNT: i64 = 1_000_000_000_000_000;
 /// Largest weight in grams: 1,000 tonnes.
 pub(crate) const MAX_WEIGHT: i64 = 1_000_000_000;
 /// Largest length of a slug, in characters.
@@ -82,8 +83,20 @@ pub struct ProductInput<A = Attributes> {
     /// Name of the category: 1 to 200 characters. A missing category is created, and `Men/Tops` also creates its parent `Men`.
     #[schema(min_length = 1, max_length = 200, example = "camping")]
     pub category: String,
-    /// Price.
-    pub price: PriceInput,
+    /// Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+    #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 4999)]
+    pub regular_price: i64,
+    /// A reduced price. Until it starts, only callers with `catalog:write` can see it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sale: Option<Sale>,
+    /// The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 2150)]
+    pub cost: Option<i64>,
+    /// ISO 4217 code of the currency of these amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(pattern = "^[A-Z]{3}$", example = "EUR")]
+    pub currency: Option<String>,
     /// At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists.
     #[serde(default)]
     #[schema(value_type = Attributes)]
@@ -114,10 +127,6 @@ pub struct ProductInput<A = Attributes> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 0, maximum = 1_000_000_000)]
     pub position: Option<i64>,
-    /// Crossed-out price in minor units of the currency of `price`, 0 to 10^15.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 5999)]
-    pub compare_at_amount: Option<i64>,
     /// Names of at most 32 further categories. Missing categories are created.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 32)]
@@ -149,23 +158,11 @@ const fn tracked() -> bool {
     true
 }
 
-/// Price that a client sets.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct PriceInput {
-    /// Amount in minor units of the currency, 0 to 10^15.
-    #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 4999)]
-    pub amount: i64,
-    /// Active ISO 4217 currency code.
-    #[schema(pattern = "^[A-Z]{3}$", example = "EUR")]
-    pub currency: String,
-}
-
 /// An invalid field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FieldError {
     /// JSON Pointer (RFC 6901) of the field.
-    #[schema(example = "/price/currency")]
+    #[schema(example = "/currency")]
     pub pointer: String,
     /// Error message.
     #[schema(example = "is not an active ISO 4217 code")]
@@ -185,6 +182,16 @@ impl Deref for NewProduct {
 }
 
 impl NewProduct {
+    /// States the shop's currency for this product.
+    ///
+    /// # Errors
+    /// [`CatalogError::Invalid`] if it states another one.
+    pub fn in_currency(mut self, code: &str) -> Result<Self, CatalogError> {
+        currency::check(Some(code), self.currency.as_deref())?;
+        self.0.currency.get_or_insert_with(|| code.to_owned());
+        Ok(self)
+    }
+
     /// Sets HTML that was sanitized when it was stored.
     pub(crate) fn with_stored_html(mut self, html: Option<String>) -> Self {
         self.0.description_html = html;
@@ -204,27 +211,12 @@ impl ProductInput {
         check_line(&mut errors, "/name", &self.name, MAX_NAME);
         self.check_texts(&mut errors);
         check_identifier(&mut errors, "/category", &self.category, MAX_CATEGORY);
-        if !(0..=MAX_AMOUNT).contains(&self.price.amount) {
-            reject(&mut errors, "/price/amount", "must be from 0 to 10^15");
-        }
-        if !currency::is_known(&self.price.currency) {
-            reject(
-                &mut errors,
-                "/price/currency",
-                "is not an active ISO 4217 code",
-            );
-        }
+        self.check_prices(&mut errors);
         check_attributes(&mut errors, "/attributes", &self.attributes);
         self.private_attributes
             .take_if(|private| private.is_empty());
         if let Some(private) = &self.private_attributes {
             check_attributes(&mut errors, "/private_attributes", private);
-        }
-        if self
-            .compare_at_amount
-            .is_some_and(|amount| !(0..=MAX_AMOUNT).contains(&amount))
-        {
-            reject(&mut errors, "/compare_at_amount", "must be from 0 to 10^15");
         }
         for (pointer, name) in check_names(
             &mut errors,
@@ -258,6 +250,26 @@ impl ProductInput {
             .into_iter()
             .chain(&self.collections)
             .map(String::as_str)
+    }
+
+    /// Returns the amount that a shopper pays at a time, in minor units.
+    pub fn amount_at(&self, now: Timestamp) -> i64 {
+        amount_at(self.regular_price, self.sale, now)
+    }
+
+    fn check_prices(&self, errors: &mut Vec<FieldError>) {
+        check_amount(errors, "/regular_price", self.regular_price);
+        if let Some(sale) = &self.sale {
+            sale.check(errors);
+        }
+        if let Some(cost) = self.cost {
+            check_amount(errors, "/cost", cost);
+        }
+        if let Some(code) = &self.currency
+            && !currency::is_known(code)
+        {
+            reject(errors, "/currency", currency::UNKNOWN);
+        }
     }
 
     /// Sanitizes the HTML, derives a missing description from it, and checks all texts for readers.
@@ -509,7 +521,7 @@ mod tests {
     /// Pointers and messages of the errors of a product with this weight.
     fn errors(weight_grams: &Value) -> Vec<(String, String)> {
         let input = json!({"sku": "TENT-1", "name": "Tent", "category": "camping",
-            "price": {"amount": 14900, "currency": "EUR"}, "weight_grams": weight_grams});
+            "regular_price": 14900, "weight_grams": weight_grams});
         let input: ProductInput = serde_json::from_value(input).unwrap();
         let errors = input.check().err().unwrap_or_default();
         errors
@@ -523,12 +535,24 @@ mod tests {
         let many: Vec<String> = (0..33).map(|n| n.to_string()).collect();
         for (fields, expected) in [
             (
-                json!({"slug": "тент-2_帳篷.हिंदी", "options": ["color"], "position": 0, "compare_at_amount": 1}),
+                json!({"slug": "тент-2_帳篷.हिंदी", "options": ["color"], "position": 0, "cost": 0}),
                 "",
             ),
             (
-                json!({"slug": "a/b", "position": -1, "compare_at_amount": -1}),
-                "/compare_at_amount /slug /position",
+                json!({"slug": "a/b", "position": -1, "cost": -1}),
+                "/cost /slug /position",
+            ),
+            (
+                json!({"price": 1, "regular_price": -1, "sale": {"price": "1"}, "currency": "eur"}),
+                "/price /sale/price /regular_price /currency",
+            ),
+            (
+                json!({"sale": {"price": 1, "starts_at": "2030-01-01T01:00:00+01:00", "ends_at": "2030-01-01T00:00:00Z"}}),
+                "/sale/ends_at",
+            ),
+            (
+                json!({"sale": {"price": -1, "starts_at": "1969-12-31T00:00:00Z", "ends_at": "2030-01-01"}}),
+                "/sale/ends_at /sale/price /sale/starts_at",
             ),
             (json!({"slug": ".."}), "/slug"),
             (
@@ -555,10 +579,10 @@ mod tests {
             ),
         ] {
             let mut input = json!({"sku": "TENT-1", "name": "Tent", "category": "camping",
-                "price": {"amount": 14900, "currency": "EUR"}, "attributes": {"color": "moss", "poles": [1, 2]}});
+                "regular_price": 14900, "attributes": {"color": "moss", "poles": [1, 2]}});
             json_patch::merge(&mut input, &fields);
             let pointers: Vec<String> = match NewProduct::from_json(input) {
-                Err(crate::CatalogError::Invalid(errors)) => {
+                Err(CatalogError::Invalid(errors)) => {
                     errors.into_iter().map(|error| error.pointer).collect()
                 }
                 other => other.map(|_| Vec::new()).unwrap(),

@@ -8,7 +8,10 @@ use utoipa::ToSchema;
 use crate::CatalogError;
 use crate::error::corrupt;
 
-use super::{Attributes, AttributesJson, Component, Image, PrivateAttributes, ProductInput};
+use super::price::amount_at;
+use super::{
+    Attributes, AttributesJson, Component, Image, Price, PrivateAttributes, ProductInput, Sale,
+};
 
 /// A stored product.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -32,8 +35,22 @@ pub struct Product {
     pub seo_description: Option<String>,
     /// Name of the category.
     pub category: String,
-    /// Price.
+    /// Price without a sale, in minor units.
+    #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 4999)]
+    pub regular_price: i64,
+    /// The sale as it is stored. It is private unless it is in effect.
+    #[serde(skip)]
+    pub sale: Option<Sale>,
+    /// The sale that is in effect. Wherever callers with `catalog:write` get `private_attributes`, they also get a sale that has not
+    /// started, has ended, or is not below the regular price.
+    #[serde(default, rename = "sale", skip_serializing_if = "Option::is_none")]
+    pub current_sale: Option<Sale>,
+    /// The price that a shopper pays. It follows the start or end of a sale within about a second.
     pub price: Price,
+    /// The shop's cost for one unit, in minor units. It is returned only to callers with `catalog:write`.
+    #[serde(default, skip_serializing_if = "always")]
+    #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 2150)]
+    pub cost: Option<i64>,
     /// Further properties by name.
     #[schema(value_type = Attributes)]
     pub attributes: AttributesJson,
@@ -59,9 +76,6 @@ pub struct Product {
     /// Position among the variants.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub position: Option<i64>,
-    /// Crossed-out price in minor units of the currency of `price`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub compare_at_amount: Option<i64>,
     /// Names of further categories.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub collections: Vec<String>,
@@ -83,12 +97,15 @@ pub struct Product {
     /// [backend](crate::backend) before you show them.
     #[serde(skip)]
     pub unreadable: Vec<String>,
-    /// Version; 1 for a new product, increased by each change.
+    /// Version; 1 for a new product, increased by each change, and also when a sale starts or ends.
     pub version: i64,
+    /// The version that the last edit of the fields has made.
+    #[serde(skip)]
+    pub edited_version: i64,
     /// Time of creation.
     #[schema(value_type = String, format = DateTime)]
     pub created_at: Timestamp,
-    /// Time of the last change.
+    /// Time of the last change, not counting the start or end of a sale.
     #[schema(value_type = String, format = DateTime)]
     pub updated_at: Timestamp,
 }
@@ -96,17 +113,6 @@ pub struct Product {
 /// Skips a field but, unlike `skip_serializing`, keeps it in the OpenAPI document.
 fn always<T>(_: &T) -> bool {
     true
-}
-
-/// An amount of money.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Price {
-    /// Amount in minor units of the currency, 0 to 10^15.
-    #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 4999)]
-    pub amount: i64,
-    /// ISO 4217 currency code.
-    #[schema(example = "EUR")]
-    pub currency: String,
 }
 
 /// Status of a product.
@@ -142,13 +148,27 @@ impl Product {
         }
     }
 
-    /// Whether the product has private attributes or components.
-    pub fn has_private_fields(&self) -> bool {
-        self.private_attributes.reveal().is_some() || !self.components.is_empty()
+    /// Whether an editor that has read this version knows the present fields. A sale that has started or ended since makes no difference.
+    pub fn is_unedited_since(&self, version: i64) -> bool {
+        (self.edited_version..=self.version).contains(&version)
     }
 
-    /// Returns the product in a form whose JSON contains the private attributes and the components. Only callers with `catalog:write`
-    /// may get it.
+    /// Returns the price that a shopper pays at a time.
+    pub fn price_at(&self, now: Timestamp) -> Price {
+        let amount = amount_at(self.regular_price, self.sale, now);
+        Price::new(amount, self.regular_price, self.price.currency.clone())
+    }
+
+    /// Whether the product has private attributes, components, a cost, or a sale that is not in effect.
+    pub fn has_private_fields(&self) -> bool {
+        self.private_attributes.reveal().is_some()
+            || !self.components.is_empty()
+            || self.cost.is_some()
+            || self.sale != self.current_sale
+    }
+
+    /// Returns the product in a form whose JSON contains its [private fields](Product::has_private_fields). Only callers with
+    /// `catalog:write` may get it.
     pub fn with_private_fields(&self) -> impl Serialize {
         #[derive(Serialize)]
         struct Revealed<'a> {
@@ -158,11 +178,17 @@ impl Product {
             private_attributes: Option<&'a AttributesJson>,
             #[serde(skip_serializing_if = "<[_]>::is_empty")]
             components: &'a [Component],
+            #[serde(skip_serializing_if = "Option::is_none")]
+            sale: Option<Sale>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            cost: Option<i64>,
         }
         Revealed {
             product: self,
             private_attributes: self.private_attributes.reveal(),
             components: &self.components,
+            sale: self.sale.filter(|_| self.current_sale.is_none()),
+            cost: self.cost,
         }
     }
 
@@ -228,10 +254,10 @@ impl Product {
             seo_title: self.seo_title.clone(),
             seo_description: self.seo_description.clone(),
             category: self.category.clone(),
-            price: super::PriceInput {
-                amount: self.price.amount,
-                currency: self.price.currency.clone(),
-            },
+            regular_price: self.regular_price,
+            sale: self.sale,
+            cost: self.cost,
+            currency: Some(self.price.currency.clone()),
             attributes,
             status: self.status,
             track_stock: self.track_stock,
@@ -240,7 +266,6 @@ impl Product {
             slug: self.slug.clone(),
             options: self.options.clone(),
             position: self.position,
-            compare_at_amount: self.compare_at_amount,
             collections: self.collections.clone(),
             private_attributes,
             components: self.components.clone(),

@@ -53,7 +53,7 @@ async fn subject(store: Store) -> Subject {
 
 /// Imports the products `S-0`, `S-1` and so on into a category.
 pub(crate) async fn import(catalog: &Catalog, skus: Range<u32>, category: &str) -> ImportSummary {
-    let rest = r#""name":"Lamp","price":{"amount":5,"currency":"EUR"}"#;
+    let rest = r#""name":"Lamp","regular_price":5,"currency":"EUR""#;
     let line = |n| format!("{{\"sku\":\"S-{n}\",\"category\":\"{category}\",{rest}}}\n");
     let input = std::io::Cursor::new(skus.map(line).collect::<String>());
     let (events, _) = tokio::sync::mpsc::channel(1);

@@ -18,7 +18,7 @@ async fn with_lock_timeout(url: &str, timeout_ms: u64) -> Catalog {
 
 /// Creates the product `LAMP-1` and returns its id.
 async fn create_lamp(catalog: &Catalog) -> Uuid {
-    let lamp = r#"{"sku": "LAMP-1", "name": "Lamp", "category": "c", "price": {"amount": 1, "currency": "EUR"}}"#;
+    let lamp = r#"{"sku": "LAMP-1", "name": "Lamp", "category": "c", "regular_price": 1, "currency": "EUR"}"#;
     let lamp: ProductInput = serde_json::from_str(lamp).unwrap();
     catalog
         .create(None, lamp.check().unwrap())
@@ -68,7 +68,7 @@ async fn a_page_does_not_wait_for_the_rows_after_it() {
     let product = |n| {
         let text = format!(
             r#"{{"sku": "S-{n}", "name": "Lamp", "category": "c", "status": "active",
-                "price": {{"amount": 5, "currency": "EUR"}}}}"#
+                "regular_price": 5, "currency": "EUR"}}"#
         );
         let product: ProductInput = serde_json::from_str(&text).unwrap();
         product.check().unwrap()

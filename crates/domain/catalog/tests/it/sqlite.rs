@@ -13,7 +13,7 @@ async fn responses_contain_the_stored_text_of_the_attributes() {
     const STORED: &str = r#"{"size":"L","color":"moss"}"#;
     let (subject, _file) = databases::sqlite().await;
     let tent = r#"{"sku": "TENT", "name": "Tent", "category": "camping", "status": "active",
-        "price": {"amount": 5, "currency": "EUR"}}"#;
+        "regular_price": 5, "currency": "EUR"}"#;
     let tent: ProductInput = serde_json::from_str(tent).unwrap();
     let tent = subject.catalog.create(None, tent.check().unwrap());
     let tent = tent.await.unwrap();

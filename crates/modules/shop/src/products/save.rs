@@ -186,20 +186,16 @@ impl Products {
         stored: &[Product],
     ) -> Result<Vec<Product>, ShopError> {
         let mut joining = Vec::new();
-        let versions: HashMap<_, _> = stored
-            .iter()
-            .map(|product| (product.id, product.version))
-            .collect();
+        let by_id: HashMap<_, _> = stored.iter().map(|product| (product.id, product)).collect();
         for (at, variant) in input.variants.iter().enumerate() {
             let Some(id) = variant.id else { continue };
-            let version = if let Some(version) = versions.get(&id) {
-                *version
+            let product = if let Some(product) = by_id.get(&id) {
+                *product
             } else {
                 match self.catalog().lock_product(tx, id).await {
                     Ok(product) if product.slug.is_none() && variant.version.is_some() => {
-                        let version = product.version;
                         joining.push(product);
-                        version
+                        &joining[joining.len() - 1]
                     }
                     Ok(_) | Err(CatalogError::NotFound) => {
                         let why = "must be a variant of this group, or a product without a slug together with its `version`";
@@ -208,7 +204,10 @@ impl Products {
                     Err(error) => return Err(error.into()),
                 }
             };
-            if variant.version.is_some_and(|read| read != version) {
+            if variant
+                .version
+                .is_some_and(|read| !product.is_unedited_since(read))
+            {
                 return Err(ShopError::GroupChanged);
             }
         }

@@ -41,9 +41,6 @@ struct Offer {
     /// The SKU.
     sku: String,
     price: Price,
-    /// Crossed-out price in minor units of the currency of `price`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    compare_at_amount: Option<i64>,
     availability: Availability,
     /// With `quantity`: whether a new cart could reserve that many now, including backorders.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -100,8 +97,9 @@ impl AvailabilityQuery {
 
 /// Get prices and availability, for example for a cart
 ///
-/// The response comes from the database, not from a cache. Callers without `catalog:write` see only active products. Each `quantity` is
-/// checked on its own, so only a reservation shows whether there is enough for a bundle and for one of its components together.
+/// The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers without
+/// `catalog:write` see only active products. Each `quantity` is checked on its own, so only a reservation shows whether there is enough for
+/// a bundle and for one of its components together.
 #[utoipa::path(get, path = "/v1/availability", tag = "catalog",
     params(AvailabilityQuery),
     responses((status = 200, description = "Prices and availability", body = OfferList)))]
@@ -120,11 +118,13 @@ pub(crate) async fn get_availability(
         .products_by_sku(&skus, usize::MAX)
         .await;
     let found = found.map_err(to_problem)?.into_iter().enumerate();
-    let (products, quantities): (Vec<Product>, Vec<Option<i64>>) = found
+    let (mut products, quantities): (Vec<Product>, Vec<Option<i64>>) = found
         .filter_map(|(at, product)| Some((product?, query.quantity.get(at).copied())))
         .filter(|(product, _)| can_read(&caller, product.status))
         .filter(|(product, _)| shop.products.catalog().check_readable(product).is_ok())
         .unzip();
+    let updated = shop.products.catalog().update_prices(&mut products).await;
+    updated.map_err(to_problem)?;
     let supply = Supply::of_products(&shop.products, &products)
         .await
         .map_err(to_problem)?;
@@ -151,17 +151,20 @@ pub(crate) async fn get_availability(
         .zip(quantities)
         .map(|(product, quantity)| {
             let detailed = detailed.iter().find(|other| other.id == product.id);
+            let detailed = detailed.map(|other| Product {
+                price: product.price.clone(),
+                ..other.clone()
+            });
             let components = supply.components(&product.sku);
             let readable = components
                 .filter(|(_, status)| status.is_some_and(|status| can_read(&caller, status)));
             Offer {
                 availability: supply.exact(&product),
                 can_order: quantity.map(|quantity| supply.can_order(&product, quantity)),
-                variant: detailed.map(|product| SearchVariant::new(product, None)),
+                variant: detailed.map(|product| SearchVariant::new(&product, None)),
                 components: readable.map(|(component, _)| component.clone()).collect(),
                 sku: product.sku,
                 price: product.price,
-                compare_at_amount: product.compare_at_amount,
             }
         });
     let list = OfferList {
@@ -170,7 +173,7 @@ pub(crate) async fn get_availability(
     Ok(([(CACHE_CONTROL, "private, no-cache")], Json(list)).into_response())
 }
 
-/// Rejects the quantities that reveal too much. One bundle of any size is allowed, because its `availability` has that answer already.
+/// Rejects the quantities that reveal too much. One bundle of any size is allowed, because its `availability` reveals that already.
 fn check_public(
     supply: &Supply,
     products: &[Product],

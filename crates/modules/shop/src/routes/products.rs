@@ -7,6 +7,7 @@ pub(crate) mod get;
 pub(crate) mod import;
 pub(crate) mod list;
 pub(crate) mod patch;
+pub(crate) mod prices;
 pub(crate) mod replace;
 mod representation;
 pub(crate) mod view;

@@ -1,6 +1,6 @@
 -- A catalog for the tests of query plans.
 INSERT INTO stanchion_catalog.products
-    (id, sku, name, name_key, description, category, price_amount, price_currency, attributes, status, version, created_at, updated_at, barcode)
+    (id, sku, name, name_key, description, category, regular_price, currency, attributes, status, version, created_at, updated_at, barcode)
 SELECT ('00000000-0000-7000-8000-' || lpad(n::text, 12, '0'))::uuid, 'S-' || n, 'Lamp', 'lamp', repeat('x', 800), 'lamps', 100, 'EUR', '{}',
     'active', 1, now(), now(), lpad(n::text, 8, '0')
 FROM generate_series(1, 20000) AS n;

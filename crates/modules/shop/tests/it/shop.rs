@@ -117,7 +117,7 @@ impl Shop {
 pub(crate) fn new_product(sku: &str, status: &str) -> NewProduct {
     let product = json!({
         "sku": sku, "name": "Lamp", "category": "lamps", "status": status,
-        "price": {"amount": 100, "currency": "EUR"},
+        "regular_price": 100, "currency": "EUR",
     });
     let product: ProductInput = serde_json::from_value(product).unwrap();
     product.check().unwrap()

@@ -6,7 +6,7 @@ WITH RECURSIVE tree (name) AS (
     UNION
     SELECT c.name FROM stanchion_catalog.categories AS c JOIN tree ON c.parent = tree.name
 ), collected AS MATERIALIZED (
-    SELECT id, sku, status, deleted_at, name_key, price_currency, price_amount, popularity
+    SELECT id, sku, status, deleted_at, name_key, price_amount, popularity
     FROM stanchion_catalog.products
     WHERE id = ANY (ARRAY(
         SELECT product_id FROM stanchion_catalog.collections WHERE category = ANY (ARRAY(SELECT name FROM tree)) AND status = :status))

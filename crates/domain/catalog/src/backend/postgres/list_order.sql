@@ -1,7 +1,7 @@
 p.id DESC --? newest
 p.name_key, p.id --? name
 p.name_key DESC, p.id DESC --? -name
-p.price_currency, p.price_amount, p.id --? price
-p.price_currency DESC, p.price_amount DESC, p.id DESC --? -price
+p.price_amount, p.id --? price
+p.price_amount DESC, p.id DESC --? -price
 p.popularity DESC, p.id DESC --? popular
 LIMIT :limit

@@ -97,8 +97,7 @@ impl Parameters<'_> {
             ("sku", _) => query.bind(self.query.sku.clone()),
             ("row", Some((_, RowKey::Id(id)))) => query.bind(id),
             ("name_key", Some((SortKey::Name(key), _))) => query.bind(key.clone()),
-            ("currency", Some((SortKey::Price(currency, _), _))) => query.bind(currency.clone()),
-            ("amount", Some((SortKey::Price(_, amount), _))) => query.bind(*amount),
+            ("amount", Some((SortKey::Price(amount), _))) => query.bind(*amount),
             ("popularity", Some((SortKey::Popularity(views), _))) => query.bind(*views),
             ("limit", _) => query.bind(i64::from(self.query.limit) + 1),
             // The cursor comes from a SQLite database. NULL matches no product.

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 use async_trait::async_trait;
 use sqlx::postgres::PgRow;
 use sqlx::{Connection as _, PgConnection, Row as _};
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, append_postgres};
 use stanchion_store::{Reserved, Statement, StoreError, StoredTime, Tx};
 
@@ -12,11 +12,11 @@ use super::categories::add_categories;
 use super::{PostgresCatalog, groups, images, statement};
 use crate::backend::{
     CatalogStore, Edit, Listed, OnCreate, Precondition, RowState, commit_upsert, deleted, edited,
-    written,
+    stated_currencies, written,
 };
 use crate::cursor::Position;
 use crate::error::corrupt;
-use crate::model::{Product, ProductInput, Revision, Status};
+use crate::model::{Product, ProductInput, Revision, Status, currency};
 use crate::query::CheckedQuery;
 use crate::row::{COLUMNS, Column, Prepared, options_key, read_product};
 use crate::{CatalogError, Unreadable};
@@ -39,6 +39,9 @@ pub(super) static LOCK_SKUS: Statement =
     Statement::new("product_lock_sku", include_str!("lock_skus.sql"));
 const ROW_STATE: &str = "SELECT version, updated_at, deleted_at IS NOT NULL FROM stanchion_catalog.products WHERE id = $1";
 pub(super) const SHORT_LOCK_TIMEOUT: &str = include_str!("short_lock_timeout.sql");
+const LOCK_CURRENCY: &str = "SELECT currency FROM stanchion_catalog.shop WHERE id = 1 FOR SHARE";
+const FIRST_CURRENCY: &str =
+    "INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, $1) ON CONFLICT DO NOTHING";
 const DELETE: &str = include_str!("delete.sql");
 const ANALYZE: &str = include_str!("analyze.sql");
 
@@ -140,6 +143,7 @@ impl CatalogStore for PostgresCatalog {
     ) -> Result<Vec<Product>, CatalogError> {
         let create = self.write(tx, "product_create", batch, |connection, batch| {
             Box::pin(async move {
+                check_currency(connection, batch).await?;
                 add_categories(connection, batch).await?;
                 let rows = write(connection, "create", batch).await?;
                 let rows = rows.iter().map(|row| Ok((row.try_get("id")?, row)));
@@ -253,6 +257,7 @@ impl CatalogStore for PostgresCatalog {
             |connection, batch| {
                 Box::pin(async move {
                     shorten_lock_timeout(connection, batch).await?;
+                    check_currency(connection, batch).await?;
                     add_categories(connection, batch).await?;
                     let rows = write(connection, "upsert", batch).await?;
                     let written = rows
@@ -300,6 +305,23 @@ impl CatalogStore for PostgresCatalog {
         self.postgres.timed("product_analyze", analyze).await?;
         Ok(())
     }
+}
+
+/// Checks the currency of the new products in a batch, and gives it to a shop that has none. It cannot change until the transaction ends.
+async fn check_currency(tx: &mut PgConnection, batch: &[Prepared]) -> Result<(), CatalogError> {
+    if stated_currencies(batch).next().is_none() {
+        return Ok(());
+    }
+    let lock = || sqlx::query_scalar::<_, String>(LOCK_CURRENCY);
+    let mut shop = lock().fetch_optional(&mut *tx).await?;
+    let first = stated_currencies(batch).flatten().next();
+    if let (None, Some(first)) = (&shop, first) {
+        let set = sqlx::query(FIRST_CURRENCY).bind(first);
+        set.execute(&mut *tx).await?;
+        // Another transaction may have been faster.
+        shop = lock().fetch_optional(tx).await?;
+    }
+    stated_currencies(batch).try_for_each(|stated| currency::check(shop.as_deref(), stated))
 }
 
 /// Whether an edit can neither collide with another product nor add a category, as is the case for a new price.
@@ -405,6 +427,9 @@ async fn write(
             Column::Text(_, value) | Column::Json(_, value) => write.bind(of_each(batch, value)),
             Column::Boolean(_, value) => write.bind(of_each(batch, value)),
             Column::Integer(_, value) => write.bind(of_each(batch, value)),
+            Column::Time(_, value) => {
+                write.bind(of_each(batch, |new| value(new).map(Timestamp::to_datetime)))
+            }
         };
     }
     let rows = write.fetch_all(&mut *connection).await?;

@@ -1,8 +1,8 @@
 -- Writes products in one of three ways:
 -- `create` skips duplicates, `replace` replaces products by id, and `upsert` creates products or replaces those that
 -- still have the previous version. The order by SKU prevents deadlocks between two imports.
-INSERT INTO stanchion_catalog.products AS p (id, version, created_at, updated_at, {columns})
-SELECT new.id, new.version, moment.now, moment.now, {new.columns}
+INSERT INTO stanchion_catalog.products AS p (id, version, created_at, updated_at, currency, {columns})
+SELECT new.id, new.version, moment.now, moment.now, (SELECT currency FROM stanchion_catalog.shop WHERE id = 1), {new.columns}
 FROM unnest($1::uuid[], $2::bigint[], {parameters}) AS new (id, version, {columns}),
     (SELECT clock_timestamp() AS now) AS moment
 ORDER BY new.sku

@@ -97,10 +97,7 @@ fn position_values(after: &Position) -> Values {
     }
     match &after.key {
         SortKey::Name(name) => values.push((":name_key", Value::from(name.clone()))),
-        SortKey::Price(currency, amount) => {
-            values.push((":currency", Value::from(currency.clone())));
-            values.push((":amount", Value::from(*amount)));
-        }
+        SortKey::Price(amount) => values.push((":amount", Value::from(*amount))),
         SortKey::Popularity(views) => values.push((":popularity", Value::from(*views))),
         SortKey::Newest => {}
     }

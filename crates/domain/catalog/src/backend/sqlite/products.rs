@@ -12,11 +12,11 @@ use super::categories::{add_categories, index_collections, leave_collections};
 use super::{SqliteCatalog, images, one, statement};
 use crate::backend::{
     CatalogStore, Edit, Listed, OnCreate, Precondition, RowState, commit_upsert, deleted, edited,
-    written,
+    stated_currencies, written,
 };
 use crate::cursor::Position;
 use crate::error::corrupt;
-use crate::model::{Product, Revision, Status};
+use crate::model::{Product, Revision, Status, currency};
 use crate::query::{CheckedQuery, MAX_PAGE_BYTES, SizeLimit};
 use crate::row::{COLUMNS, Column, Prepared, read_product};
 use crate::{CatalogError, MAX_VARIANTS, Unreadable};
@@ -38,6 +38,8 @@ const BY_SKU: &str =
 pub(super) const BY_OPTIONS: &str = "SELECT sku FROM stanchion_catalog_products WHERE slug = ?1 AND options_key = ?2 AND deleted_at_us IS NULL";
 pub(super) const GROUP_SIZE: &str =
     "SELECT count(*) FROM stanchion_catalog_products WHERE slug = ?1 AND deleted_at_us IS NULL";
+const CURRENCY: &str = "SELECT currency FROM stanchion_catalog_shop WHERE id = 1";
+const FIRST_CURRENCY: &str = "INSERT INTO stanchion_catalog_shop (id, currency) VALUES (1, ?1)";
 const DELETE: &str = include_str!("delete.sql");
 
 /// Time after which an upsert commits, so that other writes get their turn also on a slow or overloaded machine.
@@ -151,6 +153,7 @@ impl CatalogStore for SqliteCatalog {
         batch: Vec<Prepared>,
     ) -> Result<Vec<Product>, CatalogError> {
         let create = self.write(tx, "product_create", move |connection, now| {
+            check_currency(connection, &batch)?;
             add_categories(connection, now, &batch)?;
             let create = |new: &Prepared| {
                 write(connection, now, new)?;
@@ -247,6 +250,7 @@ impl CatalogStore for SqliteCatalog {
             let write = move |connection: &Connection| -> Result<Vec<_>, CatalogError> {
                 let now = clock.now();
                 let until = clock.monotonic() + UPSERT_TIME;
+                check_currency(connection, &all[done..])?;
                 add_categories(connection, now, &all[done..])?;
                 let next =
                     (done..all.len()).take_while(|at| *at == done || clock.monotonic() < until);
@@ -295,6 +299,7 @@ impl SqliteCatalog {
             let all = Arc::clone(batch);
             let step = self.write(Some(&mut tx), "product_upsert", move |connection, now| {
                 let next = &all[start..all.len().min(start + UPSERT_STEP)];
+                check_currency(connection, next)?;
                 add_categories(connection, now, next)?;
                 let versions = next.iter().map(|new| upsert(connection, now, new));
                 versions.collect::<Result<Vec<_>, _>>()
@@ -342,6 +347,18 @@ pub(super) fn existing(connection: &Connection, id: Uuid) -> Result<Product, Cat
     product(connection, id)?.ok_or(CatalogError::NotFound)
 }
 
+/// Checks the currency of the new products in a batch, and gives it to a shop that has none.
+fn check_currency(connection: &Connection, batch: &[Prepared]) -> Result<(), CatalogError> {
+    let mut shop: Option<String> = one(connection, CURRENCY, [], |row| row.get(0))?;
+    if shop.is_none()
+        && let Some(first) = stated_currencies(batch).flatten().next()
+    {
+        connection.execute(FIRST_CURRENCY, [first])?;
+        shop = Some(first.to_owned());
+    }
+    stated_currencies(batch).try_for_each(|stated| currency::check(shop.as_deref(), stated))
+}
+
 /// Writes a product if the row with its SKU still has the previous version. Returns the new version.
 fn upsert(
     connection: &Connection,
@@ -375,6 +392,9 @@ fn write(connection: &Connection, now: Timestamp, new: &Prepared) -> Result<(), 
         Column::Text(_, value) | Column::Json(_, value) => ValueRef::from(value(new)),
         Column::Boolean(_, value) => ValueRef::Integer(value(new).into()),
         Column::Integer(_, value) => value(new).map_or(ValueRef::Null, ValueRef::Integer),
+        Column::Time(_, value) => {
+            value(new).map_or(ValueRef::Null, |time| ValueRef::Integer(time.as_micros()))
+        }
     });
     let parameters = [
         ValueRef::Blob(id.as_bytes()),

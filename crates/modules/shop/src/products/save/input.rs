@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use serde::Deserialize;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use stanchion_catalog::{CatalogError, FieldError, MAX_VARIANTS, Product, is_slug};
 use stanchion_kernel::Uuid;
 use stanchion_stock::Count;
@@ -169,6 +169,11 @@ impl GroupInput {
         let mut patch = self.shared.clone();
         patch.entry("slug").or_insert_with(|| slug.into());
         if let Some(variant) = variant {
+            // The variant's sale is a new one, so it must not merge into the stored one that `shared` removes.
+            if patch.get("sale").is_some_and(Value::is_null) && variant.sets("sale") {
+                let empty = json!({"price": null, "starts_at": null, "ends_at": null});
+                patch.insert("sale".to_owned(), empty);
+            }
             overlay(&mut patch, &variant.product);
         }
         Value::Object(patch)

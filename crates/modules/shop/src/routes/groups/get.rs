@@ -37,7 +37,7 @@ const MAX_RELATED: u32 = 24;
         ("related" = Option<u32>, Query, description = "Number of other products to recommend. The list is empty while the search is \
             unavailable", maximum = 24),
         ("details" = Option<bool>, Query, description = "Whether to add the details that an editor needs: private attributes, \
-            components and, with `stock:read`, the units at each location. Requires `catalog:write`, bypasses the cache, does not \
+            costs, scheduled sales, components and, with `stock:read`, the units at each location. Requires `catalog:write`, bypasses the cache, does not \
             follow old slugs, and cannot be combined with `related`"),
     ),
     responses(
@@ -161,7 +161,7 @@ async fn find_related(
         mut categories,
     } = serde_json::from_slice(group).ok()?;
     let query = Query {
-        category: Some(categories.pop()?.name),
+        categories: [categories.pop()?.name].into(),
         statuses: vec![Status::Active.to_string()],
         sort: Sort::Featured,
         limit: count + 1,
@@ -175,5 +175,8 @@ async fn find_related(
     let is_other =
         |item: &str| serde_json::from_str(item).is_ok_and(|placed: Placed| placed.slug != slug);
     let others = found.results.hits.iter().filter(|hit| is_other(&hit.item));
-    Some(others.take(count).filter_map(item).collect())
+    let items = others
+        .take(count)
+        .filter_map(|hit| item(hit, &found.index.currency));
+    Some(items.collect())
 }

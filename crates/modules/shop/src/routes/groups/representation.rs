@@ -41,7 +41,8 @@ impl Reader {
 pub(crate) struct Group {
     /// Slug of the variants.
     slug: String,
-    /// Revision of the variants, not counting their stock. Send it in `If-Match`, in quotes, to update the group.
+    /// Revision of the variants, not counting their stock or the start and end of sales. Send it in `If-Match`, in quotes, to update the
+    /// group.
     revision: String,
     /// Best availability of any variant.
     availability: Availability,
@@ -260,7 +261,8 @@ mod tests {
         };
         let variants = [["red", "size chart"], ["size chart", "blue"]].map(|urls| {
             let variant = json!({"id": id, "sku": "A", "name": "Tee", "description": "", "category": "tops", "attributes": {},
-                "price": {"amount": 1, "currency": "EUR"}, "status": "active", "images": urls.map(image), "version": 1,
+                "regular_price": 1, "price": {"amount": 1, "decimal": "0.01", "currency": "EUR"},
+                "status": "active", "images": urls.map(image), "version": 1,
                 "track_stock": true, "created_at": "2024-01-01T00:00:00Z", "updated_at": "2024-01-01T00:00:00Z"});
             serde_json::from_str(&variant.to_string()).unwrap()
         });

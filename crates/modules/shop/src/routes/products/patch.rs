@@ -3,12 +3,12 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
-use stanchion_catalog::{Edit, PriceInput, Product, ProductInput};
+use stanchion_catalog::{Edit, Product, ProductInput, Sale};
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IfMatch;
 use stanchion_web::extract::{Id, MergePatch};
 use stanchion_web::problem::Problem;
-use utoipa::openapi::schema::{Object, ObjectBuilder, SchemaType};
+use utoipa::openapi::schema::{Object, ObjectBuilder, OneOfBuilder, SchemaType, Type};
 use utoipa::openapi::{Ref, RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
@@ -27,8 +27,11 @@ impl PartialSchema for ProductPatch {
                 .description(Some("Attributes to set; `null` removes one."))
                 .additional_properties(Some(RefOr::<Schema>::from(value)))
         };
+        let sale = OneOfBuilder::new()
+            .item(Object::with_type(Type::Null))
+            .item(Ref::from_schema_name("SalePatch"));
         patch_of::<ProductInput>()
-            .property("price", Ref::from_schema_name("PricePatch"))
+            .property("sale", sale)
             .property("attributes", attributes())
             .property("private_attributes", attributes())
             .into()
@@ -37,7 +40,7 @@ impl PartialSchema for ProductPatch {
 
 impl ToSchema for ProductPatch {
     fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
-        schemas.push(("PricePatch".to_owned(), patch_of::<PriceInput>().into()));
+        schemas.push(("SalePatch".to_owned(), patch_of::<Sale>().into()));
     }
 }
 

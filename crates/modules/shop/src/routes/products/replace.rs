@@ -4,7 +4,6 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
 use stanchion_catalog::{Edit, NewProduct, Product, ProductInput};
-use stanchion_kernel::json;
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IfMatch;
 use stanchion_web::extract::{Id, Strict};
@@ -17,7 +16,8 @@ use crate::{Shop, WriteOff};
 /// Replace a product
 ///
 /// Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU, unless
-/// carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored.
+/// carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored,
+/// and so is a `price` that you have not changed.
 #[utoipa::path(put, path = "/v1/products/{id}", tag = "catalog", request_body = ProductInput,
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),
@@ -36,8 +36,13 @@ pub(crate) async fn replace_product(
     input: Strict<serde_json::Value>,
 ) -> Result<Response, Problem> {
     let precondition = precondition(&shop, &headers)?;
-    let new = NewProduct::from_json(json::without(input.value, Product::READ_ONLY))
-        .map_err(to_problem)?;
+    let mut fields = Product::without_read_only(input.value, None);
+    // A client that changes `regular_price` usually sends the old `price` along.
+    if fields.get("price").is_some() {
+        let stored = shop.products.read_if(id, &precondition).await?;
+        fields = Product::without_read_only(fields, Some(&stored));
+    }
+    let new = NewProduct::from_json(fields).map_err(to_problem)?;
     let edit = Edit::Replace(Box::new(new));
     let product = shop
         .products

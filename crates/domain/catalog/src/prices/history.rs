@@ -1,0 +1,183 @@
+//! The prices that shoppers have paid for a product.
+//!
+//! A trigger keeps the regular price and the sale whenever an edit replaces them. The changes of the paid price are derived from these
+//! periods. A sale that started and ended while no server was running thus appears with its exact times, and a new product costs no row.
+
+use std::time::Duration;
+
+use serde::Serialize;
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::StoreError;
+use stanchion_store::query::{Query, Row};
+use utoipa::ToSchema;
+
+use crate::model::price::amount_at;
+use crate::{Catalog, CatalogError, Money, Sale};
+
+pub(super) const FORMER: &str = include_str!("former.sql");
+/// Number of former periods that a page reads. Each has at most three changes.
+const PERIODS: u16 = 100;
+const TICK: Duration = Duration::from_micros(1);
+
+/// A page of a product's price history.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct PriceHistory {
+    /// Up to 300 changes, newest first. The oldest one is the price with which the product was created.
+    pub items: Vec<PriceChange>,
+    /// `cursor` for the next page; `null` on the last page. Even an empty page can have a successor.
+    pub next_cursor: Option<String>,
+}
+
+/// A change of the price that shoppers pay.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct PriceChange {
+    /// Time of the edit, or of the start or end of a sale.
+    #[schema(value_type = String, format = DateTime)]
+    pub changed_at: Timestamp,
+    /// The price from then on.
+    #[serde(flatten)]
+    pub price: Money,
+}
+
+/// The time between two edits of a product's prices. It begins where the previous one ends.
+struct Period {
+    regular_price: i64,
+    sale: Option<Sale>,
+    until: Timestamp,
+}
+
+impl Catalog {
+    /// Reads a page of the changes of a product's price.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`], [`CatalogError::InvalidCursor`], or [`CatalogError::Store`].
+    pub async fn price_history(
+        &self,
+        id: Uuid,
+        cursor: Option<&str>,
+    ) -> Result<PriceHistory, CatalogError> {
+        let found = self.backend().products(&[id]).await?.pop();
+        let product = found.ok_or(CatalogError::NotFound)?;
+        let mut periods = Vec::new();
+        let until = if let Some(text) = cursor {
+            let until = self.cursors.read(id.as_bytes(), text);
+            until.ok_or(CatalogError::InvalidCursor)?
+        } else {
+            periods.push(Period {
+                regular_price: product.regular_price,
+                sale: product.sale,
+                until: self.database_time().await?.saturating_add(TICK),
+            });
+            // An edit may have followed since the product was read.
+            product.updated_at
+        };
+        let former = Query::new("product_former_prices", FORMER)
+            .bind(id.to_string())
+            .bind_duration(until.since(Timestamp::default()))
+            .bind(i64::from(PERIODS));
+        let former = former.read(&self.store, Period::read).await?;
+        let next = former.get(usize::from(PERIODS) - 1);
+        let next_cursor = next.map(|period| self.cursors.write(id.as_bytes(), &period.until));
+        periods.extend(former);
+        let created_at = next_cursor.is_none().then_some(product.created_at);
+        let change = |(changed_at, amount)| PriceChange {
+            changed_at,
+            price: Money::new(amount, &product.price.currency),
+        };
+        Ok(PriceHistory {
+            items: changes(&periods, created_at)
+                .into_iter()
+                .map(change)
+                .collect(),
+            next_cursor,
+        })
+    }
+}
+
+impl Period {
+    fn read(row: &Row<'_>) -> Result<Self, StoreError> {
+        let starts_at = row.optional_time("sale_starts_at")?;
+        let ends_at = row.optional_time("sale_ends_at")?;
+        let sale = |price| Sale {
+            price,
+            starts_at,
+            ends_at,
+        };
+        Ok(Self {
+            regular_price: row.get("regular_price")?,
+            sale: row.get::<Option<i64>>("sale_price")?.map(sale),
+            until: row.time("replaced_at")?,
+        })
+    }
+
+    fn amount_at(&self, time: Timestamp) -> i64 {
+        amount_at(self.regular_price, self.sale, time)
+    }
+}
+
+/// Lists the times and new amounts of consecutive periods, both newest first. Without `created_at`, the start of the last period is
+/// unknown, so it is left to the next page.
+fn changes(periods: &[Period], created_at: Option<Timestamp>) -> Vec<(Timestamp, i64)> {
+    let mut changes = Vec::new();
+    for (at, period) in periods.iter().enumerate() {
+        let previous = periods.get(at + 1);
+        let Some(start) = previous.map(|previous| previous.until).or(created_at) else {
+            break;
+        };
+        let boundaries = period
+            .sale
+            .into_iter()
+            .flat_map(|sale| [sale.ends_at, sale.starts_at])
+            .flatten()
+            .filter(|time| start < *time && *time < period.until);
+        for time in boundaries.chain([start]) {
+            let before = if time == start {
+                previous
+            } else {
+                Some(period)
+            };
+            let amount = period.amount_at(time);
+            if before.is_none_or(|before| before.amount_at(time.saturating_sub(TICK)) != amount) {
+                changes.push((time, amount));
+            }
+        }
+    }
+    changes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn period(regular_price: i64, sale: Option<(i64, i64, i64)>, until: i64) -> Period {
+        let sale = sale.map(|(price, start, end)| Sale {
+            price,
+            starts_at: Some(Timestamp::from_micros(start)),
+            ends_at: Some(Timestamp::from_micros(end)),
+        });
+        Period {
+            regular_price,
+            sale,
+            until: Timestamp::from_micros(until),
+        }
+    }
+
+    #[test]
+    fn only_changes_of_the_paid_price_are_listed() {
+        let periods = [
+            // The next sale has not started yet.
+            period(1_100, Some((500, 200, 300)), 100),
+            // The regular price rises during the sale.
+            period(1_100, Some((700, 30, 60)), 70),
+            period(1_000, Some((700, 30, 60)), 40),
+            period(1_000, None, 20),
+        ];
+        let list = |created_at: Option<i64>| -> Vec<_> {
+            let found = changes(&periods, created_at.map(Timestamp::from_micros));
+            let plain = |(time, amount): (Timestamp, i64)| (time.as_micros(), amount);
+            found.into_iter().map(plain).collect()
+        };
+        assert_eq!(list(Some(10)), [(60, 1_100), (30, 700), (10, 1_000)]);
+        assert_eq!(list(None), [(60, 1_100), (30, 700)]);
+    }
+}

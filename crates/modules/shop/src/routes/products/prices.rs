@@ -1,0 +1,41 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use serde::Deserialize;
+use stanchion_catalog::PriceHistory;
+use stanchion_web::extract::{Id, Query, QueryParameters};
+use stanchion_web::problem::Problem;
+use utoipa::IntoParams;
+
+use crate::Shop;
+use crate::problems::{PriceHistoryProblems, to_problem};
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct HistoryQuery {
+    /// `next_cursor` of the previous page
+    cursor: Option<String>,
+}
+
+impl QueryParameters for HistoryQuery {}
+
+/// List the changes of a product's price
+///
+/// Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show the lowest
+/// price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was published.
+#[utoipa::path(get, path = "/v1/products/{id}/prices", tag = "catalog",
+    params(
+        ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),
+        HistoryQuery,
+    ),
+    responses((status = 200, description = "Page of results", body = PriceHistory), PriceHistoryProblems))]
+pub(crate) async fn list_price_changes(
+    State(shop): State<Arc<Shop>>,
+    Id(id): Id,
+    Query(query): Query<HistoryQuery>,
+) -> Result<Json<PriceHistory>, Problem> {
+    let catalog = shop.products.catalog();
+    let history = catalog.price_history(id, query.cursor.as_deref()).await;
+    Ok(Json(history.map_err(to_problem)?))
+}

@@ -1,0 +1,209 @@
+//! Regular prices, sales, costs and the shop's currency.
+
+use std::time::Duration;
+
+use reqwest::{Method, Response};
+use serde_json::{Value, json};
+use stanchion_store::query::Query;
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, Pending as _, World, header, id_of, merged, product};
+
+on_both_databases! {
+    a_rise_during_a_sale_outlasts_the_sale
+    a_variant_can_replace_the_sale_that_its_group_removes
+    the_price_can_be_sent_back_but_not_changed
+    a_scheduled_sale_and_the_cost_reach_only_writers
+    checkout_knows_a_sale_before_the_pages_do
+    the_shop_has_one_currency
+}
+
+/// Starts all sales just after their last write, as if the time had come.
+const START_SALES: &str = "UPDATE stanchion_catalog.products SET sale_starts_at = updated_at + $1";
+
+/// A lamp with a regular price of 49.99, and a key that can change it.
+struct Lamp<'a> {
+    world: &'a World,
+    key: String,
+    path: String,
+}
+
+impl<'a> Lamp<'a> {
+    async fn new(world: &'a World, fields: Value) -> Self {
+        let key = world.key(&[Scope::CatalogWrite]).await;
+        let body = merged(product("LAMP", "active"), &json!({"slug": "lamp"}));
+        let create = world.post_as(&key, "/v1/products");
+        let made = create.json(&merged(body, &fields)).fetch().created().await;
+        let path = format!("/v1/products/{}", id_of(&made));
+        Self { world, key, path }
+    }
+
+    async fn read(&self) -> Value {
+        self.world.get_as(&self.key, &self.path).fetch().ok().await
+    }
+
+    async fn write(&self, method: Method, body: Value) -> Response {
+        let request = self.world.overwrite(method, &self.path);
+        request.bearer_auth(&self.key).json(&body).fetch().await
+    }
+}
+
+fn scheduled_sale() -> Value {
+    json!({"price": 3737, "starts_at": "2100-01-01T00:00:00.000000Z", "ends_at": null})
+}
+
+async fn a_rise_during_a_sale_outlasts_the_sale(world: World) {
+    let lamp = Lamp::new(&world, json!({"sale": {"price": 1900}})).await;
+    let rise = lamp.write(Method::PATCH, json!({"regular_price": 5499}));
+    let expected = json!({"amount": 1900, "decimal": "19.00", "currency": "EUR", "compare_at": {"amount": 5499, "decimal": "54.99"}});
+    assert_eq!(rise.ok().await["price"], expected);
+    let end = lamp.write(Method::PATCH, json!({"sale": null})).ok().await;
+    let expected = json!({"amount": 5499, "decimal": "54.99", "currency": "EUR"});
+    assert_eq!((&end["price"], end.get("sale")), (&expected, None));
+
+    let path = format!("{}/prices", lamp.path);
+    let history = world.get_as(&lamp.key, &path).fetch().ok().await;
+    let expected = json!({"next_cursor": null, "items": [
+        {"changed_at": end["updated_at"], "amount": 5499, "decimal": "54.99"},
+        {"changed_at": end["created_at"], "amount": 1900, "decimal": "19.00"},
+    ]});
+    assert_eq!(history, expected);
+    let forged = world.get_as(&lamp.key, &format!("{path}?cursor=1"));
+    forged.fetch().refused(400, "invalid-cursor").await;
+}
+
+async fn a_variant_can_replace_the_sale_that_its_group_removes(world: World) {
+    let lamp = Lamp::new(&world, json!({"sale": scheduled_sale()})).await;
+    let variant = json!({"id": lamp.read().await["id"], "product": {"sale": {"price": 1900}}});
+    let body = json!({"shared": {"sale": null}, "variants": [variant]});
+    let save = world.overwrite(Method::PUT, "/v1/groups/lamp");
+    save.bearer_auth(&lamp.key).json(&body).fetch().ok().await;
+    assert_eq!(lamp.read().await["price"]["amount"], 1900);
+}
+
+async fn the_price_can_be_sent_back_but_not_changed(world: World) {
+    let lamp = Lamp::new(&world, json!({"sale": {"price": 1900}, "cost": 900})).await;
+    let read = lamp.read().await;
+    assert_eq!(lamp.write(Method::PUT, read.clone()).ok().await, read);
+    let cheaper = json!({"price": {"amount": 1500, "currency": "EUR"}});
+    let mut typed = read.clone();
+    typed["price"]["decimal"] = json!("15.00");
+    let mut foreign = merged(read.clone(), &json!({"currency": "EUR"}));
+    foreign["price"]["currency"] = json!("USD");
+    for (method, body) in [
+        (Method::PUT, typed),
+        (Method::PUT, foreign),
+        (Method::PUT, merged(read.clone(), &cheaper)),
+        (Method::PATCH, cheaper),
+        (Method::PATCH, json!({"price": read["price"]})),
+    ] {
+        let problem = lamp.write(method, body).refused(422, "validation").await;
+        let error = &problem["errors"][0];
+        assert_eq!(error["pointer"], "/price");
+        assert!(error["message"].as_str().unwrap().contains("regular_price"));
+    }
+    // The old `price` is still in the body.
+    let without_sale = merged(read, &json!({"sale": null}));
+    let saved = lamp.write(Method::PUT, without_sale.clone()).ok().await;
+    assert_eq!(saved["price"]["amount"], 4999);
+    let stale = world.request(Method::PUT, &lamp.path);
+    let stale = stale.bearer_auth(&lamp.key).header("if-match", "\"old\"");
+    let stale = stale.json(&without_sale).fetch();
+    stale.refused(412, "precondition-failed").await;
+}
+
+async fn a_scheduled_sale_and_the_cost_reach_only_writers(world: World) {
+    let lamp = Lamp::new(&world, json!({"sale": scheduled_sale(), "cost": 2150})).await;
+    let reader = world.key(&[Scope::CatalogRead]).await;
+    let read = lamp.read().await;
+    assert_eq!(
+        (&read["sale"], &read["cost"]),
+        (&scheduled_sale(), &json!(2150))
+    );
+    assert_eq!(read["price"]["amount"], 4999);
+    for (path, has_them) in [
+        (lamp.path.as_str(), true),
+        ("/v1/products/export", true),
+        ("/v1/products/export?complete=true", true),
+        ("/v1/products", false),
+        ("/v1/groups/lamp", false),
+        ("/v1/search", false),
+        ("/v1/availability?sku=LAMP&details=true", false),
+    ] {
+        // The writer reads first, so that a cache would have its response.
+        for (key, expected) in [(&lamp.key, has_them), (&reader, false)] {
+            let text = world.get_as(key, path).read_text().await;
+            assert!(text.contains("LAMP"), "{path}: {text}");
+            for secret in [r#""sale""#, r#""cost""#, ":3737", ":2150,"] {
+                let is_shown = text.replace('}', ",").contains(secret);
+                assert_eq!(is_shown, expected, "{secret} in {path}: {text}");
+            }
+        }
+    }
+    let history = world.get_as(&reader, &format!("{}/prices", lamp.path));
+    history.fetch().refused(403, "forbidden").await;
+}
+
+async fn checkout_knows_a_sale_before_the_pages_do(world: World) {
+    let lamp = Lamp::new(&world, json!({"sale": scheduled_sale()})).await;
+    let form = world.get_as(&lamp.key, &lamp.path).fetch().await;
+    let group = world.get_as(&lamp.key, "/v1/groups/lamp").read_json().await;
+    let start = Query::new("start_sales", START_SALES).bind_duration(Duration::from_micros(1));
+    start.execute(&world.store).await.unwrap();
+    let offers = world.get("/v1/availability?sku=LAMP&details=true");
+    let offer = &offers.read_json().await["items"][0];
+    assert_eq!(offer["price"]["amount"], 3737);
+    assert_eq!(offer["variant"]["price"], offer["price"]);
+
+    assert_eq!(world.catalog.apply_sale_dates().await.unwrap(), 1);
+    let found = world.get_as(&lamp.key, "/v1/search?price_max=3737");
+    assert_eq!(found.read_json().await["items"][0]["price"], offer["price"]);
+    // Each kind of precondition that was read before the start still holds.
+    let save = world.request(Method::PUT, "/v1/groups/lamp");
+    let save = save
+        .bearer_auth(&lamp.key)
+        .header("if-match", group["revision"].to_string());
+    let id = &group["variants"][0]["product"]["id"];
+    let unchanged = json!({"variants": [{"id": id, "version": 1}]});
+    save.json(&unchanged).fetch().ok().await;
+    let rename = world.request(Method::PATCH, &lamp.path);
+    let rename = rename
+        .bearer_auth(&lamp.key)
+        .header("if-match", header(&form, "etag"));
+    let renamed = rename.json(&json!({"name": "Light"})).fetch().ok().await;
+    assert_eq!(
+        (&renamed["version"], &renamed["price"]),
+        (&json!(3), &offer["price"])
+    );
+}
+
+async fn the_shop_has_one_currency(world: World) {
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let set = |body: Value| {
+        let request = world.request(Method::PUT, "/v1/shop");
+        request.bearer_auth(&key).json(&body).fetch()
+    };
+    let create = |currency: Value| {
+        let fields = json!({"regular_price": 500_000, "currency": currency});
+        let body = merged(product("LAMP", "active"), &fields);
+        world.post_as(&key, "/v1/products").json(&body).fetch()
+    };
+    let unset = json!({"currency": null, "decimals": null});
+    assert_eq!(world.get("/v1/shop").read_json().await, unset);
+    create(Value::Null).invalid_at("/currency").await;
+    set(json!({"currency": "XYZ"}))
+        .invalid_at("/currency")
+        .await;
+    set(json!({"currency": "JPY"})).ok().await;
+    let shop = json!({"currency": "PKR", "decimals": 2});
+    assert_eq!(set(shop.clone()).ok().await, shop);
+    create(json!("EUR")).invalid_at("/currency").await;
+    let expected = json!({"amount": 500_000, "decimal": "5000.00", "currency": "PKR"});
+    assert_eq!(create(Value::Null).created().await["price"], expected);
+    let changed = set(json!({"currency": "EUR"}));
+    assert_eq!(
+        changed.refused(409, "currency-in-use").await["currency"],
+        "PKR"
+    );
+    assert_eq!(world.get("/v1/shop").read_json().await, shop);
+}
