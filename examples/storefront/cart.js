@@ -1,7 +1,7 @@
 // The cart lives in the browser. Its page gets names, prices and availability in one request, and `server.js` checks it out.
 import { get } from "./api.js";
 import { AVAILABILITY, h, photo, price, productLink } from "./elements.js";
-import { money } from "./money.js";
+import { decimalPlaces, money, toDecimal } from "./money.js";
 
 const read = () => JSON.parse(localStorage.cart ?? '{"lines": []}');
 
@@ -62,12 +62,11 @@ function row({ sku, quantity }, offer, remove) {
 }
 
 function total(lines, offers) {
-  const sums = new Map();
-  for (const { sku, quantity } of lines.filter((line) => offers.has(line.sku))) {
-    const { amount, currency } = offers.get(sku).price;
-    sums.set(currency, (sums.get(currency) ?? 0) + amount * quantity);
-  }
-  return [...sums].map(([currency, amount]) => money(amount, currency)).join(" + ");
+  const offered = lines.filter((line) => offers.has(line.sku));
+  if (offered.length === 0) return "–";
+  const amount = offered.reduce((sum, { sku, quantity }) => sum + offers.get(sku).price.amount * quantity, 0);
+  const { decimal, currency } = offers.get(offered[0].sku).price;
+  return money(toDecimal(amount, decimalPlaces(decimal)), currency);
 }
 
 // Returns the message for the shopper.

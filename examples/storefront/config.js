@@ -4,5 +4,3 @@ export const API = "http://127.0.0.1:8080";
 export const HOME = "sale";
 // Attributes in the filter column. ["*"] lets the server pick the most common ones of each result.
 export const FACETS = ["color", "size", "material"];
-// Only a catalog with several currencies needs one here, for example "EUR".
-export const CURRENCY = null;

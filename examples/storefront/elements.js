@@ -29,11 +29,10 @@ export function photo(image, name, sizes) {
 }
 
 // Shows the price of a variant, or the lowest price of a search result whose variants have different prices.
-export function price({ price: { amount, currency }, compare_at_amount: before, price_range: range }) {
-  if (range && range.min < range.max) return h("p", { class: "price" }, `From ${money(range.min, range.currency)}`);
-  const isReduced = before > amount;
-  const now = h("span", { class: isReduced && "reduced" }, money(amount, currency));
-  return h("p", { class: "price" }, now, isReduced && h("s", {}, money(before, currency)));
+export function price({ price: { decimal, currency, compare_at: before }, price_range: range }) {
+  if (range && range.min < range.max) return h("p", { class: "price" }, `From ${money(range.min_decimal, range.currency)}`);
+  const now = h("span", { class: before && "reduced" }, money(decimal, currency));
+  return h("p", { class: "price" }, now, before && h("s", {}, money(before.decimal, currency)));
 }
 
 export const categoryLink = ({ label, slug }) => h("a", { href: `?${new URLSearchParams({ category: slug })}` }, label);

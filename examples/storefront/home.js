@@ -1,10 +1,10 @@
 // Home page. It shows one category in the order that the merchant has chosen with its `featured` list.
-import { get } from "./api.js";
+import { search } from "./api.js";
 import { HOME } from "./config.js";
 import { card, categoryLink, h } from "./elements.js";
 
 export async function home() {
-  const { category, items, facets } = await get(`/v1/search?${new URLSearchParams({ category: HOME, limit: 12, facet: "category" })}`);
+  const { category, items, facets } = await search(new URLSearchParams({ category: HOME, limit: 12, facet: "category" }));
   // A facet ignores its own filter, so it lists the categories of the whole shop.
   const menu = facets[0].values.slice(0, 12).map(categoryLink);
   return h("section", {},

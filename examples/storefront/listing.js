@@ -1,8 +1,8 @@
 // Listing, category page and search. All of them are one `GET /v1/search`, and use its parameters in their own URL.
-import { get } from "./api.js";
-import { CURRENCY, FACETS } from "./config.js";
+import { search } from "./api.js";
+import { FACETS } from "./config.js";
 import { breadcrumbs, card, h, heading } from "./elements.js";
-import { amountPattern, toMajor, toMinor } from "./money.js";
+import { amountPattern, decimalPlaces, toDecimal, toMinor } from "./money.js";
 
 const PAGE_SIZE = 24;
 // Largest `offset` of the API. To go further, follow `next_cursor`.
@@ -29,9 +29,8 @@ export async function listing(parameters) {
   const query = new URLSearchParams(state);
   query.set("sort", sort);
   query.set("limit", PAGE_SIZE);
-  if (CURRENCY) query.set("currency", CURRENCY);
   for (const facet of ["category", ...FACETS]) query.append("facet", facet);
-  const result = await get(`/v1/search?${query}`);
+  const result = await search(query);
 
   const total = h("p", { class: "total" }, `${result.total.toLocaleString("en")} ${result.total === 1 ? "product" : "products"}`);
   const results = h("section", {},
@@ -111,16 +110,17 @@ function choice(label, isSelected, href, count) {
   return h("a", attributes, h("span", {}, label), count !== undefined && h("small", {}, count));
 }
 
-function priceFilter(state, { min, max, currency }) {
+function priceFilter(state, { min_decimal: min, max_decimal: max, currency }) {
+  const places = decimalPlaces(min);
   const field = (name, label, bound) => h("input", {
-    name, inputmode: "decimal", pattern: amountPattern(currency), title: "A price without thousands separators",
-    "aria-label": label, placeholder: toMajor(bound, currency),
-    value: state.has(name) && toMajor(state.get(name), currency),
+    name, inputmode: "decimal", pattern: amountPattern(places), title: "A price without thousands separators",
+    "aria-label": label, placeholder: bound,
+    value: state.has(name) && toDecimal(state.get(name), places),
   });
   const fields = [field("price_min", "Lowest price", min), field("price_max", "Highest price", max)];
   const onsubmit = (event) => {
     event.preventDefault();
-    const bounds = fields.map(({ name, value }) => [name, value ? toMinor(value, currency) : null]);
+    const bounds = fields.map(({ name, value }) => [name, value ? toMinor(value, places) : null]);
     location.assign(link(state, Object.fromEntries(bounds)));
   };
   return h("fieldset", {}, h("legend", {}, `Price in ${currency}`), h("form", { onsubmit }, fields, h("button", {}, "Go")));

@@ -5,7 +5,7 @@
 /** @type {Record<string, Intl.NumberFormat>} Creating a format is slow, and a keystroke in the catalog formats hundreds of numbers. */
 const formats = {};
 
-/** @param {Value} value @param {Intl.NumberFormatOptions} options */
+/** @param {Value | `${number}`} value @param {Intl.NumberFormatOptions} options */
 const format = (value, options) =>
   value == null
     ? "–"
@@ -30,25 +30,14 @@ export const plural = (count, noun) =>
 export const words = (name) =>
   name.charAt(0).toUpperCase() + name.slice(1).replaceAll(/[_-]/g, " ");
 
-/** Returns the decimal places of a currency by ISO 4217. `Intl` differs: it has none for HUF, IDR and others. @param {string} currency */
-export function decimals(currency) {
-  if (
-    /BIF|CLP|DJF|GNF|ISK|JPY|KMF|KRW|PYG|RWF|UGX|UYI|VND|VUV|XAF|XOF|XPF/.test(
-      currency,
-    )
-  )
-    return 0;
-  if (/BHD|IQD|JOD|KWD|LYD|OMR|TND/.test(currency)) return 3;
-  return /CLF|UYW/.test(currency) ? 4 : 2;
-}
-
-/** @param {number} amount In minor units. @param {string} currency */
-export function money(amount, currency) {
-  const digits = decimals(currency);
-  return format(amount / 10 ** digits, {
+/** @param {string} decimal An amount in major units, such as "19.00". @param {string} currency */
+export function money(decimal, currency) {
+  const [, fraction = ""] = decimal.split(".");
+  return format(/** @type {`${number}`} */ (decimal), {
     style: "currency",
     currency,
-    minimumFractionDigits: digits,
+    // `Intl` shows currencies such as PKR without decimals, and would round them away.
+    minimumFractionDigits: Number(fraction) > 0 ? fraction.length : undefined,
   });
 }
 

@@ -1,4 +1,4 @@
-// Forms and dialogs. A control is named after the JSON Pointer of its field, such as `price/amount`, so errors appear next to it.
+// Forms and dialogs. A control is named after the JSON Pointer of its field, such as `rate/tokens`, so errors appear next to it.
 import { Problem } from "./api.js";
 import { fill, h } from "./dom.js";
 import { button, explain, notice, whileBusy } from "./ui.js";

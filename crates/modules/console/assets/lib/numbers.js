@@ -1,8 +1,9 @@
 // Reads every number that a person types. `<input type=number>` cannot be used, because browsers drop the keys that they do not expect
 // there: "19,50" becomes 1950.
 import { Problem } from "./api.js";
-import { decimals, number } from "./format.js";
+import { number } from "./format.js";
 import { input } from "./forms.js";
+import { shop, toDecimal } from "./shop.js";
 
 /** The decimal separator of the browser's locale. */
 const SEPARATOR = number(0.5, 1).includes(",") ? "," : ".";
@@ -19,9 +20,9 @@ export const amountInput = (name, attributes) =>
 export const integerIn = (values, name, bounds) =>
   parse(name, values[name], 0, bounds);
 
-/** Reads an amount of money, in minor units. @param {Values} values @param {string} name @param {string} currency */
-export const amountIn = (values, name, currency) =>
-  parse(name, values[name], decimals(currency));
+/** Reads an amount of money, in minor units. @param {Values} values @param {string} name */
+export const amountIn = (values, name, places = shop.decimals) =>
+  parse(name, values[name], places);
 
 /** Reads a percentage such as "12.5" or "20 %", in hundredths of a percent. @param {Values} values @param {string} name @param {number} max In percent. */
 export function percentageIn(values, name, max) {
@@ -31,12 +32,9 @@ export function percentageIn(values, name, max) {
   throw new Problem(422, { errors: [{ pointer: `/${name}`, message }] });
 }
 
-/** Converts minor units to the value of an input, such as "12.90". @param {number | null | undefined} amount @param {string} currency */
-export function toMajor(amount, currency) {
-  if (amount == null) return "";
-  const places = decimals(currency);
-  return (amount / 10 ** places).toFixed(places).replace(".", SEPARATOR);
-}
+/** Converts minor units to the value of an input, such as "12.90". @param {number | null | undefined} amount */
+export const toMajor = (amount, places = shop.decimals) =>
+  amount == null ? "" : toDecimal(amount, places).replace(".", SEPARATOR);
 
 /** Parses digits with an optional decimal point or comma, or throws a `Problem` that points to the control.
  * @param {string} name @param {string} text @param {number} places Decimal places; the result is in units of the last one.

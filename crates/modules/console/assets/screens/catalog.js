@@ -4,6 +4,7 @@ import { fill, h } from "../lib/dom.js";
 import { money, plural } from "../lib/format.js";
 import { hasInput, select } from "../lib/forms.js";
 import { downloaded, href } from "../lib/router.js";
+import { loadShop } from "../lib/shop.js";
 import {
   badge,
   button,
@@ -90,10 +91,13 @@ async function browse(view) {
 
 /** @param {View} view */
 async function gridView(view) {
-  // The search needs no database, so the catalog stays usable in an outage, without its categories.
-  const { items: categories } = await api
-    .get("/v1/categories", { signal: view.signal })
-    .catch(() => ({ items: [] }));
+  // The search needs no database, so the catalog stays usable in an outage, without its categories and its price filter.
+  const [{ items: categories }] = await Promise.all([
+    api
+      .get("/v1/categories", { signal: view.signal })
+      .catch(() => ({ items: [] })),
+    loadShop(view.signal).catch(() => {}),
+  ]);
   const labels = new Map(categories.map(({ name, label }) => [name, label]));
   const summary = h("span", { "aria-live": "polite" }, "\u00a0");
 
@@ -168,7 +172,7 @@ function find(filters, cursor, signal) {
   ];
   const search = {
     ...query,
-    ...pick("price_min", "price_max", "currency", "in_stock"),
+    ...pick("price_min", "price_max", "in_stock"),
     facet,
   };
   return api
@@ -192,7 +196,7 @@ function tile(item, categoryLabels) {
   const isGroup = "price_range" in item;
   const varies = isGroup && item.price_range.min < item.price_range.max;
   const labels = [
-    (item.compare_at_amount ?? 0) > item.price.amount && badge("Sale", "info"),
+    item.price.compare_at && badge("Sale", "info"),
     isGroup &&
       item.availability !== "in_stock" &&
       availabilityBadge(item.availability),
@@ -212,7 +216,7 @@ function tile(item, categoryLabels) {
       ? h(
           "span",
           { class: "price" },
-          `From ${money(item.price_range.min, item.price_range.currency)}`,
+          `From ${money(item.price_range.min_decimal, item.price_range.currency)}`,
         )
       : price(item),
   );

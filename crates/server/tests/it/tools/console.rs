@@ -108,6 +108,7 @@ journeys! {
     an_edit_conflict_shows_both_versions_and_loses_no_input: on_empty_server("conflict"),
     a_shirt_with_six_variants_is_created_renamed_and_archived: on_empty_server("shirt"),
     a_shirt_is_created_with_a_german_locale: on_empty_server("germanShirt"),
+    a_sale_is_scheduled_in_local_time_and_survives_other_edits: on_empty_server("sale"),
     a_product_gets_images_a_size_and_a_copy_and_is_deleted: on_empty_server("variants"),
     a_formatted_description_keeps_its_table_and_runs_no_script: on_empty_server("description"),
     a_typed_number_is_saved_as_meant_or_rejected: on_empty_server("numbers"),

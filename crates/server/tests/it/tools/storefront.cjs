@@ -42,7 +42,7 @@ class Shopper {
   }
 
   // Runs an action that opens a page, checks that the page needed one request, and returns the body of the response.
-  async open(action, status = 200) {
+  async open(action, status = 200, showsError = status !== 200) {
     await Promise.all([this.page.waitForEvent("load"), action()]);
     await this.page.waitForSelector("main:not([aria-busy])");
     // This fails for an image that cannot be loaded.
@@ -52,12 +52,12 @@ class Shopper {
     assert.equal((await requests[0].allHeaders()).authorization, undefined);
     const response = await requests[0].response();
     assert.equal(response?.status(), status, await this.text("main"));
-    assert.equal(await this.page.getByRole("alert").count(), status === 200 ? 0 : 1, await this.text("main"));
+    assert.equal(await this.page.getByRole("alert").count(), showsError ? 1 : 0, await this.text("main"));
     assert.deepEqual(this.errors, []);
     return response.json();
   }
 
-  visit = (query, status) => this.open(() => this.page.goto(`${shop}/?${query}`), status);
+  visit = (query, status, showsError) => this.open(() => this.page.goto(`${shop}/?${query}`), status, showsError);
   follow = (selector) => this.open(() => this.page.locator(selector).first().click());
   text = (selector) => this.page.locator(selector).first().textContent();
   names = () => this.page.locator(".card h2").allTextContents();
@@ -99,6 +99,17 @@ async function browse(shopper) {
   await shopper.visit(`id=${all.items[0].id}`);
   assert.equal(await shopper.text("h1"), all.items[0].name);
   await shopper.visit("product=unknown", 404);
+  await shopper.visit("category=unknown", 200, true);
+  assert.match(await shopper.text("[role=alert]"), /“unknown” was not found/);
+
+  // The demo sells in euros. `Intl` knows no decimals for rupees, but the API does.
+  const [yen, rupees, withPaisa] = await page.evaluate(async () => {
+    const { money } = await import("./money.js");
+    return [money("1999", "JPY"), money("5000.00", "PKR"), money("5000.50", "PKR")];
+  });
+  assert.equal(yen, "¥1,999");
+  assert.match(rupees, /^PKR\s5,000(\.00)?$/);
+  assert.match(withPaisa, /^PKR\s5,000\.50$/);
 }
 
 async function search(shopper) {
@@ -111,28 +122,29 @@ async function search(shopper) {
   assert.equal(await shopper.text(".availability"), "In stock");
 }
 
-// A group with markup in its data, a currency without decimals, and a variant that is sold out.
+// A group with markup in its data, a variant on sale, and one that is sold out.
 async function pickVariant(shopper) {
   const { page } = shopper;
   const texts = [{ description_html: `<p><b>Cloth</b></p>${HOSTILE.replace("src=x", "")}` }, { description: HOSTILE }];
   for (const [position, size] of ["S", HOSTILE].entries()) {
     await post("/v1/products", {
       sku: `ODD-${position}`, slug: "ふろしき", options: ["size"], position, attributes: { size }, status: "active", category: "bags",
-      name: `Furoshiki ${HOSTILE}`, ...texts[position], price: { amount: 1999 + position, currency: "JPY" },
+      name: `Furoshiki ${HOSTILE}`, ...texts[position], regular_price: 2000, sale: position === 0 ? { price: 1999 } : null,
     });
   }
   await post("/v1/stock/ODD-0/adjustments", { delta: 100 });
   await searchable("q=furoshiki", (item) => item.price_range.max === 2000);
   await shopper.visit("q=furoshiki");
   assert.deepEqual(await shopper.names(), [`Furoshiki ${HOSTILE}`]);
-  assert.equal(await shopper.text(".price"), "From ¥1,999");
+  assert.equal(await shopper.text(".price"), "From €19.99");
   await shopper.follow(".card");
   const shown = () => Promise.all([".price", ".availability", ".description"].map(shopper.text));
   await page.getByRole("button", { name: "S", exact: true }).click();
-  assert.deepEqual(await shown(), ["¥1,999", "In stock", "Cloth"]);
+  assert.deepEqual(await shown(), ["€19.99€20.00", "In stock", "Cloth"]);
+  assert.equal(await shopper.text(".price s"), "€20.00");
   assert.equal(await shopper.text(".description b"), "Cloth");
   await page.getByRole("button", { name: HOSTILE }).click();
-  assert.deepEqual(await shown(), ["¥2,000", "Sold out", HOSTILE]);
+  assert.deepEqual(await shown(), ["€20.00", "Sold out", HOSTILE]);
   assert.equal(await page.evaluate(() => window.injected), undefined);
   assert.deepEqual([shopper.requests, shopper.errors], [[], []]);
 }
@@ -144,8 +156,8 @@ async function lampStock() {
 
 // Two shoppers have the last unit in their carts, and check out at the same time.
 async function compete(shoppers) {
-  const price = { amount: 4900, currency: "EUR" };
-  await post("/v1/products", { sku: "LAST-1", slug: "last-lamp", name: "Last lamp", category: "bags", status: "active", price });
+  const lamp = { sku: "LAST-1", slug: "last-lamp", name: "Last lamp", category: "bags", status: "active", regular_price: 4900 };
+  await post("/v1/products", lamp);
   await post("/v1/stock/LAST-1/adjustments", { delta: 1 });
   for (const shopper of shoppers) {
     const { related } = await shopper.visit("product=last-lamp");

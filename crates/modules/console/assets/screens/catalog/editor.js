@@ -4,6 +4,7 @@ import { fill, h } from "../../lib/dom.js";
 import { field, form, input, select, submitButton } from "../../lib/forms.js";
 import { amountInput, integerInput } from "../../lib/numbers.js";
 import { go, href } from "../../lib/router.js";
+import { loadShop, shop } from "../../lib/shop.js";
 import { button, card, linkButton, page, toast } from "../../lib/ui.js";
 import { attributeEditor } from "./editor/attributes.js";
 import {
@@ -12,6 +13,7 @@ import {
   sharedField,
   STATUSES,
   suggestions,
+  VARIES,
 } from "./editor/controls.js";
 import { descriptionEditor } from "./editor/description.js";
 import { Draft, LABELS } from "./editor/draft.js";
@@ -20,7 +22,8 @@ import { optionsEditor } from "./editor/options.js";
 import { withoutOptions } from "./editor/request.js";
 import { proposeUnusedSlug, saver } from "./editor/save.js";
 import { hasVariants, isCounted, variantTable } from "./editor/variants.js";
-import { loadGroup } from "./group.js";
+import { loadGroup, someOf, variantName } from "./group.js";
+import { dateInput, describeSale } from "./sale.js";
 
 /** @param {View} view @param {string | undefined} id Any variant; missing for a new product. */
 export async function editor({ signal, query }, id) {
@@ -28,11 +31,17 @@ export async function editor({ signal, query }, id) {
   const [group, catalog] = await Promise.all([
     source ? loadGroup(source, signal) : undefined,
     loadCatalog(signal),
+    loadShop(signal),
   ]);
-  const draft = new Draft(group, {
-    isCopy: !id && !!group,
-    currency: catalog.currency,
-  });
+  const draft = new Draft(group, { isCopy: !id && !!group });
+  const currency = shop.currency
+    ? undefined
+    : input("currency", {
+        required: true,
+        pattern: "[A-Za-z]{3}",
+        maxlength: 3,
+        placeholder: "EUR",
+      });
   const products = group?.variants.map(({ product }) => product) ?? [];
   const editors = {
     attributes: attributeEditor({
@@ -54,6 +63,7 @@ export async function editor({ signal, query }, id) {
   const save = saver(draft, id ? group : undefined, editors, variants.reveal);
 
   async function submit() {
+    if (currency) await setCurrency(currency.value.toUpperCase());
     const saved = await save();
     if (!saved) return false;
     content.inert = true;
@@ -85,7 +95,7 @@ export async function editor({ signal, query }, id) {
       stack(
         card({}, sharedField(draft, name), descriptionEditor(draft, signal)),
         media,
-        pricingCard(draft),
+        pricingCard(draft, id ? products : [], currency),
       ),
       stack(organizationCard(draft, catalog.categories), inventory),
     ),
@@ -114,7 +124,7 @@ export async function editor({ signal, query }, id) {
           h(
             "p",
             { class: "muted" },
-            "Hidden from customers, such as the supplier or the cost.",
+            "Hidden from customers, such as the supplier.",
           ),
         ),
         editors.private_attributes,
@@ -136,11 +146,18 @@ export async function editor({ signal, query }, id) {
   return page({ title, back: [products[0]?.name ?? "Catalog", back] }, element);
 }
 
+/** This comes before the first product is saved, because its prices cannot be read without the currency's decimal places.
+ * @param {string} currency */
+async function setCurrency(currency) {
+  if (currency === shop.currency) return;
+  await api.put("/v1/shop", { body: { currency } });
+  await loadShop();
+}
+
 /** Loads what the form suggests. It works without the search index, and then suggests no attributes. @param {AbortSignal} signal */
 async function loadCatalog(signal) {
-  const [categories, newest, search, locations] = await Promise.all([
+  const [categories, search, locations] = await Promise.all([
     api.get("/v1/categories", { signal }),
-    api.get("/v1/products", { query: { limit: 1 }, signal }),
     api
       .get("/v1/search", { query: { facet: "*", limit: 1 }, signal })
       .catch(() => undefined),
@@ -149,8 +166,6 @@ async function loadCatalog(signal) {
   const facets = search?.facets.filter(({ name }) => name !== "category") ?? [];
   return {
     categories: categories.items.map(({ name }) => name),
-    currency:
-      search?.price_range?.currency ?? newest.items.at(0)?.price.currency,
     attributes: new Map(
       facets.map(({ name, values }) => [
         name,
@@ -165,8 +180,8 @@ async function loadCatalog(signal) {
   };
 }
 
-/** @param {Draft} draft */
-function pricingCard(draft) {
+/** @param {Draft} draft @param {Schemas["Product"][]} stored @param {HTMLInputElement | undefined} currency Only if the shop has none. */
+function pricingCard(draft, stored, currency) {
   const hint = h(
     "p",
     { class: "muted" },
@@ -174,19 +189,64 @@ function pricingCard(draft) {
   );
   follow(draft, "rows", () => (hint.hidden = !hasVariants(draft)));
   return card(
-    { title: "Pricing" },
+    { title: "Pricing", subtitle: shop.currency && `In ${shop.currency}` },
     h(
       "div",
       { class: "columns narrow" },
-      sharedField(draft, amountInput("price", { required: true })),
-      sharedField(
-        draft,
-        amountInput("compare_at_amount"),
-        "Shown crossed out.",
-      ),
-      sharedField(draft, input("currency", { required: true, maxlength: 3 })),
+      sharedField(draft, amountInput("regular_price", { required: true })),
+      sharedField(draft, amountInput("sale_price"), "Empty for no sale."),
+      sharedField(draft, amountInput("cost"), "Hidden from customers."),
+      currency &&
+        field(
+          LABELS.currency,
+          currency,
+          "For your whole shop. It cannot be changed once you have a product.",
+        ),
     ),
+    h(
+      "div",
+      { class: "columns" },
+      dateField(
+        draft,
+        "sale_starts_at",
+        "In your local time. Empty to start now.",
+      ),
+      dateField(draft, "sale_ends_at", "In your local time. Empty for no end."),
+    ),
+    savedSales(stored),
     hint,
+  );
+}
+
+/** A date control shows no placeholder, so its hint says when the variants differ.
+ * @param {Draft} draft @param {string} cell @param {string} text */
+function dateField(draft, cell, text) {
+  const hint = h("span");
+  follow(draft, "cells", () =>
+    fill(hint, draft.common(cell) === undefined ? VARIES : text),
+  );
+  return sharedField(draft, dateInput(cell), hint);
+}
+
+/** Says whether the stored sales are scheduled, running or over. Variants with the same sale share a line.
+ * @param {Schemas["Product"][]} products */
+function savedSales(products) {
+  /** @type {Map<string, string[]>} */
+  const variantsBySale = new Map();
+  for (const product of products) {
+    const sale = describeSale(product);
+    if (sale)
+      variantsBySale.set(sale, [
+        ...(variantsBySale.get(sale) ?? []),
+        variantName(product),
+      ]);
+  }
+  const lines = [...variantsBySale].map(([sale, names]) =>
+    names.length < products.length ? `${sale} (${someOf(names, 3)})` : sale,
+  );
+  return (
+    lines.length > 0 &&
+    h("p", { class: "muted" }, `Saved sale – ${someOf(lines, 3)}`)
   );
 }
 

@@ -4,6 +4,7 @@ import { fill, h } from "../../lib/dom.js";
 import { number, words } from "../../lib/format.js";
 import { checkbox } from "../../lib/forms.js";
 import { amountIn, amountInput, toMajor } from "../../lib/numbers.js";
+import { shop } from "../../lib/shop.js";
 
 /** @typedef {(changes: Query) => void} Filter */
 
@@ -13,7 +14,7 @@ export function filterPanel(view, categories, filter) {
   const [tree, facets, prices] = [
     h("div", { class: "options" }),
     h("div"),
-    priceRange(view, filter),
+    shop.currency ? priceRange(view, filter) : undefined,
   ];
   const inStock = checkbox("In stock only", {
     checked: view.query.has("in_stock"),
@@ -80,7 +81,7 @@ export function filterPanel(view, categories, filter) {
         .map(facetSection),
     );
     offer.hidden = !search;
-    prices.update(search?.price_range ?? search?.items[0]?.price_range);
+    prices?.update(search?.price_range ?? search?.items[0]?.price_range);
   }
   const panel = h(
     "aside",
@@ -141,16 +142,13 @@ function categoryTree(categories, selected, facet, filter) {
   });
 }
 
-/** Creates the inputs for the lowest and highest price. Their currency is that of the results.
- * @param {View} view @param {Filter} filter */
+/** Creates the inputs for the lowest and highest price. @param {View} view @param {Filter} filter */
 function priceRange(view, filter) {
-  let currency = view.query.get("currency") ?? "";
   const [min, max] = Object.entries({
     price_min: "Lowest price",
     price_max: "Highest price",
   }).map(([name, label]) => {
-    const value =
-      view.query.has(name) && toMajor(Number(view.query.get(name)), currency);
+    const value = view.query.has(name) && toMajor(Number(view.query.get(name)));
     return amountInput(name, { "aria-label": label, value, onchange: apply });
   });
   /** Returns the amount of a control, and marks the control if its text is invalid. @param {HTMLInputElement} control */
@@ -159,7 +157,7 @@ function priceRange(view, filter) {
     control.ariaInvalid = null;
     try {
       return control.value.trim()
-        ? amountIn({ price: control.value }, "price", currency)
+        ? amountIn({ price: control.value }, "price")
         : null;
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
@@ -171,20 +169,13 @@ function priceRange(view, filter) {
   function apply() {
     const [price_min, price_max] = [min, max].map(read);
     if (!min.reportValidity() || !max.reportValidity()) return;
-    filter({
-      price_min,
-      price_max,
-      currency: (price_min ?? price_max) === null ? null : currency,
-    });
+    filter({ price_min, price_max });
   }
   /** @param {Schemas["PriceRange"] | undefined} range */
   function update(range) {
     if (!range) return;
-    currency = range.currency;
-    [min.placeholder, max.placeholder] = [
-      toMajor(range.min, currency),
-      toMajor(range.max, currency),
-    ];
+    min.placeholder = toMajor(range.min);
+    max.placeholder = toMajor(range.max);
   }
   return Object.assign(h("div", { class: "range" }, min, "–", max), { update });
 }

@@ -9,6 +9,7 @@ import {
   protectInput,
   valuesOf,
 } from "../../lib/forms.js";
+import { shop } from "../../lib/shop.js";
 import { button, explain, notice } from "../../lib/ui.js";
 import { acceptFiles, filePicker } from "./images.js";
 import { renderReport } from "./import/report.js";
@@ -92,6 +93,7 @@ export function importDialog(onImported) {
       if (
         source.isCsv &&
         hasStatus(error, 400) &&
+        !shop.currency &&
         !query.currency &&
         !query.default_location
       ) {
@@ -193,19 +195,17 @@ function csvOptions() {
   });
   const more = h(
     "details",
-    {},
+    { hidden: !!shop.currency && !can("stock:write") },
     h("summary", { class: "muted" }, "More options"),
     h(
       "div",
       { class: "stack" },
-      field(
-        "Currency",
-        currency,
-        "Needed if the file does not state it, as in Shopify and WooCommerce exports.",
-      ),
-      checkbox("Allow the file to change the currency of existing products", {
-        name: "change_currency",
-      }),
+      !shop.currency &&
+        field(
+          "Currency",
+          currency,
+          "It becomes your shop’s currency. Needed if the file does not state it, as in Shopify and WooCommerce exports.",
+        ),
       can("stock:write") &&
         field(
           "Default location",
@@ -229,11 +229,7 @@ function csvOptions() {
     /** @returns {Query} */
     query() {
       const values = valuesOf(form);
-      return {
-        ...values,
-        set_stock: "set_stock" in values,
-        change_currency: "change_currency" in values,
-      };
+      return { ...values, set_stock: "set_stock" in values };
     },
     askForCurrency() {
       more.open = true;

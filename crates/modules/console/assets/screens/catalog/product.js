@@ -3,6 +3,7 @@ import { can } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { money, number, plural, words } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
+import { loadShop, shopMoney } from "../../lib/shop.js";
 import {
   card,
   facts,
@@ -21,6 +22,7 @@ import {
   variantPager,
 } from "./group.js";
 import { gallery } from "./images.js";
+import { describeSale } from "./sale.js";
 
 /** @typedef {Schemas["Product"]} Product */
 /** @typedef {import("./group.js").Variant} Variant */
@@ -38,22 +40,23 @@ export const availabilityBadge = (availability) =>
 const statusBadge = (status) =>
   stateBadge(status, { active: "good", draft: "warn" });
 
-/** Shows a price, followed by the crossed-out one. @param {Pick<Product, "price" | "compare_at_amount">} product */
-export function price({
-  price: { amount, currency },
-  compare_at_amount: before,
-}) {
+/** Shows the price that is paid, followed by the crossed-out one. @param {Pick<Product, "price">} product */
+export function price({ price: { decimal, currency, compare_at } }) {
   return h(
     "span",
     { class: "price" },
-    money(amount, currency),
-    before != null && before > amount && h("s", {}, money(before, currency)),
+    money(decimal, currency),
+    compare_at && h("s", {}, money(compare_at.decimal, currency)),
   );
 }
 
 /** @param {View} view @param {string} id */
 export async function productPage(view, id) {
-  const group = await loadGroup(id, view.signal);
+  const isMerchant = can("catalog:write");
+  const [group] = await Promise.all([
+    loadGroup(id, view.signal),
+    isMerchant && loadShop(view.signal),
+  ]);
   const { variants } = group;
   const { product, availability } =
     variants.find((variant) => variant.product.id === id) ?? variants[0];
@@ -73,6 +76,8 @@ export async function productPage(view, id) {
       : product.description && h("p", { class: "lines" }, product.description),
   );
   const details = facts({
+    Sale: isMerchant && describeSale(product),
+    "Cost (private)": product.cost != null && shopMoney(product.cost),
     ...readable(product.attributes),
     ...readable(product.private_attributes, " (private)"),
     "Listed in": [product.category, ...(product.collections ?? [])].join(", "),
@@ -96,7 +101,7 @@ export async function productPage(view, id) {
           linkButton("Stock", href(["inventory", "stock", product.sku]), {
             icon: "inventory",
           }),
-        can("catalog:write") && productActions(view, group, product),
+        isMerchant && productActions(view, group, product),
       ],
     },
     h(

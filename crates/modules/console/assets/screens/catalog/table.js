@@ -3,6 +3,7 @@ import { api } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { number, plural } from "../../lib/format.js";
 import { mayDiscard, select } from "../../lib/forms.js";
+import { loadShop, shop } from "../../lib/shop.js";
 import { button, notice, paged, toast } from "../../lib/ui.js";
 import { Tree } from "../categories/model.js";
 import { layoutSwitch, nothingFound, searchBox } from "./frame.js";
@@ -79,14 +80,17 @@ function list(view, limit, cursor, signal) {
     view.query.get(name) ?? otherwise,
   ]);
   return api.get("/v1/products", {
-    query: { ...Object.fromEntries(filters), limit, cursor },
+    query: { ...Object.fromEntries(filters), details: true, limit, cursor },
     signal,
   });
 }
 
 /** @param {View} view */
 export async function tableView(view) {
-  const tree = await Tree.load(view.signal);
+  const [tree] = await Promise.all([
+    Tree.load(view.signal),
+    loadShop(view.signal),
+  ]);
   const edits = new Edits();
   const selection = new Selection(update);
   /** @type {Map<string, import("./table/writes.js").Fields>} The changes of the last action that were not confirmed. */
@@ -95,6 +99,8 @@ export async function tableView(view) {
     remember: true,
     async load(cursor, signal) {
       const page = await list(view, PAGE_SIZE, cursor, signal);
+      // The first product may have set the currency since the view was opened.
+      if (!shop.currency) await loadShop(signal);
       return { ...page, items: await withStock(page.items, signal) };
     },
     render({ items, next_cursor }) {

@@ -12,12 +12,11 @@ function stored(...names) {
   const variants = names.map((name) => {
     const [size, color] = name.split(" ");
     const sku = `TS01-${size}-${color}`.toUpperCase();
-    const price = { amount: 100, currency: "EUR" };
     return {
       product: {
         sku,
         name: "Tee",
-        price,
+        regular_price: 100,
         options: ["size", "color"],
         attributes: { size, color },
       },

@@ -73,7 +73,8 @@ async function createShop() {
       name: `Lamp ${n}`,
       description: "A lamp with a linen shade. ".repeat(20),
       category: `lighting-${n % 50}`,
-      price: { amount: 1000 + (n % 9000), currency: "EUR" },
+      regular_price: 1000 + (n % 9000),
+      currency: "EUR",
       status: "active",
     }),
   );

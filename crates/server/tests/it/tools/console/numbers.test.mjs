@@ -24,7 +24,7 @@ function call(locale, name, calls) {
   );
 }
 
-/** Each case is a text, a currency or bounds, and a number or a pattern for the error. */
+/** Each case is a text, decimal places or bounds, and a number or a pattern for the error. */
 function check(locale, name, cases) {
   const results = call(
     locale,
@@ -49,25 +49,24 @@ for (const [locale, own, foreign] of [
 ]) {
   test(`an amount is read as meant or rejected in ${locale}`, () =>
     check(locale, "amountIn", [
-      ["19.50", "EUR", 1950],
-      ["19,50", "EUR", 1950],
-      [" 19,5 ", "EUR", 1950],
-      ["19", "EUR", 1900],
-      [",5", "EUR", 50],
-      ["0", "EUR", 0],
+      ["19.50", 2, 1950],
+      ["19,50", 2, 1950],
+      [" 19,5 ", 2, 1950],
+      ["19", 2, 1900],
+      [",5", 2, 50],
+      ["0", 2, 0],
       // In floating point, 0.29 × 100 is less than 29.
-      ["0.29", "EUR", 29],
-      ["1950", "JPY", 1950],
-      ["1.50", "HUF", 150],
-      [`1${own}950`, "KWD", 1950],
-      [`0${foreign}950`, "KWD", 950],
-      [`1${foreign}950`, "KWD", /ambiguous/],
-      ["1,950", "EUR", /ambiguous/],
-      ["1.950", "EUR", /ambiguous/],
-      ["0.299", "EUR", /at most 2 decimal places/],
-      ["19.5", "JPY", /without decimals/],
-      ["-5", "EUR", /at least 0/],
-      ["9".repeat(15), "EUR", /too many digits/],
+      ["0.29", 2, 29],
+      ["1950", 0, 1950],
+      [`1${own}950`, 3, 1950],
+      [`0${foreign}950`, 3, 950],
+      [`1${foreign}950`, 3, /ambiguous/],
+      ["1,950", 2, /ambiguous/],
+      ["1.950", 2, /ambiguous/],
+      ["0.299", 2, /at most 2 decimal places/],
+      ["19.5", 0, /without decimals/],
+      ["-5", 2, /at least 0/],
+      ["9".repeat(15), 2, /too many digits/],
       ...[
         "",
         " ",
@@ -81,7 +80,7 @@ for (const [locale, own, foreign] of [
         "€5",
         "NaN",
         "١٢",
-      ].map((text) => [text, "EUR", /must be a number/]),
+      ].map((text) => [text, 2, /must be a number/]),
     ]));
 
   test(`a quantity is an integer within its bounds in ${locale}`, () =>
@@ -101,19 +100,15 @@ for (const [locale, own, foreign] of [
 
   test(`a stored amount is shown so that it reads back unchanged in ${locale}`, () => {
     const amounts = [0, 1, 29, 1950, 123456, 10 ** 15 - 1, 10 ** 15];
-    const stored = ["EUR", "JPY", "KWD", "CLF"].flatMap((currency) =>
-      amounts.map((amount) => [amount, currency]),
+    const stored = [2, 0, 3, 4].flatMap((places) =>
+      amounts.map((amount) => [amount, places]),
     );
     const texts = call(locale, "toMajor", stored);
     assert.equal(texts[3], `19${own}50`);
     check(
       locale,
       "amountIn",
-      stored.map(([amount, currency], index) => [
-        texts[index],
-        currency,
-        amount,
-      ]),
+      stored.map(([amount, places], index) => [texts[index], places, amount]),
     );
   });
 }

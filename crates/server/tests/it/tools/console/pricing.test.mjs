@@ -10,7 +10,7 @@ const source = readFileSync(
     import.meta.url,
   ),
 );
-const { addPercentage, endSale, startSale } = await import(
+const { addPercentage, discounted } = await import(
   `data:text/javascript;base64,${source.toString("base64")}`
 );
 
@@ -22,22 +22,14 @@ test("a percentage is exact, and halves round up", () => {
   assert.equal(addPercentage(999_999_999_999_999, -1000), 899_999_999_999_999);
 });
 
-test("a second sale replaces the first, and its end restores the price", () => {
-  const regular = { amount: 1999, compareAt: null };
-  const sale = startSale(regular, 2000);
-  assert.deepEqual(sale, { amount: 1599, compareAt: 1999 });
-  assert.deepEqual(startSale(sale, 2000), sale);
-  assert.deepEqual(startSale(sale, 5000), { amount: 1000, compareAt: 1999 });
-  assert.deepEqual(endSale(sale), regular);
+const dates = { starts_at: null, ends_at: "2090-01-01T00:00:00Z" };
+
+test("a sale has the discounted regular price and its own dates", () => {
+  assert.deepEqual(discounted(1999, 2000, dates), { price: 1599, ...dates });
+  assert.deepEqual(discounted(1999, 5000, dates), { price: 1000, ...dates });
 });
 
 test("a price that is not reduced is no sale", () => {
-  for (const offer of [
-    { amount: 0, compareAt: null },
-    { amount: 1, compareAt: 1 },
-    { amount: 2, compareAt: 1 },
-  ]) {
-    assert.deepEqual(startSale(offer, 2000), offer);
-    assert.deepEqual(endSale(offer), offer);
-  }
+  for (const price of [0, 1, 2])
+    assert.equal(discounted(price, 2000, dates), null);
 });

@@ -52,7 +52,11 @@ async function takeAll(user) {
   await capture(page, "console-table.png", { width: 1360, height: 800 });
 
   await user.link("New product").click();
-  await user.fill({ Name: "Linen shirt", Price: "49.50", Category: "Shirts" });
+  await user.fill({
+    Name: "Linen shirt",
+    "Regular price": "49.50",
+    Category: "Shirts",
+  });
   for (const keys of ["Size\tS, M, L\n", "Color\tRed, Blue\n"]) {
     await user.press("Add option");
     await user.types(keys);

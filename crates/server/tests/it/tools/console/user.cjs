@@ -97,7 +97,10 @@ class User {
     const headers = {
       authorization: `Bearer ${this.key}`,
       "content-type": type,
-      ...(method === "PATCH" && { "if-match": "*" }),
+      ...((method === "PATCH" ||
+        (route.startsWith("/v1/products/") && method === "DELETE")) && {
+        "if-match": "*",
+      }),
       ...(route.endsWith("/fulfill") && {
         "idempotency-key": crypto.randomUUID(),
       }),

@@ -4,6 +4,7 @@ import { plural, words } from "../../../lib/format.js";
 import { formDialog } from "../../../lib/forms.js";
 import { badge, table } from "../../../lib/ui.js";
 import { PAGE_SIZE, someOf, variantName } from "../group.js";
+import { saleTerms } from "../sale.js";
 import { cellsOf, LABELS } from "./draft.js";
 
 /** @typedef {import("../group.js").Group} Group */
@@ -18,9 +19,11 @@ function describe(product) {
       [value].flat().join(", "),
     ]);
   return Object.fromEntries([
-    ...Object.entries(cellsOf(product, product.price.currency)).map(
-      ([cell, text]) => [LABELS[cell], text],
-    ),
+    ...Object.entries(cellsOf(product))
+      .filter(([cell]) => !cell.startsWith("sale_"))
+      .map(([cell, text]) => [LABELS[cell], text]),
+    // A sale is saved as a whole, so its price and its dates are one field.
+    ["Sale", product.sale ? saleTerms(product.sale) : ""],
     [LABELS.slug, product.slug ?? ""],
     ...named(product.attributes),
     ...named(product.private_attributes, "private "),

@@ -3,6 +3,7 @@
 // Every field belongs to a row, as it does on the server. A control for the whole product sets its cell in all rows, so variants that
 // differ keep their values until somebody types in it.
 import { toMajor } from "../../../lib/numbers.js";
+import { toLocal, unlessEnded } from "../sale.js";
 
 /** @typedef {import("../group.js").Variant} Variant */
 /** @typedef {{ text: string, stored?: unknown, isRemoved?: boolean }} Value A value of an option, such as "Red". */
@@ -35,13 +36,13 @@ export class Draft extends EventTarget {
   isReordered = false;
   #keys = 0;
 
-  /** @param {import("../group.js").Group | undefined} group @param {{ isCopy?: boolean, currency?: string }} [options] */
-  constructor(group, { isCopy = false, currency = "EUR" } = {}) {
+  /** @param {import("../group.js").Group | undefined} group @param {{ isCopy?: boolean }} [options] */
+  constructor(group, { isCopy = false } = {}) {
     super();
     this.isCopy = isCopy;
     for (const variant of group?.variants ?? []) this.#load(variant);
     if (!group) {
-      const cells = cellsOf({ status: "active", track_stock: true }, currency);
+      const cells = cellsOf({ status: "active", track_stock: true });
       this.rows.push({ key: 0, cells, choices: new Map(), expected: {} });
     }
     if (group?.slug && !isCopy)
@@ -52,7 +53,7 @@ export class Draft extends EventTarget {
   /** @param {Variant} variant */
   #load(variant) {
     const { product } = variant;
-    const cells = cellsOf(product, product.price.currency);
+    const cells = cellsOf(product);
     /** @type {Row} */
     const row = {
       key: ++this.#keys,
@@ -366,15 +367,15 @@ const code = (text, length = 14) => slugify(text, length).toUpperCase();
 const findOrAdd = (list, matches, fresh) =>
   list.find(matches) ?? list[list.push(fresh) - 1];
 
-/** Returns the text of each field. @param {Partial<Schemas["Product"]>} product @param {string} currency @returns {Values} */
-export const cellsOf = (product, currency) => ({
+/** Returns the text of each field. @param {Partial<Schemas["Product"]>} product @returns {Values} */
+export const cellsOf = (product) => ({
   name: product.name ?? "",
   description: product.description ?? "",
   description_html: product.description_html ?? "",
   sku: product.sku ?? "",
-  price: toMajor(product.price?.amount, currency),
-  compare_at_amount: toMajor(product.compare_at_amount, currency),
-  currency,
+  regular_price: toMajor(product.regular_price),
+  ...saleCells(unlessEnded(product.sale)),
+  cost: toMajor(product.cost),
   barcode: product.barcode ?? "",
   weight_grams: String(product.weight_grams ?? ""),
   status: product.status ?? "",
@@ -385,14 +386,24 @@ export const cellsOf = (product, currency) => ({
   seo_description: product.seo_description ?? "",
 });
 
+/** @param {Schemas["Sale"] | null} sale */
+const saleCells = (sale) => ({
+  sale_price: toMajor(sale?.price),
+  sale_starts_at: toLocal(sale?.starts_at),
+  sale_ends_at: toLocal(sale?.ends_at),
+});
+
 /** The label of each cell. @type {Values} */
 export const LABELS = {
   name: "Name",
   description: "Description",
   description_html: "Formatted description",
   sku: "SKU",
-  price: "Price",
-  compare_at_amount: "Compare-at price",
+  regular_price: "Regular price",
+  sale_price: "Sale price",
+  sale_starts_at: "Sale start",
+  sale_ends_at: "Sale end",
+  cost: "Cost",
   currency: "Currency",
   barcode: "Barcode",
   quantity: "Quantity",

@@ -1,6 +1,8 @@
 // Turns the draft into the body of `PUT /v1/groups/{slug}`, which contains only what the user has changed.
 import { can, Problem } from "../../../lib/api.js";
 import { amountIn, integerIn } from "../../../lib/numbers.js";
+import { shop } from "../../../lib/shop.js";
+import { datesIn, hasEnded, isSameSale, toLocal } from "../sale.js";
 import { valuesOf } from "./draft.js";
 import { inheritedImages } from "./media.js";
 import { isCounted } from "./variants.js";
@@ -16,8 +18,9 @@ import { isCounted } from "./variants.js";
 const NOT_SHARED = ["sku", "barcode", "position", "components"];
 /** Fields that variants can have in common by chance. */
 const OF_VARIANT = [
-  "price",
-  "compare_at_amount",
+  "regular_price",
+  "sale",
+  "cost",
   "weight_grams",
   "status",
   "options",
@@ -31,6 +34,10 @@ export function toRequest(draft, editors) {
   checkOptions(draft);
   /** @type {Mistake[]} */
   const mistakes = [];
+  const hasSalePrice = draft.kept.some(({ cells }) => cells.sale_price.trim());
+  const hasCommonDates = ["sale_starts_at", "sale_ends_at"].every(
+    (cell) => draft.common(cell) !== undefined,
+  );
   const imagesFor = inheritedImages(draft);
   /** @type {Entry[]} */
   const entries = draft.kept.map((row, index) => {
@@ -58,6 +65,19 @@ export function toRequest(draft, editors) {
       before ? storedFields(before, after) : {},
       after,
     );
+    // A sale is written as a whole, so that it never mixes with the dates of another one.
+    const sale = saleOf(row, attempt);
+    if (!isSameSale(sale, before?.sale)) product.sale = sale;
+    // A date that all variants share is meant for those with a sale price.
+    const needsSalePrice = !hasSalePrice || !hasCommonDates;
+    if (needsSalePrice && !row.cells.sale_price.trim() && hasNewDates(row))
+      mistakes.push({
+        row,
+        cell: "sale_price",
+        message: "is needed for a sale with dates",
+      });
+    // The server refuses the amounts if the shop has got another currency since the form was opened.
+    if (!before) product.currency = shop.currency;
     // Either form of the description would replace the other one.
     if ("description" in product || "description_html" in product)
       Object.assign(product, {
@@ -72,7 +92,7 @@ export function toRequest(draft, editors) {
       stock: countOf(row, attempt),
       copy_images: before ? undefined : imagesFor(row),
     };
-    return { row, after, variant };
+    return { row, after: { ...after, sale }, variant };
   });
   return { entries, shared: extractShared(entries), mistakes };
 }
@@ -103,19 +123,17 @@ function checkOptions({ options }) {
 
 /** @param {Row} row @param {Attempt} attempt */
 function fieldsOf({ cells }, attempt) {
-  const currency = cells.currency.trim().toUpperCase();
   const optional = (/** @type {string} */ cell) =>
     cells[cell].replaceAll("\n", " ").trim() || undefined;
   const amount = (/** @type {string} */ cell) =>
-    attempt(cell, () => amountIn(cells, cell, currency));
+    attempt(cell, () => amountIn(cells, cell));
   return {
     name: cells.name.trim(),
     description: cells.description,
     description_html: cells.description_html || undefined,
     sku: cells.sku.trim(),
-    price: { amount: amount("price"), currency },
-    compare_at_amount:
-      optional("compare_at_amount") && amount("compare_at_amount"),
+    regular_price: amount("regular_price"),
+    cost: optional("cost") && amount("cost"),
     barcode: optional("barcode"),
     weight_grams:
       optional("weight_grams") &&
@@ -130,6 +148,22 @@ function fieldsOf({ cells }, attempt) {
     seo_description: optional("seo_description"),
   };
 }
+
+/** @param {Row} row @param {Attempt} attempt @returns {Schemas["Sale"] | null} */
+function saleOf({ cells, stored, origin }, attempt) {
+  const before = stored?.product.sale ?? null;
+  // The cells of an ended sale are empty, so that is no request to remove it.
+  if (!cells.sale_price.trim()) return hasEnded(before) ? before : null;
+  return {
+    price: attempt("sale_price", () => amountIn(cells, "sale_price")) ?? 0,
+    ...attempt("sale_ends_at", () => datesIn(cells, origin?.sale)),
+  };
+}
+
+/** Tells whether the user has typed a date for the sale. @param {Row} row */
+const hasNewDates = ({ cells, origin }) =>
+  !["", toLocal(origin?.sale?.starts_at)].includes(cells.sale_starts_at) ||
+  !["", toLocal(origin?.sale?.ends_at)].includes(cells.sale_ends_at);
 
 /** @param {Draft} draft @param {Row} row @param {Editors} editors */
 function attributesOf(draft, { origin, stored, choices }, editors) {

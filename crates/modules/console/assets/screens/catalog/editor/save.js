@@ -50,7 +50,7 @@ export function saver(draft, base, editors, reveal) {
   function invalid(mistakes) {
     const isShared = (/** @type {Mistake} */ { cell }) =>
       !hasVariants(draft) ||
-      !/^(sku|barcode|quantity|price|compare_at_amount|weight_grams)/.test(
+      !/^(sku|barcode|quantity|regular_price|sale_|cost|weight_grams)/.test(
         cell,
       ) ||
       (!/^(sku|barcode|quantity)/.test(cell) &&
@@ -112,7 +112,6 @@ export function saver(draft, base, editors, reveal) {
         const known = new Set(base.variants.map(({ product }) => product.id));
         if (latest.variants.some(({ product }) => !known.has(product.id)))
           unshare(request);
-        checkCurrencies(latest, request);
         return (await mayOverwrite(base, latest, request.entries))
           ? put(latest, request)
           : undefined;
@@ -153,25 +152,6 @@ async function reload({ slug, variants }) {
     detail:
       "Someone else has deleted this product, so your changes cannot be saved.",
   });
-}
-
-/** An amount that was typed in euros must not be saved as yen. @param {Group} latest @param {ReturnType<typeof toRequest>} request */
-function checkCurrencies(latest, { shared, entries }) {
-  const stored = new Map(
-    latest.variants.map(({ product }) => [product.id, product.price.currency]),
-  );
-  for (const { variant, after } of entries) {
-    const { price, compare_at_amount } = { ...shared, ...variant.product };
-    const currency = stored.get(variant.id ?? "") ?? after.price.currency;
-    if (
-      (price || compare_at_amount) &&
-      !price?.currency &&
-      currency !== after.price.currency
-    )
-      throw new Problem(412, {
-        detail: `Someone else has changed the currency to ${currency}, so nothing was saved. Enter that currency, and check your prices.`,
-      });
-  }
 }
 
 /** @param {Draft} draft */
@@ -250,12 +230,6 @@ function mistakesOf(error, entries, isUnknown) {
     const { row, variant } = entries[Number(index ?? 0)];
     if (path.startsWith("stock"))
       return { row, cell: `quantity/${variant.stock?.location}`, message };
-    return {
-      row,
-      cell: path
-        .replace("price/amount", "price")
-        .replace("price/currency", "currency"),
-      message,
-    };
+    return { row, cell: path.replace(/^sale\//, "sale_"), message };
   });
 }

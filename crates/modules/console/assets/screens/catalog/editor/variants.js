@@ -6,6 +6,7 @@ import { checkbox, input, select } from "../../../lib/forms.js";
 import { amountInput, integerInput } from "../../../lib/numbers.js";
 import { badge, button } from "../../../lib/ui.js";
 import { PAGE_SIZE, variantPager } from "../group.js";
+import { dateInput } from "../sale.js";
 import { follow, STATUSES } from "./controls.js";
 import { LABELS } from "./draft.js";
 
@@ -15,14 +16,26 @@ import { LABELS } from "./draft.js";
 /** @type {Record<string, (name: string) => HTMLInputElement | HTMLSelectElement>} */
 const CONTROLS = {
   sku: (name) => input(name, { maxlength: 64 }),
-  price: amountInput,
-  compare_at_amount: amountInput,
+  regular_price: amountInput,
+  sale_price: amountInput,
+  sale_starts_at: dateInput,
+  sale_ends_at: dateInput,
+  cost: amountInput,
   barcode: integerInput,
   quantity: (name) =>
     integerInput(name, { placeholder: "0", readonly: !can("stock:write") }),
   weight_grams: integerInput,
   status: (name) => select(name, STATUSES),
 };
+
+/** The columns that are hidden at first, unless the variants differ in one of them. */
+const MORE_COLUMNS = [
+  "sale_starts_at",
+  "sale_ends_at",
+  "cost",
+  "weight_grams",
+  "status",
+];
 
 /** Tells whether the product needs a table. @param {Draft} draft */
 export const hasVariants = (draft) =>
@@ -36,12 +49,10 @@ export const isCounted = ({ cells, origin }) =>
 export function variantTable(draft, quantityCell) {
   const element = h("div", { class: "stack" });
   let first = 0;
-  let showsAll = ["weight_grams", "status"].some(
-    (cell) => draft.common(cell) === undefined,
-  );
+  let showsAll = MORE_COLUMNS.some((cell) => draft.common(cell) === undefined);
   /** @type {(() => void)[]} Each one copies a cell to its control. */
   let updates = [];
-  const more = checkbox("Show weight and status", {
+  const more = checkbox("Show more columns", {
     onchange() {
       showsAll = !showsAll;
       render();
@@ -49,13 +60,13 @@ export function variantTable(draft, quantityCell) {
   });
   const columns = () => [
     "sku",
-    "price",
-    "compare_at_amount",
+    "regular_price",
+    "sale_price",
     "barcode",
     ...(can("stock:read") && draft.kept.some(isCounted)
       ? [quantityCell()]
       : []),
-    ...(showsAll ? ["weight_grams", "status"] : []),
+    ...(showsAll ? MORE_COLUMNS : []),
   ];
 
   /** @param {Row} row @param {string} cell */
@@ -65,11 +76,15 @@ export function variantTable(draft, quantityCell) {
       return h("td", { class: "muted" }, "–");
     const control = CONTROLS[kind](`row/${row.key}/${cell}`);
     control.oninput = () => draft.set(cell, control.value, [row]);
-    control.onblur = () => (control.value = row.cells[cell] ?? "");
+    // A half-typed date has an empty value. Assigning that would clear it, and the form would be saved without it.
+    function show() {
+      const text = row.cells[cell] ?? "";
+      if (control.value !== text) control.value = text;
+    }
+    control.onblur = show;
     updates.push(() => {
       control.ariaLabel = `${LABELS[kind]} of ${draft.label(row)}`;
-      if (control !== document.activeElement)
-        control.value = row.cells[cell] ?? "";
+      if (control !== document.activeElement) show();
     });
     return h(
       "td",
@@ -171,7 +186,7 @@ export function variantTable(draft, quantityCell) {
   draft.addEventListener("cells", () => updates.forEach((update) => update()));
   /** Shows the control of a cell. @param {Row} row @param {string} cell */
   function reveal(row, cell) {
-    showsAll ||= cell === "weight_grams";
+    showsAll ||= MORE_COLUMNS.includes(cell);
     turn(draft.rows.indexOf(row));
   }
   return Object.assign(element, { reveal });

@@ -1,6 +1,6 @@
 // The report of an import, and the preview of its changes.
 import { h } from "../../../lib/dom.js";
-import { money, number, words } from "../../../lib/format.js";
+import { dateTime, money, number, words } from "../../../lib/format.js";
 import { badge, facts, stat, table } from "../../../lib/ui.js";
 import { MAX_SHOWN_CHANGES, MAX_SHOWN_ERRORS } from "./upload.js";
 
@@ -21,8 +21,10 @@ const IMAGE_STATES = /** @type {const} */ ([
 ]);
 /** The fields whose names a merchant would not know. @type {Record<string, string>} */
 const LABELS = {
-  compare_at_amount: "Compare-at price",
   description_html: "Formatted description",
+  "sale/price": "Sale price",
+  "sale/starts_at": "Sale start",
+  "sale/ends_at": "Sale end",
   seo_title: "Page title",
   seo_description: "Meta description",
   sku: "SKU",
@@ -106,8 +108,13 @@ function renderChanges(changes) {
               "dd",
               {},
               !is_new &&
-                h("span", { class: "before" }, textOf(change.old), " → "),
-              h("ins", {}, textOf(change.new)),
+                h(
+                  "span",
+                  { class: "before" },
+                  textOf(change.old, change.field),
+                  " → ",
+                ),
+              h("ins", {}, textOf(change.new, change.field)),
             ),
           ]),
         ),
@@ -119,19 +126,22 @@ function renderChanges(changes) {
 /** @param {string} field */
 function labelOf(field) {
   const [name, part] = field.split(/\/(.*)/);
-  if (!part) return LABELS[name] ?? words(name);
+  if (!part || name === "sale") return LABELS[field] ?? words(name);
   if (name === "quantity") return `Quantity at ${part}`;
   return name === "attributes" ? words(part) : `${words(part)} (private)`;
 }
 
-/** @param {any} value @returns {string} */
-function textOf(value) {
-  if (Array.isArray(value)) return value.map(textOf).join(", ") || "none";
+/** @param {any} value @param {string} field @returns {string} */
+function textOf(value, field) {
+  if (Array.isArray(value))
+    return value.map((item) => textOf(item, field)).join(", ") || "none";
   if (value === null || value === "") return "none";
+  if (field === "sale/starts_at" || field === "sale/ends_at")
+    return dateTime(value);
   if (typeof value === "boolean") return value ? "yes" : "no";
   if (typeof value !== "object") return String(value);
   return "currency" in value
-    ? money(value.amount, value.currency)
+    ? money(value.decimal, value.currency)
     : `${value.quantity} × ${value.sku}`;
 }
 

@@ -1,14 +1,14 @@
 // The actions on a selection. Each has its controls, and a plan that turns their values into the new fields of a variant.
-import { api, Problem } from "../../../lib/api.js";
+import { api } from "../../../lib/api.js";
 import { h } from "../../../lib/dom.js";
 import { field, select } from "../../../lib/forms.js";
 import { amountIn, amountInput, percentageIn } from "../../../lib/numbers.js";
 import { mapParallel } from "../../../lib/parallel.js";
+import { shopMoney } from "../../../lib/shop.js";
 import { unlessMissing } from "../group.js";
-import { price } from "../product.js";
+import { dateInput, datesIn, describeSale, hasEnded } from "../sale.js";
 import { statusBadge } from "./parts.js";
-import { addPercentage, endSale, startSale } from "./pricing.js";
-import { fieldsOf } from "./writes.js";
+import { addPercentage, discounted } from "./pricing.js";
 
 /** @typedef {Schemas["Product"]} Product */
 /** @typedef {import("./writes.js").Fields} Fields */
@@ -17,8 +17,8 @@ import { fieldsOf } from "./writes.js";
  * @property {string} title
  * @property {string} [hint]
  * @property {(products: Product[]) => Child} [controls]
- * @property {(values: Values, products: Product[]) => (product: Product) => Fields} plan Throws a `Problem` for invalid values.
- * @property {(fields: Required<Fields>, product: Product) => Child} show Shows the fields that the action changes.
+ * @property {(values: Values) => (product: Product) => Fields} plan Throws a `Problem` for invalid values.
+ * @property {(fields: Required<Fields>) => Child} show Shows the fields that the action changes.
  * @property {(products: Product[]) => Promise<Product[]>} [widen] Adds variants that must change together with the selected ones.
  */
 
@@ -31,31 +31,24 @@ const PRICE_CHANGES = {
 };
 
 /** @type {Action["show"]} */
-const showPrice = ({ amount, compareAt }, { price: { currency } }) =>
-  price({ price: { amount, currency }, compare_at_amount: compareAt });
-
-/** @param {Product} product */
-function offerOf(product) {
-  const { amount, compareAt } = fieldsOf(product);
-  return { amount, compareAt };
-}
+const showPrice = (fields) => [
+  h("span", { class: "price" }, shopMoney(fields.regular_price)),
+  fields.sale && h("small", { class: "sale-state" }, describeSale(fields)),
+];
 
 /** @type {Action["plan"]} */
-function planPrices(values, products) {
+function planPrices(values) {
   const sign = values.change.startsWith("-") ? -1 : 1;
   if (values.change.endsWith("%")) {
     const percentage =
       sign * percentageIn(values, "value", sign < 0 ? 100 : Infinity);
-    return ({ price }) => ({ amount: addPercentage(price.amount, percentage) });
+    return ({ regular_price }) => ({
+      regular_price: addPercentage(regular_price, percentage),
+    });
   }
-  const currencies = [...new Set(products.map(({ price }) => price.currency))];
-  if (currencies.length > 1) {
-    const message = `needs one currency, but the selection has ${currencies.join(" and ")}`;
-    throw new Problem(422, { errors: [{ pointer: "/value", message }] });
-  }
-  const amount = sign * amountIn(values, "value", currencies[0]);
-  return ({ price }) => ({
-    amount: values.change === "=" ? amount : price.amount + amount,
+  const amount = sign * amountIn(values, "value");
+  return ({ regular_price }) => ({
+    regular_price: values.change === "=" ? amount : regular_price + amount,
   });
 }
 
@@ -79,6 +72,7 @@ async function wholeProducts(selected) {
 export const actions = (tree) => [
   {
     title: "Change prices",
+    hint: "This changes the regular price. A sale keeps its own price.",
     controls: () =>
       h(
         "div",
@@ -94,22 +88,45 @@ export const actions = (tree) => [
   },
   {
     title: "Start a sale",
-    hint: "Customers see the regular price crossed out. If a variant is already on sale, the new discount replaces the old one.",
-    controls: () =>
+    hint: "Customers see the regular price crossed out. The new sale replaces one that is running or scheduled.",
+    controls: () => [
       field(
         "Discount in percent",
         amountInput("value", { required: true, class: "short" }),
       ),
+      h(
+        "div",
+        { class: "columns" },
+        field(
+          "Sale start",
+          dateInput("sale_starts_at"),
+          "In your local time. Empty to start now.",
+        ),
+        field(
+          "Sale end",
+          dateInput("sale_ends_at"),
+          "In your local time. Empty for no end.",
+        ),
+      ),
+    ],
     plan(values) {
       const percentage = percentageIn(values, "value", 100);
-      return (product) => startSale(offerOf(product), percentage);
+      const dates = datesIn(values);
+      // With the regular price among the fields, a variant is skipped if that price has changed since the preview.
+      return ({ regular_price }) => ({
+        regular_price,
+        sale: discounted(regular_price, percentage, dates),
+      });
     },
     show: showPrice,
   },
   {
     title: "End the sale",
-    hint: "The crossed-out price becomes the price again.",
-    plan: () => (product) => endSale(offerOf(product)),
+    hint: "Customers pay the regular price again. This also cancels a scheduled sale.",
+    plan:
+      () =>
+      ({ sale }) =>
+        hasEnded(sale) ? {} : { sale: null },
     show: showPrice,
   },
   {

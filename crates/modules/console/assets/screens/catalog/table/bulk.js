@@ -28,11 +28,13 @@ export async function bulkDialog(action, selected) {
 
   /** @param {Values} values @returns {Change[]} */
   function plan(values) {
-    const fieldsFor = action.plan(values, products);
+    const fieldsFor = action.plan(values);
     const changes = products
       .map((product) => ({ product, fields: fieldsFor(product) }))
       .filter(({ product, fields }) => !has(product, fields));
-    const negative = changes.find(({ fields }) => (fields.amount ?? 0) < 0);
+    const negative = changes.find(
+      ({ fields }) => (fields.regular_price ?? 0) < 0,
+    );
     if (!negative) return changes;
     const message = `is more than the price of ${negative.product.name} (${negative.product.sku})`;
     throw new Problem(422, { errors: [{ pointer: "/value", message }] });
@@ -159,13 +161,13 @@ function renderPreview({ show }, products, changes) {
       title: "Now",
       kind: "number",
       cell: ({ product }) =>
-        h("span", { class: "before" }, show(fieldsOf(product), product)),
+        h("span", { class: "before" }, show(fieldsOf(product))),
     },
     {
       title: "After",
       kind: "number",
       cell: ({ product, fields }) =>
-        changes ? show({ ...fieldsOf(product), ...fields }, product) : "–",
+        changes ? show({ ...fieldsOf(product), ...fields }) : "–",
     },
   ];
   const notes = [

@@ -1,6 +1,6 @@
 // The cells that can be edited in place. Their unsaved text is kept here, so it survives paging, filtering and a failed save.
 import { Problem } from "../../../lib/api.js";
-import { money, number } from "../../../lib/format.js";
+import { number } from "../../../lib/format.js";
 import {
   amountIn,
   amountInput,
@@ -9,31 +9,38 @@ import {
   toMajor,
 } from "../../../lib/numbers.js";
 import { mapParallel } from "../../../lib/parallel.js";
+import { shopMoney } from "../../../lib/shop.js";
+import { saleTerms, unlessEnded } from "../sale.js";
 import { reasonOf } from "./parts.js";
-import { Conflict, fieldsOf, writeCount, writeFields } from "./writes.js";
+import { Conflict, writeCount, writeFields } from "./writes.js";
 
 /** @typedef {keyof typeof COLUMNS} Column */
-/** @typedef {{ product: Schemas["Product"], location: string, units: number }} Seen The values that an edit replaces. */
+/** @typedef {{ product: Schemas["Product"], location: string, units: number, at: number }} Seen
+ * The values that an edit replaces, and when they were shown. */
 /** @typedef {Seen & { column: Column, text: string, error?: string, sent?: import("./writes.js").Count }} Edit */
 
 export const COLUMNS = {
-  amount: "Price",
-  compareAt: "Compare-at price",
+  regular_price: "Regular price",
+  sale: "Sale price",
   units: "On hand",
 };
 
 /** @param {Seen} seen @param {Column} column */
-const savedText = ({ product, units }, column) =>
-  column === "units"
-    ? String(units)
-    : toMajor(fieldsOf(product)[column], product.price.currency);
+function savedText({ product, units, at }, column) {
+  if (column === "units") return String(units);
+  if (column === "sale") return toMajor(unlessEnded(product.sale, at)?.price);
+  return toMajor(product.regular_price);
+}
 
-/** @param {Edit} edit */
-function parse({ product, column, text }) {
+/** A running or scheduled sale keeps its dates, and a new one has none. @param {Edit} edit @returns {import("./writes.js").Fields} */
+function editedFields({ product, column, text, at }) {
+  if (column === "sale" && text.trim() === "") return { sale: null };
   const name = COLUMNS[column].toLowerCase();
-  if (column === "units") return integerIn({ quantity: text }, "quantity");
-  if (column === "compareAt" && text.trim() === "") return null;
-  return amountIn({ [name]: text }, name, product.price.currency);
+  const price = amountIn({ [name]: text }, name);
+  if (column === "regular_price") return { regular_price: price };
+  const { starts_at = null, ends_at = null } =
+    unlessEnded(product.sale, at) ?? {};
+  return { sale: { price, starts_at, ends_at } };
 }
 
 /** @param {Edit} edit */
@@ -43,7 +50,7 @@ async function write(edit) {
     const count = {
       sku: product.sku,
       location,
-      on_hand: Number(parse(edit)),
+      on_hand: integerIn({ quantity: edit.text }, "quantity"),
       expected: units,
     };
     if (!edit.sent || JSON.stringify(edit.sent) !== JSON.stringify(count))
@@ -55,14 +62,17 @@ async function write(edit) {
     throw new Problem(409, { detail });
   }
   try {
-    await writeFields(product, { [column]: parse(edit) });
+    await writeFields(product, editedFields(edit));
   } catch (error) {
     if (!(error instanceof Conflict)) throw error;
     edit.product = error.current;
-    const amount = fieldsOf(error.current)[column];
+    edit.at = Date.now();
+    const { regular_price, sale } = error.current;
     const theirs =
-      amount === null ? "nothing" : money(amount, error.current.price.currency);
-    const detail = `Someone else has changed the ${COLUMNS[column].toLowerCase()} to ${theirs}. Save again to replace it.`;
+      column === "sale"
+        ? `sale to ${sale ? saleTerms(sale) : "none"}`
+        : `regular price to ${shopMoney(regular_price)}`;
+    const detail = `Someone else has changed the ${theirs}. Save again to replace the price.`;
     throw new Problem(412, { detail });
   }
 }
@@ -92,7 +102,7 @@ export class Edits {
     const control = (column === "units" ? integerInput : amountInput)(column, {
       value: edit?.text ?? savedText(seen, column),
       class: edit && "changed",
-      placeholder: column === "compareAt" && "–",
+      placeholder: column === "sale" && "–",
       "aria-label": `${COLUMNS[column]} of ${seen.product.sku}`,
       "aria-invalid": edit?.error && "true",
       "data-key": key,

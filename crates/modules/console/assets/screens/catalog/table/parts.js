@@ -28,7 +28,8 @@ export const reasonOf = (error) =>
   error instanceof Problem && error.errors.length > 0
     ? error.errors
         .map(
-          ({ pointer, message }) => `The ${pointer.split("/")[1]} ${message}.`,
+          ({ pointer, message }) =>
+            `The ${pointer.slice(1).replaceAll(/[/_]/g, " ")} ${message}.`,
         )
         .join(" ")
     : explain(error);

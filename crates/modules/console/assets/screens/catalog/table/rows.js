@@ -6,6 +6,7 @@ import { mapParallel } from "../../../lib/parallel.js";
 import { href } from "../../../lib/router.js";
 import { table } from "../../../lib/ui.js";
 import { thumbnail } from "../../../lib/thumbnail.js";
+import { describeSale, saleState } from "../sale.js";
 import { COLUMNS } from "./edits.js";
 import { variantName } from "./parts.js";
 
@@ -29,17 +30,25 @@ export const withStock = (products, signal) =>
  * @param {{ tree: import("../../categories/model.js").Tree, edits: Edits, selection: import("./selection.js").Selection }} state */
 export function renderRows(rows, { tree, edits, selection }) {
   const boxes = selection.checkboxes(rows.map(({ product }) => product));
-  /** @param {"amount" | "compareAt"} column @returns {Columns<Row>[number]} */
+  /** @param {"regular_price" | "sale"} column @returns {Columns<Row>[number]} */
   const priceColumn = (column) => ({
     title: COLUMNS[column],
     kind: "number",
-    cell: ({ product }) =>
+    cell: ({ product }) => [
       h(
         "label",
         { class: "money" },
         h("small", { class: "muted" }, product.price.currency),
-        edits.cell({ product, location: "", units: 0 }, column),
+        edits.cell({ product, location: "", units: 0, at: Date.now() }, column),
       ),
+      column === "sale" &&
+        product.sale &&
+        h(
+          "small",
+          { class: "muted sale-state", title: describeSale(product) },
+          saleState(product.sale, product.regular_price),
+        ),
+    ],
   });
   /** @type {Columns<Row>} */
   const columns = [
@@ -50,8 +59,8 @@ export function renderRows(rows, { tree, edits, selection }) {
       cell: ({ product }) =>
         h("div", { class: "muted truncate" }, tree.title(product.category)),
     },
-    priceColumn("amount"),
-    priceColumn("compareAt"),
+    priceColumn("regular_price"),
+    priceColumn("sale"),
   ];
   if (can("stock:read"))
     columns.push({
@@ -93,5 +102,8 @@ function stockCell({ product, stock }, edits) {
     return link(`${number(stock.on_hand)} in ${places.length} locations`);
   if (!can("stock:write")) return number(stock.on_hand);
   const location = places[0]?.location ?? "default";
-  return edits.cell({ product, location, units: stock.on_hand }, "units");
+  return edits.cell(
+    { product, location, units: stock.on_hand, at: Date.now() },
+    "units",
+  );
 }

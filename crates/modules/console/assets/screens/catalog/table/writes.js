@@ -7,9 +7,10 @@ import {
   Problem,
   send,
 } from "../../../lib/api.js";
+import { isSameSale } from "../sale.js";
 
 /** @typedef {Schemas["Product"]} Product */
-/** @typedef {Partial<import("./pricing.js").Offer & Pick<Product, "status" | "category">>} Fields */
+/** @typedef {Partial<Pick<Product, "regular_price" | "sale" | "status" | "category">>} Fields */
 /** @typedef {{ sku: string, location: string, on_hand: number, expected: number }} Count */
 
 const ATTEMPTS = 3;
@@ -25,16 +26,18 @@ export class Conflict extends Problem {
 
 /** @param {Product} product @returns {Required<Fields>} */
 export const fieldsOf = (product) => ({
-  amount: product.price.amount,
-  compareAt: product.compare_at_amount ?? null,
+  regular_price: product.regular_price,
+  sale: product.sale ?? null,
   status: product.status,
   category: product.category,
 });
 
 /** Tells whether a product has these values. @param {Product} product @param {Fields} fields */
 export const has = (product, fields) =>
-  Object.entries(fields).every(
-    ([name, value]) => Object(fieldsOf(product))[name] === value,
+  Object.entries(fields).every(([name, value]) =>
+    name === "sale"
+      ? isSameSale(product.sale, fields.sale)
+      : Object(product)[name] === value,
   );
 
 /** After the key was rejected once, the remaining writes fail without a request. */
@@ -50,24 +53,15 @@ export async function writeFields(seen, fields) {
   const expected = Object.entries(fieldsOf(seen)).filter(
     ([name]) => name in fields,
   );
-  const { amount, compareAt, status, category } = fields;
-  const body = {
-    price: amount === undefined ? undefined : { amount },
-    compare_at_amount: compareAt,
-    status,
-    category,
-  };
   for (let attempt = 1; ; attempt++) {
     try {
       const current = await api.get("/v1/products/{id}", { path });
-      if (current.price.currency !== seen.price.currency)
-        throw new Conflict(current);
       if (has(current, fields)) return current;
       if (!has(current, Object.fromEntries(expected)))
         throw new Conflict(current);
       return await api.patch("/v1/products/{id}", {
         path,
-        body,
+        body: fields,
         ifMatch: etagOf(current),
       });
     } catch (error) {

@@ -6,13 +6,13 @@ const screens = (user) =>
 
 exports.keys = async (user) => {
   const { page } = user;
-  const price = { amount: 1290, currency: "EUR" };
   await user.api("POST", "/v1/products", {
     sku: "MUG-1",
     name: "Enamel mug",
     category: "kitchen",
     status: "active",
-    price,
+    regular_price: 1290,
+    currency: "EUR",
   });
   await user.until("/v1/search", ({ total }) => total === 1);
   await page.goto(user.base);

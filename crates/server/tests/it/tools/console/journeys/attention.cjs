@@ -15,7 +15,8 @@ exports.attention = async (user) => {
       name,
       status,
       category: "home",
-      price: { amount: 900, currency: "EUR" },
+      regular_price: 900,
+      currency: "EUR",
     });
   const lamp = await create("LAMP", "Desk lamp");
   await create("MUG", HOSTILE);

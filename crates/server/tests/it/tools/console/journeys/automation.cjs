@@ -48,12 +48,12 @@ exports.webhooks = async (user) => {
   await user.audit();
 
   receiver.status = 410;
-  const price = { amount: 1290, currency: "EUR" };
   await user.api("POST", "/v1/products", {
     sku: "MUG-1",
     name: "Mug",
     category: "kitchen",
-    price,
+    regular_price: 1290,
+    currency: "EUR",
   });
   await user.sees("Stopped by the receiver");
   receiver.status = 200;

@@ -8,7 +8,8 @@ async function createMug(user) {
     name: "Mug",
     category: "kitchen",
     status: "active",
-    price: { amount: 1290, currency: "EUR" },
+    regular_price: 1290,
+    currency: "EUR",
   };
   const { id } = await user.api("POST", "/v1/products", mug);
   await user.api("POST", "/v1/stock/MUG-1/adjustments", { delta: 50 });
@@ -28,43 +29,74 @@ async function isRejected(user, label, texts, submit) {
   }
 }
 
-async function savesPrices(user, id, prices) {
-  for (const [Price, Currency, amount] of prices) {
-    await user.open(`catalog/${id}/edit`);
-    await user.fill({ Price, Currency });
-    await user.press("Save changes");
-    await user.link("Edit").waitFor();
-    assert.equal(
-      (await user.api("GET", `/v1/products/${id}`)).price.amount,
-      amount,
-      `${Price} ${Currency}`,
-    );
-  }
+/** Saves a price in the product form, after the form has rejected some other texts. */
+async function savesPrice(user, id, text, amount, rejected = []) {
+  const save = () => user.press("Save changes");
+  await user.open(`catalog/${id}/edit`);
+  await isRejected(user, "Regular price", rejected, save);
+  await user.fill({ "Regular price": text });
+  await save();
+  await user.link("Edit").waitFor();
+  const { price } = await user.api("GET", `/v1/products/${id}`);
+  assert.equal(price.amount, amount, `${text} ${price.currency}`);
+}
+
+/** Runs an action on a product in a currency. The product is then deleted, because only an empty shop can change its currency. */
+async function inCurrency(user, currency, action) {
+  await user.api("PUT", "/v1/shop", { currency });
+  const cup = {
+    sku: `CUP-${currency}`,
+    name: `Cup ${currency}`,
+    category: "kitchen",
+    regular_price: 1,
+  };
+  const { id } = await user.api("POST", "/v1/products", cup);
+  await action(id);
+  await user.api("DELETE", `/v1/products/${id}`);
+}
+
+async function typeInCurrencies(user, german) {
+  await inCurrency(user, "JPY", (id) => savesPrice(user, id, "1950", 1950));
+  await inCurrency(user, "PKR", async (id) => {
+    await savesPrice(user, id, "5000", 500_000);
+    await user.sees(/^PKR\s5,000(\.00)?$/);
+  });
+  await inCurrency(user, "KWD", async (id) => {
+    await savesPrice(user, id, "1.950", 1950, ["1,950"]);
+    await savesPrice(german, id, "1,250", 1250, ["1.250"]);
+    await german.link("Edit").click();
+    const price = german.page.getByLabel("Regular price", { exact: true });
+    assert.equal(await price.inputValue(), "1,250");
+    await german.link("Cancel").click();
+    await german.link("Edit").waitFor();
+  });
+  await inCurrency(user, "EUR", (id) => savesPrice(german, id, "19.50", 1950));
 }
 
 exports.numbers = async (user) => {
   const { page } = user;
-  const id = await createMug(user);
   const save = () => user.press("Save changes");
   await user.signIn();
-  await savesPrices(user, id, [
-    ["19,50", "EUR", 1950],
-    [" 1.1 ", "EUR", 110],
-    ["1950", "JPY", 1950],
-    ["1.950", "KWD", 1950],
-  ]);
+  await User.run(
+    { base: user.base, key: user.key, locale: "de-DE" },
+    async (german) => {
+      await german.signIn();
+      await typeInCurrencies(user, german);
+    },
+  );
+  const id = await createMug(user);
+  await savesPrice(user, id, "19,50", 1950);
+  await savesPrice(user, id, " 1.1 ", 110);
   await user.link("Edit").click();
-  await isRejected(user, "Price", ["1,950"], save);
-  await user.fill({ Currency: "EUR" });
   await isRejected(
     user,
-    "Price",
+    "Regular price",
     ["1,950", "1.950", "1.950,00", "19 50", "1e3", "-5", " ", "9".repeat(17)],
     save,
   );
-  await user.fill({ Price: "20" });
-  await isRejected(user, "Compare-at price", ["2.500"], save);
-  await user.fill({ "Compare-at price": "24,9" });
+  await user.fill({ "Regular price": "24,9" });
+  await isRejected(user, "Sale price", ["2.500"], save);
+  await user.fill({ "Sale price": "20" });
   await isRejected(user, "Weight in grams", ["1,5", "1.000"], save);
   await user.audit();
   await user.fill({ "Weight in grams": "1500" });
@@ -72,7 +104,7 @@ exports.numbers = async (user) => {
   await user.link("Edit").waitFor();
   const saved = await user.api("GET", `/v1/products/${id}`);
   assert.deepEqual(
-    [saved.price.amount, saved.compare_at_amount, saved.weight_grams],
+    [saved.price.amount, saved.regular_price, saved.weight_grams],
     [2000, 2490, 1500],
   );
 
@@ -96,25 +128,6 @@ exports.numbers = async (user) => {
   );
   await user.confirm("Adjust", { "Units to add": "-5" });
   assert.equal((await user.api("GET", "/v1/stock/MUG-1")).on_hand, 45);
-
-  await User.run(
-    { base: user.base, key: user.key, locale: "de-DE" },
-    async (german) => {
-      await german.signIn();
-      await savesPrices(german, id, [
-        ["19.50", "EUR", 1950],
-        ["1,250", "KWD", 1250],
-      ]);
-      await german.link("Edit").click();
-      assert.equal(
-        await german.page.getByLabel("Price", { exact: true }).inputValue(),
-        "1,250",
-      );
-      await isRejected(german, "Price", ["1.250"], () =>
-        german.press("Save changes"),
-      );
-    },
-  );
 };
 
 exports.leaving = async (user) => {

@@ -14,13 +14,13 @@ function barcode(n) {
 
 /** Creates the product `P-n` with its units. */
 async function create(user, n, name, units, more) {
-  const price = { amount: 1290, currency: "EUR" };
   await user.api("POST", "/v1/products", {
     sku: `P-${n}`,
     name,
     category: "kitchen",
     status: "active",
-    price,
+    regular_price: 1290,
+    currency: "EUR",
     barcode: barcode(n),
     ...more,
   });

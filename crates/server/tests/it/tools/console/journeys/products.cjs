@@ -19,6 +19,7 @@ async function type(user, label, keys) {
 }
 
 async function createShirt(user, price) {
+  await user.api("PUT", "/v1/shop", { currency: "EUR" });
   await user.signIn();
   await user.link("Catalog").click();
   await user.completes(
@@ -27,7 +28,7 @@ async function createShirt(user, price) {
     async () => {
       await user.link("New product").click();
       await type(user, "Name", "Linen shirt");
-      await type(user, "Price", price);
+      await type(user, "Regular price", price);
       await type(user, "Category", "Shirts");
       for (const keys of ["Size\tS\nM\nL\n", "Color\tRed, Blue\n"]) {
         await user.press("Add option");
@@ -57,7 +58,8 @@ exports.shirt = async (user) => {
   const [first, second] = await createShirt(user, "49.50");
   await user.api("PATCH", `/v1/products/${second.id}`, {
     status: "draft",
-    private_attributes: { cost: 12 },
+    private_attributes: { shelf: 12 },
+    cost: 2150,
     weight_grams: 180,
   });
   await user.audit();
@@ -77,12 +79,13 @@ exports.shirt = async (user) => {
       it.name,
       it.status,
       it.private_attributes,
+      it.cost,
       it.weight_grams,
     ]),
     [0, 1, 2, 3, 4, 5].map((index) =>
       index === 1
-        ? ["Summer shirt", "draft", { cost: 12 }, 180]
-        : ["Summer shirt", "active", undefined, undefined],
+        ? ["Summer shirt", "draft", { shelf: 12 }, 2150, 180]
+        : ["Summer shirt", "active", undefined, undefined, undefined],
     ),
   );
 
@@ -128,30 +131,28 @@ exports.shirt = async (user) => {
 exports.germanShirt = async (user) => {
   const [first] = await createShirt(user, "49,50");
   await user.link("Edit").click();
-  assert.equal(await control(user, "Price of M / Red").inputValue(), "49,50");
-  await user.fill({ "Price of M / Red": "1.950" });
+  assert.equal(
+    await control(user, "Regular price of M / Red").inputValue(),
+    "49,50",
+  );
+  await user.fill({ "Regular price of M / Red": "1.950" });
   await user.press("Save changes");
   await user.sees("is ambiguous", user.row("M / Red"));
-  await user.fill({ "Price of M / Red": "19,5" });
+  await user.fill({ "Regular price of M / Red": "19,5" });
   await user.press("Save changes");
   await user.row(/M \/ Red.*19,50\s€/).waitFor();
 
-  // A new price changes neither its currency nor a variant that a colleague has added.
+  // A new price does not reach a variant that a colleague has added.
   await user.link("Edit").click();
-  await user.fill({ Price: "25" });
-  const setPrice = (price) =>
-    user.api("PATCH", `/v1/products/${first.id}`, { price });
-  await setPrice({ amount: 3000, currency: "JPY" });
-  await user.press("Save changes");
-  await user.sees("has changed the currency to JPY");
-  await setPrice(first.price);
+  await user.fill({ "Regular price": "25" });
   await user.api("POST", "/v1/products", {
     sku: "XL",
     name: first.name,
     slug: first.slug,
     category: first.category,
     position: 7,
-    price: { amount: 9900, currency: "EUR" },
+    regular_price: 9900,
+    currency: "EUR",
   });
   await user.press("Save changes");
   await user.sees("Added", user.dialog);
@@ -163,6 +164,105 @@ exports.germanShirt = async (user) => {
   ]);
 };
 exports.germanShirt.options = { locale: "de-DE" };
+
+exports.sale = async (user) => {
+  const ended = {
+    price: 900,
+    starts_at: "2020-01-01T00:00:00Z",
+    ends_at: "2020-02-01T00:00:00Z",
+  };
+  const created = await user.api("POST", "/v1/products", {
+    sku: "LAMP",
+    name: "Lamp",
+    category: "home",
+    status: "active",
+    regular_price: 2900,
+    currency: "EUR",
+    cost: 2150,
+    sale: ended,
+  });
+  const route = `/v1/products/${created.id}`;
+  const stored = () => user.api("GET", route);
+  async function save() {
+    await user.press("Save changes");
+    await user.link("Edit").waitFor();
+    return stored();
+  }
+  await user.signIn();
+  await user.open(`catalog/${created.id}/edit`);
+  await user.sees("Ended: €9.00");
+  assert.equal(await control(user, "Cost").inputValue(), "21.50");
+  await user.fill({ Name: "Desk lamp" });
+  assert.deepEqual((await save()).sale, created.sale);
+
+  // A new sale does not get the dates of the ended one.
+  await user.link("Edit").click();
+  await user.fill({ "Sale price": "19" });
+  assert.deepEqual((await save()).sale, {
+    price: 1900,
+    starts_at: null,
+    ends_at: null,
+  });
+  await user.sees("Running: €19.00");
+
+  // The browser is five hours ahead of UTC.
+  await user.link("Edit").click();
+  await control(user, "Sale start").fill("2090-11-24T09:00");
+  await control(user, "Sale end").fill("2090-11-20T00:00");
+  await user.press("Save changes");
+  await user.sees("must be after the start");
+  await user.audit();
+  await control(user, "Sale end").fill("2090-11-28T00:00");
+  const { sale, price } = await save();
+  assert.deepEqual(
+    [new Date(sale.starts_at), new Date(sale.ends_at), price.amount],
+    [new Date("2090-11-24T04:00Z"), new Date("2090-11-27T19:00Z"), 2900],
+  );
+  await user.sees("Scheduled: €19.00 from Nov 24, 2090");
+
+  // A later save keeps the cost and the sale, including the seconds that the form cannot show.
+  const scheduled = await user.api("PATCH", route, {
+    sale: { ends_at: "2090-11-27T18:59:59Z" },
+  });
+  await user.link("Edit").click();
+  assert.equal(
+    await control(user, "Sale start").inputValue(),
+    "2090-11-24T09:00",
+  );
+  await user.fill({ "Regular price": "31" });
+  const raised = await save();
+  assert.deepEqual(
+    [raised.regular_price, raised.sale, raised.cost],
+    [3100, scheduled.sale, 2150],
+  );
+
+  // In the table, a scheduled sale keeps its dates, and an ended one passes none on.
+  async function saveInTable(state, text) {
+    await user.sees(state, user.row("LAMP"));
+    await user.fill({ "Sale price of LAMP": text });
+    await user.press("Save");
+    await user.page.getByText("unsaved change").waitFor({ state: "hidden" });
+    return (await stored()).sale;
+  }
+  await user.open("catalog?view=table");
+  assert.deepEqual(await saveInTable("Scheduled", "18"), {
+    ...scheduled.sale,
+    price: 1800,
+  });
+  await user.api("PATCH", route, { sale: ended });
+  await user.page.reload();
+  assert.deepEqual(await saveInTable("Ended", "17"), {
+    price: 1700,
+    starts_at: null,
+    ends_at: null,
+  });
+
+  await user.open(`catalog/${created.id}/edit`);
+  await control(user, "Sale price").clear();
+  const regular = await save();
+  assert.deepEqual([regular.sale, regular.price.amount], [undefined, 3100]);
+};
+exports.sale.options = { timezoneId: "Asia/Karachi" };
 
 const isRendered = ({ variants }) =>
   variants
@@ -182,7 +282,12 @@ exports.variants = async (user) => {
     each(user, slug, ({ sku, images }) => `${sku} ${images.length}`);
   await user.signIn();
   await user.open("catalog/new");
-  await user.fill({ Name: "Cap", Price: 15, Category: "Hats" });
+  await user.fill({
+    Name: "Cap",
+    "Regular price": 15,
+    Currency: "EUR",
+    Category: "Hats",
+  });
   for (const keys of ["Size\tS\n", "Color\tRed,Blue\n"]) {
     await user.press("Add option");
     await user.types(keys);
@@ -254,7 +359,7 @@ exports.variants = async (user) => {
   // Proposed SKUs give way to those of other products, and sizes need no space after their commas.
   await user.api("PATCH", `/v1/products/${product.id}`, { sku: "BOOT-39" });
   await user.open("catalog/new");
-  await user.fill({ Name: "Boot", Price: 90, Category: "Shoes" });
+  await user.fill({ Name: "Boot", "Regular price": 90, Category: "Shoes" });
   await user.press("Add option");
   await user.types("Size\t38,39,40, 40,5\n");
   await user.press("Add attribute");
@@ -282,7 +387,8 @@ exports.description = async (user) => {
     name: "Tee",
     category: "tops",
     status: "active",
-    price: { amount: 1900, currency: "EUR" },
+    regular_price: 1900,
+    currency: "EUR",
     description_html: `<p>Soft</p>${table}`,
     attributes: { material: "Linen", care: ["wash", "dry"] },
   });

@@ -13,7 +13,8 @@ const product = (sku, name, more) => ({
   name,
   category: "kitchen",
   status: "active",
-  price: { amount: 1290, currency: "EUR" },
+  regular_price: 1290,
+  currency: "EUR",
   ...more,
 });
 const total = (user, count) =>
@@ -33,7 +34,7 @@ async function importAndSearch(user) {
   );
   const lamp = product("LAMP-1", "Desk lamp", {
     attributes: { color: "black" },
-    price: { amount: 4900, currency: "EUR" },
+    regular_price: 4900,
   });
   const lines = [...mugs, lamp, product("BAD-1", "")].map((line) =>
     JSON.stringify(line),
@@ -104,28 +105,55 @@ async function arrangeImages(user) {
   await user.audit();
 }
 
-async function importExport(user) {
-  await user.link("Catalog").first().click();
+async function chooseShopifyExport(user) {
   await user.press("Import");
   await user.page
     .locator("[type=file]")
     .setInputFiles(
       `${__dirname}/../../../../../../../examples/products_export.csv`,
     );
+}
+
+/** Previews a file in a shop that has no currency yet. */
+async function previewWithCurrency(user) {
+  const { page } = user;
+  await chooseShopifyExport(user);
   await user.sees("does not state its currency");
-  await user.page.keyboard.type("EUR\n");
+  await page.keyboard.type("EUR\n");
+  await user.button("Import now").waitFor();
+  // An invalid option withdraws the preview, which would import with the earlier options.
+  await user.fill({ Currency: "E" });
+  await page.keyboard.press("Tab");
+  await user.button("Import now").waitFor({ state: "detached" });
+  await user.answers("accept", () => user.press("Close", user.dialog));
+  await page.locator("dialog").waitFor({ state: "detached" });
+  assert.equal((await user.api("GET", "/v1/shop")).currency, null);
+}
+
+async function importExport(user) {
+  const { page } = user;
+  await user.link("Catalog").first().click();
+  await chooseShopifyExport(user);
   await user.sees("11 applied");
+  assert.equal(await page.locator("[name=currency]").count(), 0);
   await user.row(/has no SKU.*Row 12/).waitFor();
   await user.audit();
   assert.deepEqual((await user.api("GET", "/v1/products?sku=OWL-M")).items, []);
   await user.press("Import now");
   await user.sees("Imported products_export.csv");
   assert.equal((await user.api("GET", "/v1/stock/OWL-M")).on_hand, 11);
+  await user.press("Done");
+
+  const { items } = await user.api("GET", "/v1/products?sku=SKY-1");
+  await user.open(`catalog/${items[0].id}`);
+  await user.sees("€21.50", page.locator(".facts"));
+  await user.sees("€59.00", page.locator(".offer s"));
 }
 
 exports.catalog = async (user) => {
   await user.signIn();
   await user.link("Catalog").click();
+  await previewWithCurrency(user);
   await importAndSearch(user);
   await arrangeImages(user);
   await user.press("Archive");
@@ -140,12 +168,13 @@ exports.conflict = async (user) => {
   await user.fill({
     Name: "Enamel mug",
     SKU: "MUG-1",
-    Price: "0.299",
+    "Regular price": "0.299",
+    Currency: "eur",
     Category: "kitchen",
   });
   await user.press("Create product");
   await user.sees("must have at most 2 decimal places");
-  await user.fill({ Price: "12.90" });
+  await user.fill({ "Regular price": "12.90" });
   const typed = {
     code: "12e3",
     ids: "[9007199254740993]",
@@ -164,7 +193,7 @@ exports.conflict = async (user) => {
       await user.page.getByLabel(`Value of ${name}`).inputValue(),
       value,
     );
-  await user.fill({ Name: "My mug", Price: "15" });
+  await user.fill({ Name: "My mug", "Regular price": "15" });
   const route = `/v1/products/${/catalog\/(.*)\/edit/.exec(user.page.url())[1]}`;
   await user.api("PATCH", route, { name: "Their mug", weight_grams: 300 });
   await user.audit();

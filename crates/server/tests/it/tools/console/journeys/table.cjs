@@ -3,7 +3,6 @@ const assert = require("node:assert/strict");
 const fs = require("node:fs");
 const { HOSTILE } = require("../user.cjs");
 
-const euros = (amount) => ({ amount, currency: "EUR" });
 const numbered = (count) =>
   Array.from({ length: count }, (_, index) =>
     String(index).padStart(2, "0"),
@@ -22,7 +21,8 @@ async function openShop(user, products) {
     JSON.stringify({
       category: "Kitchen",
       status: "active",
-      price: euros(1000),
+      regular_price: 1000,
+      currency: "EUR",
       ...fields,
     }),
   );
@@ -41,7 +41,7 @@ async function openShop(user, products) {
 const all = async (user) =>
   (await user.api("GET", "/v1/products?sort=name&limit=200")).items;
 const bySku = async (user, sku) =>
-  (await user.api("GET", `/v1/products?sku=${sku}`)).items[0];
+  (await user.api("GET", `/v1/products?sku=${sku}&details=true`)).items[0];
 const change = async (user, sku, patch) =>
   user.api("PATCH", `/v1/products/${(await bySku(user, sku)).id}`, patch);
 const onHand = async (user, sku) =>
@@ -61,7 +61,7 @@ exports.table = async (user) => {
     { clicks: 2, fields: 20 },
     async () => {
       await user.press("Table");
-      await control(user, "Price of MUG-00").click();
+      await control(user, "Regular price of MUG-00").click();
       for (let n = 0; n < 20; n++) await page.keyboard.type(`${20 + n},50\n`);
       for (const key of ["Control+Enter", "Enter"])
         await page.keyboard.press(key);
@@ -76,11 +76,11 @@ exports.table = async (user) => {
   await user.fill({
     "On hand of MUG-00": 15,
     "On hand of MUG-01": 4,
-    "Price of MUG-02": "7",
-    "Price of MUG-03": "1.950",
-    "Compare-at price of MUG-04": "99",
+    "Regular price of MUG-02": "7",
+    "Regular price of MUG-03": "1.950",
+    "Sale price of MUG-04": "9,9",
   });
-  await user.fill({ "Price of MUG-05": "1" });
+  await user.fill({ "Regular price of MUG-05": "1" });
   await page.keyboard.press("Escape");
   await user.sees("5 unsaved changes");
   // The input survives a filter, and an attempt to leave.
@@ -88,22 +88,27 @@ exports.table = async (user) => {
   await user.row("MUG-00").waitFor({ state: "detached" });
   await user.answers("dismiss", () => user.link("Drafts").click());
   await user.api("POST", "/v1/stock/MUG-00/adjustments", { delta: -1 });
-  await change(user, "MUG-02", { price: euros(3300) });
+  await change(user, "MUG-02", { regular_price: 3300 });
   await change(user, "MUG-04", { name: "Mug 04, renamed" });
   await page.getByRole("searchbox").clear();
   await user.row("MUG-00").waitFor();
   await user.press("Save");
   await user.row(/MUG-00.*from 10 to 9/).waitFor();
-  await user.row(/MUG-02.*changed the price to 33,00/).waitFor();
+  await user.row(/MUG-02.*changed the regular price to 33,00/).waitFor();
   await user.row(/MUG-03.*ambiguous/).waitFor();
   assert.deepEqual(
     [await onHand(user, "MUG-00"), await onHand(user, "MUG-01")],
     [9, 4],
   );
   assert.equal((await bySku(user, "MUG-02")).price.amount, 3300);
-  assert.equal((await bySku(user, "MUG-04")).compare_at_amount, 9900);
+  assert.deepEqual((await bySku(user, "MUG-04")).sale, {
+    price: 990,
+    starts_at: null,
+    ends_at: null,
+  });
+  await user.sees("Running", user.row("MUG-04"));
   await user.audit();
-  await user.fill({ "Price of MUG-03": "19,5" });
+  await user.fill({ "Regular price of MUG-03": "19,5" });
   await user.press("Save");
   await user.sees("Saved 3 changes");
   assert.equal(await onHand(user, "MUG-00"), 15);
@@ -156,7 +161,7 @@ exports.bulk = async (user) => {
       await user.row(/MUG-00.*€10.00.*€8.00/).waitFor();
       await user.audit();
       // After the preview, one price changes, and the response to another write is lost.
-      await change(user, "MUG-01", { price: euros(5000) });
+      await change(user, "MUG-01", { regular_price: 5000 });
       let isLost = false;
       await page.route(
         `**/v1/products/${(await bySku(user, "MUG-02")).id}`,
@@ -180,9 +185,9 @@ exports.bulk = async (user) => {
   await user.sees("Changed 51 of 52 variants");
   await user.row(/MUG-01.*Someone else/).waitFor();
   await user.assertNoInjection();
-  for (const { sku, price, compare_at_amount } of await all(user))
+  for (const { sku, price } of await all(user))
     assert.deepEqual(
-      [price.amount, compare_at_amount],
+      [price.amount, price.compare_at?.amount],
       sku === "MUG-01" ? [5000, undefined] : [800, 1000],
       sku,
     );
@@ -201,7 +206,7 @@ exports.bulk = async (user) => {
   }
   await page.waitForFunction(
     () =>
-      document.querySelector("[aria-label='Price of MUG-01']").value ===
+      document.querySelector("[aria-label='Regular price of MUG-01']").value ===
       "50.00",
   );
   await act("Change prices", [], async () => {
@@ -214,10 +219,25 @@ exports.bulk = async (user) => {
   assert.equal((await bySku(user, "MUG-01")).price.amount, 4950);
   await act("End the sale", ["MUG-00"]);
   const regular = await bySku(user, "MUG-00");
-  assert.deepEqual(
-    [regular.price.amount, regular.compare_at_amount],
-    [1000, undefined],
+  assert.deepEqual([regular.price.amount, regular.sale], [1000, undefined]);
+
+  // A rise during a sale applies to the regular price, and remains when the sale ends.
+  await act("Change prices", ["MUG-05"], () =>
+    user.fill({ "Percentage or amount": "10" }),
   );
+  const { price } = await bySku(user, "MUG-05");
+  assert.deepEqual([price.amount, price.compare_at.amount], [800, 1100]);
+  await act("End the sale", ["MUG-05"]);
+  assert.equal((await bySku(user, "MUG-05")).price.amount, 1100);
+
+  await act("Start a sale", ["MUG-06"], async () => {
+    await user.fill({ "Discount in percent": "50" });
+    await control(user, "Sale start").fill("2090-11-24T09:00");
+  });
+  const scheduled = await bySku(user, "MUG-06");
+  assert.deepEqual([scheduled.price.amount, scheduled.sale.price], [1000, 500]);
+  await user.sees("Scheduled", user.row("MUG-06"));
+
   await act("Set status", ["MUG-03"]);
   assert.equal((await bySku(user, "MUG-03")).status, "draft");
   await user.row("MUG-03").waitFor({ state: "detached" });
@@ -240,7 +260,7 @@ exports.bulk = async (user) => {
     },
     () => user.press("Done"),
   );
-  assert.equal((await bySku(user, "MUG-04")).price.amount, 880);
+  assert.equal((await bySku(user, "MUG-04")).regular_price, 1100);
 };
 
 exports.spreadsheet = async (user) => {
@@ -279,7 +299,7 @@ exports.spreadsheet = async (user) => {
         mimeType: "text/csv",
         buffer: Buffer.from(rows.join("\n")),
       });
-      await user.row(/MUG-00\s*Price\s*€10.00 → €12.50/).waitFor();
+      await user.row(/MUG-00\s*Regular price\s*€10.00 → €12.50/).waitFor();
       await user.sees(HOSTILE, user.row(/Name\s*Mug 01 →/));
       assert.equal(await user.row("MUG-02").count(), 0);
       await page.getByLabel("Also overwrite my stock").check();
@@ -309,19 +329,6 @@ exports.spreadsheet = async (user) => {
   await user.dialog.locator("[type=file]").setInputFiles(await unedited.path());
   await user.sees("there is nothing to import");
   await user.press("Close", user.dialog);
-
-  // An invalid option withdraws the preview, which would import with the earlier options.
-  await user.press("Import");
-  await page.locator("dialog [type=file]").setInputFiles({
-    name: "again.csv",
-    mimeType: "text/csv",
-    buffer: Buffer.from("sku,name\nMUG-00,Cup"),
-  });
-  await user.button("Import now").waitFor();
-  await page.getByText("More options").click();
-  await user.fill({ Currency: "E" });
-  await page.keyboard.press("Tab");
-  await user.button("Import now").waitFor({ state: "detached" });
 };
 
 exports.categories = async (user) => {

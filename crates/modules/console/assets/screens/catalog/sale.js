@@ -1,0 +1,90 @@
+// The state of a sale, and its dates, which merchants read and type in the browser's time zone.
+import { Problem } from "../../lib/api.js";
+import { input } from "../../lib/forms.js";
+import { shopMoney } from "../../lib/shop.js";
+
+/** @typedef {Schemas["Sale"]} Sale */
+/** @typedef {Pick<Schemas["Product"], "regular_price" | "sale">} Offer */
+
+/** @param {Sale | null | undefined} sale */
+export const hasEnded = (sale, now = Date.now()) =>
+  !!sale?.ends_at && Date.parse(sale.ends_at) <= now;
+
+/** Returns the sale that an edit starts from. An ended one is left out, so that a new price does not get its dates.
+ * @param {Sale | null | undefined} sale */
+export const unlessEnded = (sale, now = Date.now()) =>
+  sale && !hasEnded(sale, now) ? sale : null;
+
+/** @param {Sale} sale @param {number} regularPrice */
+export function saleState(sale, regularPrice) {
+  if (hasEnded(sale)) return "Ended";
+  if (sale.price >= regularPrice) return "No effect";
+  return sale.starts_at && Date.parse(sale.starts_at) > Date.now()
+    ? "Scheduled"
+    : "Running";
+}
+
+/** Returns "Running: €19.00 until Jan 31, 2027, 11:00 PM", or nothing without a sale. @param {Offer} offer */
+export function describeSale({ regular_price, sale }) {
+  if (!sale) return undefined;
+  return `${saleState(sale, regular_price)}: ${saleTerms(sale)}`;
+}
+
+/** Returns the price with the dates. @param {Sale} sale */
+export function saleTerms({ price, starts_at, ends_at }) {
+  const local = (/** @type {string} */ at) =>
+    new Date(at).toLocaleString(undefined, {
+      dateStyle: "medium",
+      timeStyle: "short",
+    });
+  return [
+    shopMoney(price),
+    starts_at && `from ${local(starts_at)}`,
+    ends_at && `until ${local(ends_at)}`,
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
+/** Compares instants, because the server and the browser write the same one differently.
+ * @param {Sale | null | undefined} a @param {Sale | null | undefined} b */
+export function isSameSale(a, b) {
+  const instant = (/** @type {string | null | undefined} */ at) =>
+    at ? Date.parse(at) : null;
+  return (
+    a?.price === b?.price &&
+    instant(a?.starts_at) === instant(b?.starts_at) &&
+    instant(a?.ends_at) === instant(b?.ends_at)
+  );
+}
+
+/** Creates a control for `datesIn`. Without `max`, browsers accept years of six digits. @param {string} name */
+export const dateInput = (name) =>
+  input(name, { type: "datetime-local", max: "2199-12-30T23:59" });
+
+/** Converts an instant to the value of a `dateInput`. @param {string | null | undefined} at */
+export function toLocal(at) {
+  if (!at) return "";
+  const offset = new Date(at).getTimezoneOffset() * 60_000;
+  return new Date(Date.parse(at) - offset).toISOString().slice(0, 16);
+}
+
+/** Reads the controls `sale_starts_at` and `sale_ends_at`. An empty one gives `null`, so that a merge patch removes the earlier date.
+ * @param {Values} values
+ * @param {Sale | null} [stored] An unedited date keeps its instant: its text has no seconds, and is ambiguous when clocks go back. */
+export function datesIn(values, stored) {
+  /** @param {string} text @param {string | null | undefined} before */
+  function read(text, before) {
+    if (!text) return null;
+    return before && text === toLocal(before)
+      ? before
+      : new Date(text).toJSON();
+  }
+  const starts_at = read(values.sale_starts_at, stored?.starts_at);
+  const ends_at = read(values.sale_ends_at, stored?.ends_at);
+  if (starts_at && ends_at && Date.parse(ends_at) <= Date.parse(starts_at)) {
+    const message = "must be after the start";
+    throw new Problem(422, { errors: [{ pointer: "/sale_ends_at", message }] });
+  }
+  return { starts_at, ends_at };
+}
