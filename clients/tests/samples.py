@@ -41,7 +41,7 @@ def create_shop(client):
     tent = {"sku": "TENT-1", "slug": "tent", "name": "Tent", "description": "Not a\u2028line break in NDJSON", "category": "Camping"}
     hoodie = {"sku": "MH01-M-Red", "name": "Chaz Hoodie", "category": "Men", "attributes": {"color": "Red"}}
     for product in [tent, hoodie]:
-        client.create_product({**product, "price": {"amount": 5200, "currency": "EUR"}, "status": "active"})
+        client.create_product({**product, "regular_price": 5200, "currency": "EUR", "status": "active"})
         client.adjust_stock(product["sku"], {"delta": 100})
     for limit in ["mails", "api"]:
         client.update_limit(limit, {"rate": {"tokens": 100, "period_seconds": 60}, "burst": 100})

@@ -67,9 +67,9 @@ def connect(request):
 @pytest.fixture
 def stocked(direct):
     def stocked(**fields):
-        price = {"amount": 100, "currency": "EUR"}
+        price = {"regular_price": 100, "currency": "EUR"}
         product = direct.create_product(
-            {"sku": f"{unique()}/ü#?", "name": "Lamp", "category": "Lamps", "price": price, "status": "active", **fields}
+            {"sku": f"{unique()}/ü#?", "name": "Lamp", "category": "Lamps", "status": "active", **price, **fields}
         )
         direct.adjust_stock(product["sku"], {"delta": 5})
         return product["id"], product["sku"]
@@ -257,12 +257,8 @@ def test_iterators_read_all_pages(connect, direct, faults, stocked):
     skus = [stocked(category=category)[1] for _ in range(5)]
     assert sorted(product["sku"] for product in client.iterate_products(category=category, limit=2)) == sorted(skus)
 
-    def is_indexed():
-        with contextlib.suppress(api.ProblemError):
-            return direct.search_products(category=category, in_stock=True)["total"] == 5
-
-    eventually(is_indexed)
-    assert len(list(client.iterate_search(category=category, limit=2, offset=1, facet=["*", "category"]))) == 4
+    eventually(lambda: direct.search_products(category=[category], in_stock=True)["total"] == 5)
+    assert len(list(client.iterate_search(category=[category], limit=2, offset=1, facet=["*", "category"]))) == 4
 
 
 def test_an_update_starts_again_after_a_conflict_but_not_after_a_lost_response(connect, direct, faults, stocked):
@@ -272,8 +268,8 @@ def test_an_update_starts_again_after_a_conflict_but_not_after_a_lost_response(c
     def raise_price(product, conflicts=0):
         rounds.append(product)
         if len(rounds) <= conflicts:
-            direct.update_product(id, {"price": {"amount": product["price"]["amount"] + 10}}, if_match="*")
-        return {"price": {"amount": product["price"]["amount"] + 1}}
+            direct.update_product(id, {"regular_price": product["regular_price"] + 10}, if_match="*")
+        return {"regular_price": product["regular_price"] + 1}
 
     assert client.modify_product(id, lambda product: raise_price(product, 2))["price"]["amount"] == 121
     client.modify_group(slug, lambda group: raise_price(group["variants"][0]["product"]))

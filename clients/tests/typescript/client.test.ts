@@ -29,12 +29,12 @@ async function faulty(match: string, ...faults: string[]) {
 }
 
 async function stocked(fields: Partial<api.ProductInput> = {}) {
-  const price = { amount: 100, currency: "EUR" };
   const product = await direct.createProduct({
     sku: `${unique()}/ü#?`,
     name: "Lamp",
     category: "Lamps",
-    price,
+    regular_price: 100,
+    currency: "EUR",
     status: "active",
     ...fields,
   });
@@ -245,14 +245,14 @@ test("iterators read all pages", async () => {
   for (let count = 0; count < 5; count += 1) skus.push((await stocked({ category })).sku);
   const listed = await collect((await faulty("", "pass", "lose")).client.iterateProducts({ category, limit: 2 }));
   assert.deepEqual(listed.map(({ sku }) => sku).sort(), skus.sort());
-  await eventually(async () => (await direct.searchProducts({ category, in_stock: true }).catch(() => null))?.total === 5);
-  assert.equal((await collect(direct.iterateSearch({ category, limit: 2, offset: 1, facet: ["*", "category"] }))).length, 4);
+  await eventually(async () => (await direct.searchProducts({ category: [category], in_stock: true })).total === 5);
+  assert.equal((await collect(direct.iterateSearch({ category: [category], limit: 2, offset: 1, facet: ["*", "category"] }))).length, 4);
 });
 
 test("an update starts again after a conflict, but not after a lost response", async () => {
   const slug = unique();
   const { id, lines } = await stocked({ slug });
-  const raise = (product: { price: api.Price }) => ({ price: { amount: product.price.amount + 1 } });
+  const raise = (product: { regular_price: number }) => ({ regular_price: product.regular_price + 1 });
   await Promise.all([1, 2, 3].map(() => direct.modifyProduct(id, raise)));
   await direct.modifyGroup(slug, (group) => raise(group.variants[0].product));
   await failure(api.UnknownOutcomeError, (await faulty("PATCH", "lose")).client.modifyProduct(id, raise));

@@ -60,9 +60,9 @@ class Operations(Transport):
     ) -> types.OfferList:
         """Get prices and availability, for example for a cart (`GET /v1/availability`).
 
-        The response comes from the database, not from a cache. Callers without `catalog:write` see only active products. Each
-        `quantity` is checked on its own, so only a reservation shows whether there is enough for a bundle and for one of its
-        components together."""
+        The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers
+        without `catalog:write` see only active products. Each `quantity` is checked on its own, so only a reservation shows whether
+        there is enough for a bundle and for one of its components together."""
         return cast(
             "types.OfferList",
             self._send(
@@ -673,6 +673,7 @@ class Operations(Transport):
         attribute: list[str] | Set[str] | None = None,
         has_image: bool | None = None,
         sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured"] | None = None,
+        details: bool | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.ProductPage:
         """List or search products (`GET /v1/products`).
@@ -680,7 +681,9 @@ class Operations(Transport):
         Pagination is stable: a product that does not change is returned exactly once, even if other products are written between two
         pages. With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early
         after about 1 MB. Callers without `catalog:write` see only active products, and their page may lack changes made in the last
-        `cache.list_ms`, unless they send `Cache-Control: no-cache`."""
+        `cache.list_ms`, unless they send `Cache-Control: no-cache`.
+
+        A filter value that no product has is not an error. It matches nothing, and is named in `unmatched_filters`."""
         return cast(
             "types.ProductPage",
             self._send(
@@ -699,6 +702,7 @@ class Operations(Transport):
                         "attribute": attribute,
                         "has_image": has_image,
                         "sort": sort,
+                        "details": details,
                     },
                 ),
                 options,
@@ -717,6 +721,7 @@ class Operations(Transport):
         attribute: list[str] | Set[str] | None = None,
         has_image: bool | None = None,
         sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured"] | None = None,
+        details: bool | None = None,
         **options: Unpack[RequestOptions],
     ) -> Iterator[types.Product]:
         """Iterate over the items of all pages of `list_products`."""
@@ -731,6 +736,7 @@ class Operations(Transport):
                 attribute=attribute,
                 has_image=has_image,
                 sort=sort,
+                details=details,
                 **options,
             )
             yield from page["items"]
@@ -754,7 +760,8 @@ class Operations(Transport):
 
         The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If
         the database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an
-        incomplete export. Only callers with `catalog:write` get `private_attributes` and `components`.
+        incomplete export. Only callers with `catalog:write` get `private_attributes`, `components`, `cost` and sales that are not in
+        effect.
 
         With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns.
         Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values."""
@@ -771,7 +778,6 @@ class Operations(Transport):
         allow_duplicates: bool | None = None,
         currency: str | None = None,
         set_stock: bool | None = None,
-        change_currency: bool | None = None,
         default_location: str | None = None,
         dry_run: bool | None = None,
         **options: Unpack[RequestOptions],
@@ -799,7 +805,6 @@ class Operations(Transport):
                         "allow_duplicates": allow_duplicates,
                         "currency": currency,
                         "set_stock": set_stock,
-                        "change_currency": change_currency,
                         "default_location": default_location,
                         "dry_run": dry_run,
                     },
@@ -824,7 +829,7 @@ class Operations(Transport):
 
         Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU,
         unless carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at`
-        are ignored."""
+        are ignored, and so is a `price` that you have not changed."""
         return cast(
             "types.Product", self._send(Route("PUT", f"/v1/products/{segment(id)}", "never", "json", body=body, if_match=if_match), options)
         )
@@ -865,6 +870,27 @@ class Operations(Transport):
                 options,
             ),
         )
+
+    def list_price_changes(self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.PriceHistory:
+        """List the changes of a product's price (`GET /v1/products/{id}/prices`).
+
+        Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show
+        the lowest price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was
+        published."""
+        return cast(
+            "types.PriceHistory",
+            self._send(Route("GET", f"/v1/products/{segment(id)}/prices", "safe", "json", query={"cursor": cursor}), options),
+        )
+
+    def iterate_price_changes(
+        self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> Iterator[types.PriceChange]:
+        """Iterate over the items of all pages of `list_price_changes`."""
+        while True:
+            page = self.list_price_changes(id, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
 
     def count_product_view(self, id: str, **options: Unpack[RequestOptions]) -> None:
         """Record a product view (`POST /v1/products/{id}/views`).
@@ -1138,11 +1164,12 @@ class Operations(Transport):
         self,
         *,
         q: str | None = None,
-        category: str | None = None,
+        category: list[str] | Set[str] | None = None,
+        slug: list[str] | Set[str] | None = None,
+        sku: list[str] | Set[str] | None = None,
         attribute: list[str] | Set[str] | None = None,
         price_min: int | None = None,
         price_max: int | None = None,
-        currency: str | None = None,
         in_stock: bool | None = None,
         has_image: bool | None = None,
         facet: list[str] | Set[str] | None = None,
@@ -1156,7 +1183,9 @@ class Operations(Transport):
 
         Returns active products, grouped by slug, with a total and facets. A product matches if a single variant meets all filters.
         Search does not need the database, and reflects each change within a second. For callers with `catalog:write`, the request
-        waits until the index has all changes."""
+        waits until the index has all changes.
+
+        A filter value that no active product has is not an error. It matches nothing, and is named in `unmatched_filters`."""
         return cast(
             "types.SearchPage",
             self._send(
@@ -1168,10 +1197,11 @@ class Operations(Transport):
                     query={
                         "q": q,
                         "category": category,
+                        "slug": slug,
+                        "sku": sku,
                         "attribute": attribute,
                         "price_min": price_min,
                         "price_max": price_max,
-                        "currency": currency,
                         "in_stock": in_stock,
                         "has_image": has_image,
                         "facet": facet,
@@ -1189,11 +1219,12 @@ class Operations(Transport):
         self,
         *,
         q: str | None = None,
-        category: str | None = None,
+        category: list[str] | Set[str] | None = None,
+        slug: list[str] | Set[str] | None = None,
+        sku: list[str] | Set[str] | None = None,
         attribute: list[str] | Set[str] | None = None,
         price_min: int | None = None,
         price_max: int | None = None,
-        currency: str | None = None,
         in_stock: bool | None = None,
         has_image: bool | None = None,
         facet: list[str] | Set[str] | None = None,
@@ -1208,10 +1239,11 @@ class Operations(Transport):
             page = self.search_products(
                 q=q,
                 category=category,
+                slug=slug,
+                sku=sku,
                 attribute=attribute,
                 price_min=price_min,
                 price_max=price_max,
-                currency=currency,
                 in_stock=in_stock,
                 has_image=has_image,
                 facet=facet,
@@ -1225,6 +1257,16 @@ class Operations(Transport):
             if (cursor := page.get("next_cursor")) is None:
                 return
             offset = None
+
+    def get_shop(self, **options: Unpack[RequestOptions]) -> types.Shop:
+        """Get the shop's currency (`GET /v1/shop`)."""
+        return cast("types.Shop", self._send(Route("GET", "/v1/shop", "safe", "json"), options))
+
+    def replace_shop(self, body: types.ShopInput, **options: Unpack[RequestOptions]) -> types.Shop:
+        """Set the shop's currency (`PUT /v1/shop`).
+
+        All prices have this currency, so it cannot change while a product exists."""
+        return cast("types.Shop", self._send(Route("PUT", "/v1/shop", "never", "json", body=body), options))
 
     def list_sources(self, **options: Unpack[RequestOptions]) -> types.SourceList:
         """List the sources (`GET /v1/sources`).
@@ -1577,9 +1619,9 @@ class AsyncOperations(AsyncTransport):
     ) -> types.OfferList:
         """Get prices and availability, for example for a cart (`GET /v1/availability`).
 
-        The response comes from the database, not from a cache. Callers without `catalog:write` see only active products. Each
-        `quantity` is checked on its own, so only a reservation shows whether there is enough for a bundle and for one of its
-        components together."""
+        The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers
+        without `catalog:write` see only active products. Each `quantity` is checked on its own, so only a reservation shows whether
+        there is enough for a bundle and for one of its components together."""
         return cast(
             "types.OfferList",
             await self._send(
@@ -2215,6 +2257,7 @@ class AsyncOperations(AsyncTransport):
         attribute: list[str] | Set[str] | None = None,
         has_image: bool | None = None,
         sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured"] | None = None,
+        details: bool | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.ProductPage:
         """List or search products (`GET /v1/products`).
@@ -2222,7 +2265,9 @@ class AsyncOperations(AsyncTransport):
         Pagination is stable: a product that does not change is returned exactly once, even if other products are written between two
         pages. With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early
         after about 1 MB. Callers without `catalog:write` see only active products, and their page may lack changes made in the last
-        `cache.list_ms`, unless they send `Cache-Control: no-cache`."""
+        `cache.list_ms`, unless they send `Cache-Control: no-cache`.
+
+        A filter value that no product has is not an error. It matches nothing, and is named in `unmatched_filters`."""
         return cast(
             "types.ProductPage",
             await self._send(
@@ -2241,6 +2286,7 @@ class AsyncOperations(AsyncTransport):
                         "attribute": attribute,
                         "has_image": has_image,
                         "sort": sort,
+                        "details": details,
                     },
                 ),
                 options,
@@ -2259,6 +2305,7 @@ class AsyncOperations(AsyncTransport):
         attribute: list[str] | Set[str] | None = None,
         has_image: bool | None = None,
         sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured"] | None = None,
+        details: bool | None = None,
         **options: Unpack[RequestOptions],
     ) -> AsyncIterator[types.Product]:
         """Iterate over the items of all pages of `list_products`."""
@@ -2273,6 +2320,7 @@ class AsyncOperations(AsyncTransport):
                 attribute=attribute,
                 has_image=has_image,
                 sort=sort,
+                details=details,
                 **options,
             )
             for item in page["items"]:
@@ -2298,7 +2346,8 @@ class AsyncOperations(AsyncTransport):
 
         The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If
         the database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an
-        incomplete export. Only callers with `catalog:write` get `private_attributes` and `components`.
+        incomplete export. Only callers with `catalog:write` get `private_attributes`, `components`, `cost` and sales that are not in
+        effect.
 
         With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns.
         Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values."""
@@ -2317,7 +2366,6 @@ class AsyncOperations(AsyncTransport):
         allow_duplicates: bool | None = None,
         currency: str | None = None,
         set_stock: bool | None = None,
-        change_currency: bool | None = None,
         default_location: str | None = None,
         dry_run: bool | None = None,
         **options: Unpack[RequestOptions],
@@ -2345,7 +2393,6 @@ class AsyncOperations(AsyncTransport):
                         "allow_duplicates": allow_duplicates,
                         "currency": currency,
                         "set_stock": set_stock,
-                        "change_currency": change_currency,
                         "default_location": default_location,
                         "dry_run": dry_run,
                     },
@@ -2370,7 +2417,7 @@ class AsyncOperations(AsyncTransport):
 
         Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU,
         unless carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at`
-        are ignored."""
+        are ignored, and so is a `price` that you have not changed."""
         return cast(
             "types.Product",
             await self._send(Route("PUT", f"/v1/products/{segment(id)}", "never", "json", body=body, if_match=if_match), options),
@@ -2412,6 +2459,28 @@ class AsyncOperations(AsyncTransport):
                 options,
             ),
         )
+
+    async def list_price_changes(self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.PriceHistory:
+        """List the changes of a product's price (`GET /v1/products/{id}/prices`).
+
+        Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show
+        the lowest price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was
+        published."""
+        return cast(
+            "types.PriceHistory",
+            await self._send(Route("GET", f"/v1/products/{segment(id)}/prices", "safe", "json", query={"cursor": cursor}), options),
+        )
+
+    async def iterate_price_changes(
+        self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> AsyncIterator[types.PriceChange]:
+        """Iterate over the items of all pages of `list_price_changes`."""
+        while True:
+            page = await self.list_price_changes(id, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
 
     async def count_product_view(self, id: str, **options: Unpack[RequestOptions]) -> None:
         """Record a product view (`POST /v1/products/{id}/views`).
@@ -2688,11 +2757,12 @@ class AsyncOperations(AsyncTransport):
         self,
         *,
         q: str | None = None,
-        category: str | None = None,
+        category: list[str] | Set[str] | None = None,
+        slug: list[str] | Set[str] | None = None,
+        sku: list[str] | Set[str] | None = None,
         attribute: list[str] | Set[str] | None = None,
         price_min: int | None = None,
         price_max: int | None = None,
-        currency: str | None = None,
         in_stock: bool | None = None,
         has_image: bool | None = None,
         facet: list[str] | Set[str] | None = None,
@@ -2706,7 +2776,9 @@ class AsyncOperations(AsyncTransport):
 
         Returns active products, grouped by slug, with a total and facets. A product matches if a single variant meets all filters.
         Search does not need the database, and reflects each change within a second. For callers with `catalog:write`, the request
-        waits until the index has all changes."""
+        waits until the index has all changes.
+
+        A filter value that no active product has is not an error. It matches nothing, and is named in `unmatched_filters`."""
         return cast(
             "types.SearchPage",
             await self._send(
@@ -2718,10 +2790,11 @@ class AsyncOperations(AsyncTransport):
                     query={
                         "q": q,
                         "category": category,
+                        "slug": slug,
+                        "sku": sku,
                         "attribute": attribute,
                         "price_min": price_min,
                         "price_max": price_max,
-                        "currency": currency,
                         "in_stock": in_stock,
                         "has_image": has_image,
                         "facet": facet,
@@ -2739,11 +2812,12 @@ class AsyncOperations(AsyncTransport):
         self,
         *,
         q: str | None = None,
-        category: str | None = None,
+        category: list[str] | Set[str] | None = None,
+        slug: list[str] | Set[str] | None = None,
+        sku: list[str] | Set[str] | None = None,
         attribute: list[str] | Set[str] | None = None,
         price_min: int | None = None,
         price_max: int | None = None,
-        currency: str | None = None,
         in_stock: bool | None = None,
         has_image: bool | None = None,
         facet: list[str] | Set[str] | None = None,
@@ -2758,10 +2832,11 @@ class AsyncOperations(AsyncTransport):
             page = await self.search_products(
                 q=q,
                 category=category,
+                slug=slug,
+                sku=sku,
                 attribute=attribute,
                 price_min=price_min,
                 price_max=price_max,
-                currency=currency,
                 in_stock=in_stock,
                 has_image=has_image,
                 facet=facet,
@@ -2776,6 +2851,16 @@ class AsyncOperations(AsyncTransport):
             if (cursor := page.get("next_cursor")) is None:
                 return
             offset = None
+
+    async def get_shop(self, **options: Unpack[RequestOptions]) -> types.Shop:
+        """Get the shop's currency (`GET /v1/shop`)."""
+        return cast("types.Shop", await self._send(Route("GET", "/v1/shop", "safe", "json"), options))
+
+    async def replace_shop(self, body: types.ShopInput, **options: Unpack[RequestOptions]) -> types.Shop:
+        """Set the shop's currency (`PUT /v1/shop`).
+
+        All prices have this currency, so it cannot change while a product exists."""
+        return cast("types.Shop", await self._send(Route("PUT", "/v1/shop", "never", "json", body=body), options))
 
     async def list_sources(self, **options: Unpack[RequestOptions]) -> types.SourceList:
         """List the sources (`GET /v1/sources`).

@@ -978,12 +978,13 @@ class FieldChange(TypedDict):
 
     field: str
     """
-    A field of the product, `attributes/NAME`, `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the
-    units in unshipped orders.
+    A field of the product, `sale/price`, `sale/starts_at`, `sale/ends_at`, `attributes/NAME`, `private_attributes/NAME`, `quantity`,
+    `quantity/LOCATION`, or `confirmed` for the units in unshipped orders.
     """
     old: Any
     """
-    Current value; `null` if there is none. `compare_at_amount` has the form of a `Price`.
+    Current value; `null` if there is none. `regular_price`, `sale/price` and `cost` are objects with `amount`, `decimal` and
+    `currency`.
     """
     new: Any
     """
@@ -1652,6 +1653,21 @@ class MitigationInput(TypedDict):
     """
 
 
+class Money(TypedDict):
+    """
+    An amount in the shop's currency.
+    """
+
+    amount: int
+    """
+    Amount in minor units.
+    """
+    decimal: str
+    """
+    The same amount as a decimal number.
+    """
+
+
 MovementKind: TypeAlias = Literal[
     "received",
     "adjusted",
@@ -1790,46 +1806,50 @@ class PresentStock(TypedDict):
 
 class Price(TypedDict):
     """
-    An amount of money.
+    The price that a shopper pays now. It is read-only: set `regular_price` and `sale` instead.
     """
 
     amount: int
     """
     Amount in minor units of the currency, 0 to 10^15.
     """
-    currency: str
+    decimal: str
     """
-    ISO 4217 currency code.
-    """
-
-
-class PriceInput(TypedDict):
-    """
-    Price that a client sets.
-    """
-
-    amount: int
-    """
-    Amount in minor units of the currency, 0 to 10^15.
+    The same amount as a decimal number. Use it for display, because `Intl` and ISO 4217 disagree about some minor units.
     """
     currency: str
     """
-    Active ISO 4217 currency code.
+    ISO 4217 code of the shop's currency.
+    """
+    compare_at: NotRequired[Money]
+    """
+    The regular price, while a sale is in effect.
     """
 
 
-class PricePatch(TypedDict):
+class PriceChange(Money):
     """
-    Fields to change. Missing fields keep their values.
+    A change of the price that shoppers pay.
     """
 
-    amount: NotRequired[int]
+    changed_at: str
     """
-    Amount in minor units of the currency, 0 to 10^15.
+    Time of the edit, or of the start or end of a sale.
     """
-    currency: NotRequired[str]
+
+
+class PriceHistory(TypedDict):
     """
-    Active ISO 4217 currency code.
+    A page of a product's price history.
+    """
+
+    items: list[PriceChange]
+    """
+    Up to 300 changes, newest first. The oldest one is the price with which the product was created.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    `cursor` for the next page; `null` on the last page. Even an empty page can have a successor.
     """
 
 
@@ -1845,6 +1865,14 @@ class PriceRange(TypedDict):
     max: int
     """
     Highest price in minor units.
+    """
+    min_decimal: str
+    """
+    Lowest price as a decimal number, such as `19.00`.
+    """
+    max_decimal: str
+    """
+    Highest price as a decimal number.
     """
     currency: str
     """
@@ -1898,7 +1926,7 @@ class ProductChange(TypedDict):
     """
     is_new: bool
     """
-    Whether the product would be created. Only its category, price and status are listed then.
+    Whether the product would be created. Only its category, prices and status are listed then.
     """
     fields: list[FieldChange]
     """
@@ -2249,6 +2277,44 @@ Step of the runbook.
 """
 
 
+class Sale(TypedDict):
+    """
+    A reduced price, which starts and ends by itself.
+    """
+
+    price: int
+    """
+    Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below `regular_price`.
+    """
+    starts_at: NotRequired[str | None]
+    """
+    The first moment of the sale, before the year 2200; `null` if it starts at once.
+    """
+    ends_at: NotRequired[str | None]
+    """
+    The first moment after the sale, before the year 2200; `null` if it lasts until it is removed.
+    """
+
+
+class SalePatch(TypedDict):
+    """
+    Fields to change. Missing fields keep their values.
+    """
+
+    price: NotRequired[int]
+    """
+    Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below `regular_price`.
+    """
+    starts_at: NotRequired[str | None]
+    """
+    The first moment of the sale, before the year 2200; `null` if it starts at once.
+    """
+    ends_at: NotRequired[str | None]
+    """
+    The first moment after the sale, before the year 2200; `null` if it lasts until it is removed.
+    """
+
+
 Scope: TypeAlias = Literal[
     "catalog:read",
     "catalog:write",
@@ -2290,6 +2356,21 @@ class SearchedCategory(CategoryLink):
     """
 
 
+class Shop(TypedDict):
+    """
+    The shop.
+    """
+
+    currency: str | None
+    """
+    ISO 4217 code of the currency of all prices; `null` until it is set here or by the first product.
+    """
+    decimals: int | None
+    """
+    Number of decimal places of that currency by ISO 4217, for converting an amount that a user has typed to minor units.
+    """
+
+
 ShopFileFormat: TypeAlias = Literal["shopify", "woocommerce", "shopify_inventory", "stanchion"]
 """
 Shop system that wrote a file.
@@ -2320,6 +2401,21 @@ class ShopFileWarning(TypedDict):
     example: str
     """
     The value in that row, shortened. Never the value of a private column.
+    """
+
+
+class ShopInput(TypedDict):
+    """
+    The writable fields of the shop.
+    """
+
+    currency: str
+    """
+    Active ISO 4217 currency code.
+    """
+    decimals: NotRequired[int | None]
+    """
+    Ignored, so that you can send back the response to a `GET`.
     """
 
 
@@ -2578,6 +2674,21 @@ class UniqueInput(TypedDict):
     scope: NotRequired[ScopeName]
     """
     States in which the job prevents duplicates; default `unfinished`.
+    """
+
+
+class UnmatchedFilter(TypedDict):
+    """
+    A filter that matches nothing, whatever the rest of the request.
+    """
+
+    name: str
+    """
+    Name of the query parameter, such as `category`.
+    """
+    value: str
+    """
+    Its value as it was sent.
     """
 
 
@@ -3076,8 +3187,8 @@ class Fulfillment(TypedDict):
     """
     location: NotRequired[str | None]
     """
-    Code of the location that ships them. By default, units leave from where they are allocated, and backordered ones from the first
-    locations that have free units.
+    Code of the location that ships them. By default, units leave from where they are allocated. Backordered units, and those of `lines`
+    that are missing from their shelf, leave from the first locations that have free units.
     """
 
 
@@ -3830,9 +3941,18 @@ class Product(TypedDict):
     """
     Name of the category.
     """
+    regular_price: int
+    """
+    Price without a sale, in minor units.
+    """
+    sale: NotRequired[Sale | None]
     price: Price
     """
-    Price.
+    The price that a shopper pays. It follows the start or end of a sale within about a second.
+    """
+    cost: NotRequired[int | None]
+    """
+    The shop's cost for one unit, in minor units. It is returned only to callers with `catalog:write`.
     """
     attributes: Attributes
     """
@@ -3866,10 +3986,6 @@ class Product(TypedDict):
     """
     Position among the variants.
     """
-    compare_at_amount: NotRequired[int | None]
-    """
-    Crossed-out price in minor units of the currency of `price`.
-    """
     collections: NotRequired[list[str]]
     """
     Names of further categories.
@@ -3886,7 +4002,7 @@ class Product(TypedDict):
     """
     version: int
     """
-    Version; 1 for a new product, increased by each change.
+    Version; 1 for a new product, increased by each change, and also when a sale starts or ends.
     """
     created_at: str
     """
@@ -3894,7 +4010,7 @@ class Product(TypedDict):
     """
     updated_at: str
     """
-    Time of the last change.
+    Time of the last change, not counting the start or end of a sale.
     """
 
 
@@ -3932,9 +4048,18 @@ class ProductInput(TypedDict):
     """
     Name of the category: 1 to 200 characters. A missing category is created, and `Men/Tops` also creates its parent `Men`.
     """
-    price: PriceInput
+    regular_price: int
     """
-    Price.
+    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+    """
+    sale: NotRequired[Sale | None]
+    cost: NotRequired[int | None]
+    """
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    """
+    currency: NotRequired[str | None]
+    """
+    ISO 4217 code of the currency of these amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
     """
     attributes: NotRequired[Attributes]
     """
@@ -3967,10 +4092,6 @@ class ProductInput(TypedDict):
     position: NotRequired[int | None]
     """
     Position among the variants, 0 to 10^9. Variants without a position come last.
-    """
-    compare_at_amount: NotRequired[int | None]
-    """
-    Crossed-out price in minor units of the currency of `price`, 0 to 10^15.
     """
     collections: NotRequired[list[str]]
     """
@@ -4028,6 +4149,11 @@ class ProductPage(TypedDict):
     """
     `cursor` for the next page; `null` on the last page.
     """
+    unmatched_filters: list[UnmatchedFilter]
+    """
+    Each `category`, `attribute` and `sku` of the request that no product has, whatever the text and the other filters. Only products
+    with a requested status that the caller may see count.
+    """
 
 
 class ProductPatch(TypedDict):
@@ -4064,7 +4190,19 @@ class ProductPatch(TypedDict):
     """
     Name of the category: 1 to 200 characters. A missing category is created, and `Men/Tops` also creates its parent `Men`.
     """
-    price: NotRequired[PricePatch]
+    regular_price: NotRequired[int]
+    """
+    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+    """
+    sale: NotRequired[SalePatch | None]
+    cost: NotRequired[int | None]
+    """
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    """
+    currency: NotRequired[str | None]
+    """
+    ISO 4217 code of the currency of these amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
+    """
     attributes: NotRequired[dict[str, Any]]
     """
     Attributes to set; `null` removes one.
@@ -4096,10 +4234,6 @@ class ProductPatch(TypedDict):
     position: NotRequired[int | None]
     """
     Position among the variants, 0 to 10^9. Variants without a position come last.
-    """
-    compare_at_amount: NotRequired[int | None]
-    """
-    Crossed-out price in minor units of the currency of `price`, 0 to 10^15.
     """
     collections: NotRequired[list[str]]
     """
@@ -4288,11 +4422,7 @@ class SearchVariant(TypedDict):
     """
     price: Price
     """
-    Its price.
-    """
-    compare_at_amount: NotRequired[int | None]
-    """
-    Its crossed-out price.
+    The price that a shopper pays now.
     """
     options: NotRequired[list[str]]
     """
@@ -4432,6 +4562,10 @@ class StockPage(TypedDict):
     next_cursor: NotRequired[str | None]
     """
     Value of `cursor` for the next page; `null` on the last page.
+    """
+    unmatched_filters: list[UnmatchedFilter]
+    """
+    The filter `location`, if no location has that code. The page is then empty.
     """
 
 
@@ -4670,9 +4804,18 @@ class GroupProduct(TypedDict):
     """
     Name of the category.
     """
+    regular_price: int
+    """
+    Price without a sale, in minor units.
+    """
+    sale: NotRequired[Sale | None]
     price: Price
     """
-    Price.
+    The price that a shopper pays. It follows the start or end of a sale within about a second.
+    """
+    cost: NotRequired[int | None]
+    """
+    The shop's cost for one unit, in minor units. It is returned only to callers with `catalog:write`.
     """
     attributes: Attributes
     """
@@ -4706,10 +4849,6 @@ class GroupProduct(TypedDict):
     """
     Position among the variants.
     """
-    compare_at_amount: NotRequired[int | None]
-    """
-    Crossed-out price in minor units of the currency of `price`.
-    """
     collections: NotRequired[list[str]]
     """
     Names of further categories.
@@ -4726,7 +4865,7 @@ class GroupProduct(TypedDict):
     """
     version: int
     """
-    Version; 1 for a new product, increased by each change.
+    Version; 1 for a new product, increased by each change, and also when a sale starts or ends.
     """
     created_at: str
     """
@@ -4734,7 +4873,7 @@ class GroupProduct(TypedDict):
     """
     updated_at: str
     """
-    Time of the last change.
+    Time of the last change, not counting the start or end of a sale.
     """
 
 
@@ -4864,10 +5003,6 @@ class Offer(TypedDict):
     The SKU.
     """
     price: Price
-    compare_at_amount: NotRequired[int | None]
-    """
-    Crossed-out price in minor units of the currency of `price`.
-    """
     availability: Availability
     can_order: NotRequired[bool]
     """
@@ -4953,9 +5088,13 @@ class SearchPage(TypedDict):
     counted in `total` or the facets.
     """
     category: NotRequired[SearchedCategory | None]
+    unmatched_filters: list[UnmatchedFilter]
+    """
+    Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters.
+    """
     facets: list[Facet]
     """
-    The requested facets.
+    The requested facets. One for an attribute that no match has is empty.
     """
     price_range: NotRequired[PriceRange | None]
     corrected_words: list[Correction]
@@ -4996,7 +5135,8 @@ class Group(GroupTexts):
     """
     revision: str
     """
-    Revision of the variants, not counting their stock. Send it in `If-Match`, in quotes, to update the group.
+    Revision of the variants, not counting their stock or the start and end of sales. Send it in `If-Match`, in quotes, to update the
+    group.
     """
     availability: Availability
     """

@@ -67,8 +67,9 @@ export class Operations extends Transport {
   /**
    * Get prices and availability, for example for a cart (`GET /v1/availability`).
    *
-   * The response comes from the database, not from a cache. Callers without `catalog:write` see only active products. Each `quantity`
-   * is checked on its own, so only a reservation shows whether there is enough for a bundle and for one of its components together.
+   * The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers without
+   * `catalog:write` see only active products. Each `quantity` is checked on its own, so only a reservation shows whether there is
+   * enough for a bundle and for one of its components together.
    */
   getAvailability(options: RequestOptions & Query<"get_availability">): Promise<schema.OfferList> {
     return this.send(
@@ -721,6 +722,8 @@ export class Operations extends Transport {
    * pages. With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early after
    * about 1 MB. Callers without `catalog:write` see only active products, and their page may lack changes made in the last
    * `cache.list_ms`, unless they send `Cache-Control: no-cache`.
+   *
+   * A filter value that no product has is not an error. It matches nothing, and is named in `unmatched_filters`.
    */
   listProducts(options?: RequestOptions & Query<"list_products">): Promise<schema.ProductPage> {
     return this.send(
@@ -729,7 +732,7 @@ export class Operations extends Transport {
         path: `/v1/products`,
         retry: "safe",
         returns: "json",
-        options: ["limit", "cursor", "q", "sku", "category", "status", "attribute", "has_image", "sort"],
+        options: ["limit", "cursor", "q", "sku", "category", "status", "attribute", "has_image", "sort", "details"],
       },
       options,
     );
@@ -754,7 +757,7 @@ export class Operations extends Transport {
    *
    * The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If the
    * database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
-   * export. Only callers with `catalog:write` get `private_attributes` and `components`.
+   * export. Only callers with `catalog:write` get `private_attributes`, `components`, `cost` and sales that are not in effect.
    *
    * With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns. Callers
    * with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
@@ -785,7 +788,7 @@ export class Operations extends Transport {
         retry: "never",
         returns: "lines",
         file: body,
-        options: ["replace", "allow_duplicates", "currency", "set_stock", "change_currency", "default_location", "dry_run"],
+        options: ["replace", "allow_duplicates", "currency", "set_stock", "default_location", "dry_run"],
       },
       options,
     );
@@ -807,7 +810,8 @@ export class Operations extends Transport {
    * Replace a product (`PUT /v1/products/{id}`).
    *
    * Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU, unless
-   * carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored.
+   * carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored,
+   * and so is a `price` that you have not changed.
    */
   replaceProduct(id: string, body: schema.ProductInput, options: RequestOptions & Conditional): Promise<schema.Product> {
     return this.send(
@@ -864,6 +868,25 @@ export class Operations extends Transport {
       },
       options,
     );
+  }
+
+  /**
+   * List the changes of a product's price (`GET /v1/products/{id}/prices`).
+   *
+   * Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show the
+   * lowest price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was
+   * published.
+   */
+  listPriceChanges(id: string, options?: RequestOptions & Query<"list_price_changes">): Promise<schema.PriceHistory> {
+    return this.send(
+      { method: "GET", path: `/v1/products/${segment(id)}/prices`, retry: "safe", returns: "json", options: ["cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link listPriceChanges}. */
+  iteratePriceChanges(id: string, options?: RequestOptions & Query<"list_price_changes">): AsyncGenerator<schema.PriceChange, void> {
+    return paginate((next) => this.listPriceChanges(id, { ...options, ...next }));
   }
 
   /**
@@ -1088,6 +1111,8 @@ export class Operations extends Transport {
    * Returns active products, grouped by slug, with a total and facets. A product matches if a single variant meets all filters. Search
    * does not need the database, and reflects each change within a second. For callers with `catalog:write`, the request waits until
    * the index has all changes.
+   *
+   * A filter value that no active product has is not an error. It matches nothing, and is named in `unmatched_filters`.
    */
   searchProducts(options?: RequestOptions & Query<"search_products">): Promise<schema.SearchPage> {
     return this.send(
@@ -1099,10 +1124,11 @@ export class Operations extends Transport {
         options: [
           "q",
           "category",
+          "slug",
+          "sku",
           "attribute",
           "price_min",
           "price_max",
-          "currency",
           "in_stock",
           "has_image",
           "facet",
@@ -1119,6 +1145,22 @@ export class Operations extends Transport {
   /** Iterates over the items of all pages of {@link searchProducts}. */
   iterateSearch(options?: RequestOptions & Query<"search_products">): AsyncGenerator<schema.SearchItem, void> {
     return paginate((next) => this.searchProducts({ ...options, ...next }));
+  }
+
+  /**
+   * Get the shop's currency (`GET /v1/shop`).
+   */
+  getShop(options?: RequestOptions): Promise<schema.Shop> {
+    return this.send({ method: "GET", path: `/v1/shop`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Set the shop's currency (`PUT /v1/shop`).
+   *
+   * All prices have this currency, so it cannot change while a product exists.
+   */
+  replaceShop(body: schema.ShopInput, options?: RequestOptions): Promise<schema.Shop> {
+    return this.send({ method: "PUT", path: `/v1/shop`, retry: "never", returns: "json", body }, options);
   }
 
   /**

@@ -134,8 +134,9 @@ export interface paths {
         };
         /**
          * Get prices and availability, for example for a cart
-         * @description The response comes from the database, not from a cache. Callers without `catalog:write` see only active products. Each `quantity` is
-         *     checked on its own, so only a reservation shows whether there is enough for a bundle and for one of its components together.
+         * @description The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers without
+         *     `catalog:write` see only active products. Each `quantity` is checked on its own, so only a reservation shows whether there is enough for
+         *     a bundle and for one of its components together.
          */
         get: operations["get_availability"];
         put?: never;
@@ -1049,6 +1050,8 @@ export interface paths {
          *     With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early after about 1 MB.
          *     Callers without `catalog:write` see only active products, and their page may lack changes made in the last `cache.list_ms`, unless they
          *     send `Cache-Control: no-cache`.
+         *
+         *     A filter value that no product has is not an error. It matches nothing, and is named in `unmatched_filters`.
          */
         get: operations["list_products"];
         put?: never;
@@ -1074,7 +1077,7 @@ export interface paths {
          * Export all products
          * @description The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If the
          *     database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
-         *     export. Only callers with `catalog:write` get `private_attributes` and `components`.
+         *     export. Only callers with `catalog:write` get `private_attributes`, `components`, `cost` and sales that are not in effect.
          *
          *     With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns. Callers with
          *     `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
@@ -1132,7 +1135,8 @@ export interface paths {
         /**
          * Replace a product
          * @description Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU, unless
-         *     carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored.
+         *     carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored,
+         *     and so is a `price` that you have not changed.
          */
         put: operations["replace_product"];
         post?: never;
@@ -1170,6 +1174,27 @@ export interface paths {
          *     With the media type `application/json` and the body `{"url": "https://…"}`, the server downloads the image before it responds.
          */
         post: operations["create_image"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/products/{id}/prices": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the changes of a product's price
+         * @description Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show the lowest
+         *     price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was published.
+         */
+        get: operations["list_price_changes"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -1437,9 +1462,32 @@ export interface paths {
          * @description Returns active products, grouped by slug, with a total and facets. A product matches if a single variant meets all filters. Search does
          *     not need the database, and reflects each change within a second. For callers with `catalog:write`, the request waits until the index has
          *     all changes.
+         *
+         *     A filter value that no active product has is not an error. It matches nothing, and is named in `unmatched_filters`.
          */
         get: operations["search_products"];
         put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/shop": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get the shop's currency */
+        get: operations["get_shop"];
+        /**
+         * Set the shop's currency
+         * @description All prices have this currency, so it cannot change while a product exists.
+         */
+        put: operations["replace_shop"];
         post?: never;
         delete?: never;
         options?: never;
@@ -2832,12 +2880,15 @@ export interface components {
         /** @description A field that an import would change. A value of more than 160 characters is shortened to the text around its first difference. */
         FieldChange: {
             /**
-             * @description A field of the product, `attributes/NAME`, `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the
-             *     units in unshipped orders.
-             * @example price
+             * @description A field of the product, `sale/price`, `sale/starts_at`, `sale/ends_at`, `attributes/NAME`, `private_attributes/NAME`, `quantity`,
+             *     `quantity/LOCATION`, or `confirmed` for the units in unshipped orders.
+             * @example regular_price
              */
             field: string;
-            /** @description Current value; `null` if there is none. `compare_at_amount` has the form of a `Price`. */
+            /**
+             * @description Current value; `null` if there is none. `regular_price`, `sale/price` and `cost` are objects with `amount`, `decimal` and
+             *     `currency`.
+             */
             old: unknown;
             /** @description Value after the import; `null` if there is none. */
             new: unknown;
@@ -2846,7 +2897,7 @@ export interface components {
         FieldError: {
             /**
              * @description JSON Pointer (RFC 6901) of the field.
-             * @example /price/currency
+             * @example /currency
              */
             pointer: string;
             /**
@@ -2859,7 +2910,7 @@ export interface components {
         FieldProblem: {
             /**
              * @description JSON Pointer (RFC 6901) to the field.
-             * @example /price/currency
+             * @example /currency
              */
             pointer: string;
             /**
@@ -2880,8 +2931,8 @@ export interface components {
             /** @description The shipped units. Omit the field to ship all unshipped units that are on the shelf. */
             lines?: components["schemas"]["Line"][];
             /**
-             * @description Code of the location that ships them. By default, units leave from where they are allocated, and backordered ones from the first
-             *     locations that have free units.
+             * @description Code of the location that ships them. By default, units leave from where they are allocated. Backordered units, and those of `lines`
+             *     that are missing from their shelf, leave from the first locations that have free units.
              * @example berlin
              */
             location?: string | null;
@@ -2890,7 +2941,10 @@ export interface components {
         Group: components["schemas"]["GroupTexts"] & {
             /** @description Slug of the variants. */
             slug: string;
-            /** @description Revision of the variants, not counting their stock. Send it in `If-Match`, in quotes, to update the group. */
+            /**
+             * @description Revision of the variants, not counting their stock or the start and end of sales. Send it in `If-Match`, in quotes, to update the
+             *     group.
+             */
             revision: string;
             /** @description Best availability of any variant. */
             availability: components["schemas"]["Availability"];
@@ -2957,8 +3011,21 @@ export interface components {
             seo_description?: string | null;
             /** @description Name of the category. */
             category: string;
-            /** @description Price. */
+            /**
+             * Format: int64
+             * @description Price without a sale, in minor units.
+             * @example 4999
+             */
+            regular_price: number;
+            sale?: components["schemas"]["Sale"] | null;
+            /** @description The price that a shopper pays. It follows the start or end of a sale within about a second. */
             price: components["schemas"]["Price"];
+            /**
+             * Format: int64
+             * @description The shop's cost for one unit, in minor units. It is returned only to callers with `catalog:write`.
+             * @example 2150
+             */
+            cost?: number | null;
             /** @description Further properties by name. */
             attributes: components["schemas"]["Attributes"];
             /** @description Status; only active products are public. */
@@ -2988,11 +3055,6 @@ export interface components {
              * @description Position among the variants.
              */
             position?: number | null;
-            /**
-             * Format: int64
-             * @description Crossed-out price in minor units of the currency of `price`.
-             */
-            compare_at_amount?: number | null;
             /** @description Names of further categories. */
             collections?: string[];
             private_attributes?: components["schemas"]["Attributes"] | null;
@@ -3005,7 +3067,7 @@ export interface components {
             images: components["schemas"]["Image"][];
             /**
              * Format: int64
-             * @description Version; 1 for a new product, increased by each change.
+             * @description Version; 1 for a new product, increased by each change, and also when a sale starts or ends.
              */
             version: number;
             /**
@@ -3015,7 +3077,7 @@ export interface components {
             created_at: string;
             /**
              * Format: date-time
-             * @description Time of the last change.
+             * @description Time of the last change, not counting the start or end of a sale.
              */
             updated_at: string;
         };
@@ -4071,6 +4133,20 @@ export interface components {
             /** @description Load of each class, the most important first. */
             load_shedding: components["schemas"]["ClassLoad"][];
         };
+        /** @description An amount in the shop's currency. */
+        Money: {
+            /**
+             * Format: int64
+             * @description Amount in minor units.
+             * @example 4999
+             */
+            amount: number;
+            /**
+             * @description The same amount as a decimal number.
+             * @example 49.99
+             */
+            decimal: string;
+        };
         /**
          * @description The kinds of movements.
          * @enum {string}
@@ -4092,11 +4168,6 @@ export interface components {
             /** @description The SKU. */
             sku: string;
             price: components["schemas"]["Price"];
-            /**
-             * Format: int64
-             * @description Crossed-out price in minor units of the currency of `price`.
-             */
-            compare_at_amount?: number | null;
             availability: components["schemas"]["Availability"];
             /** @description With `quantity`: whether a new cart could reserve that many now, including backorders. */
             can_order?: boolean;
@@ -4230,47 +4301,41 @@ export interface components {
              */
             on_hand: number;
         };
-        /** @description An amount of money. */
+        /** @description The price that a shopper pays now. It is read-only: set `regular_price` and `sale` instead. */
         Price: {
             /**
              * Format: int64
              * @description Amount in minor units of the currency, 0 to 10^15.
-             * @example 4999
+             * @example 3999
              */
             amount: number;
             /**
-             * @description ISO 4217 currency code.
+             * @description The same amount as a decimal number. Use it for display, because `Intl` and ISO 4217 disagree about some minor units.
+             * @example 39.99
+             */
+            decimal: string;
+            /**
+             * @description ISO 4217 code of the shop's currency.
              * @example EUR
              */
             currency: string;
+            /** @description The regular price, while a sale is in effect. */
+            compare_at?: components["schemas"]["Money"];
         };
-        /** @description Price that a client sets. */
-        PriceInput: {
+        /** @description A change of the price that shoppers pay. */
+        PriceChange: components["schemas"]["Money"] & {
             /**
-             * Format: int64
-             * @description Amount in minor units of the currency, 0 to 10^15.
-             * @example 4999
+             * Format: date-time
+             * @description Time of the edit, or of the start or end of a sale.
              */
-            amount: number;
-            /**
-             * @description Active ISO 4217 currency code.
-             * @example EUR
-             */
-            currency: string;
+            changed_at: string;
         };
-        /** @description Fields to change. Missing fields keep their values. */
-        PricePatch: {
-            /**
-             * Format: int64
-             * @description Amount in minor units of the currency, 0 to 10^15.
-             * @example 4999
-             */
-            amount?: number;
-            /**
-             * @description Active ISO 4217 currency code.
-             * @example EUR
-             */
-            currency?: string;
+        /** @description A page of a product's price history. */
+        PriceHistory: {
+            /** @description Up to 300 changes, newest first. The oldest one is the price with which the product was created. */
+            items: components["schemas"]["PriceChange"][];
+            /** @description `cursor` for the next page; `null` on the last page. Even an empty page can have a successor. */
+            next_cursor?: string | null;
         };
         /** @description Lowest and highest price. */
         PriceRange: {
@@ -4284,6 +4349,10 @@ export interface components {
              * @description Highest price in minor units.
              */
             max: number;
+            /** @description Lowest price as a decimal number, such as `19.00`. */
+            min_decimal: string;
+            /** @description Highest price as a decimal number. */
+            max_decimal: string;
             /** @description ISO 4217 currency code. */
             currency: string;
         };
@@ -4336,8 +4405,21 @@ export interface components {
             seo_description?: string | null;
             /** @description Name of the category. */
             category: string;
-            /** @description Price. */
+            /**
+             * Format: int64
+             * @description Price without a sale, in minor units.
+             * @example 4999
+             */
+            regular_price: number;
+            sale?: components["schemas"]["Sale"] | null;
+            /** @description The price that a shopper pays. It follows the start or end of a sale within about a second. */
             price: components["schemas"]["Price"];
+            /**
+             * Format: int64
+             * @description The shop's cost for one unit, in minor units. It is returned only to callers with `catalog:write`.
+             * @example 2150
+             */
+            cost?: number | null;
             /** @description Further properties by name. */
             attributes: components["schemas"]["Attributes"];
             /** @description Status; only active products are public. */
@@ -4367,11 +4449,6 @@ export interface components {
              * @description Position among the variants.
              */
             position?: number | null;
-            /**
-             * Format: int64
-             * @description Crossed-out price in minor units of the currency of `price`.
-             */
-            compare_at_amount?: number | null;
             /** @description Names of further categories. */
             collections?: string[];
             private_attributes?: components["schemas"]["Attributes"] | null;
@@ -4384,7 +4461,7 @@ export interface components {
             images: components["schemas"]["Image"][];
             /**
              * Format: int64
-             * @description Version; 1 for a new product, increased by each change.
+             * @description Version; 1 for a new product, increased by each change, and also when a sale starts or ends.
              */
             version: number;
             /**
@@ -4394,7 +4471,7 @@ export interface components {
             created_at: string;
             /**
              * Format: date-time
-             * @description Time of the last change.
+             * @description Time of the last change, not counting the start or end of a sale.
              */
             updated_at: string;
         };
@@ -4404,7 +4481,7 @@ export interface components {
             sku: string;
             /** @description Name after the import. */
             name: string;
-            /** @description Whether the product would be created. Only its category, price and status are listed then. */
+            /** @description Whether the product would be created. Only its category, prices and status are listed then. */
             is_new: boolean;
             /** @description The fields that would change. */
             fields: components["schemas"]["FieldChange"][];
@@ -4438,8 +4515,24 @@ export interface components {
              * @example camping
              */
             category: string;
-            /** @description Price. */
-            price: components["schemas"]["PriceInput"];
+            /**
+             * Format: int64
+             * @description Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+             * @example 4999
+             */
+            regular_price: number;
+            sale?: components["schemas"]["Sale"] | null;
+            /**
+             * Format: int64
+             * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+             * @example 2150
+             */
+            cost?: number | null;
+            /**
+             * @description ISO 4217 code of the currency of these amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
+             * @example EUR
+             */
+            currency?: string | null;
             /** @description At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists. */
             attributes?: components["schemas"]["Attributes"];
             /** @description Status; the default is `draft`. */
@@ -4474,12 +4567,6 @@ export interface components {
              * @description Position among the variants, 0 to 10^9. Variants without a position come last.
              */
             position?: number | null;
-            /**
-             * Format: int64
-             * @description Crossed-out price in minor units of the currency of `price`, 0 to 10^15.
-             * @example 5999
-             */
-            compare_at_amount?: number | null;
             /** @description Names of at most 32 further categories. Missing categories are created. */
             collections?: string[];
             private_attributes?: components["schemas"]["Attributes"] | null;
@@ -4519,6 +4606,11 @@ export interface components {
             items: components["schemas"]["Product"][];
             /** @description `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
+            /**
+             * @description Each `category`, `attribute` and `sku` of the request that no product has, whatever the text and the other filters. Only products
+             *     with a requested status that the caller may see count.
+             */
+            unmatched_filters: components["schemas"]["UnmatchedFilter"][];
         };
         /** @description Fields to change. Missing fields keep their values. */
         ProductPatch: {
@@ -4549,7 +4641,24 @@ export interface components {
              * @example camping
              */
             category?: string;
-            price?: components["schemas"]["PricePatch"];
+            /**
+             * Format: int64
+             * @description Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+             * @example 4999
+             */
+            regular_price?: number;
+            sale?: null | components["schemas"]["SalePatch"];
+            /**
+             * Format: int64
+             * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+             * @example 2150
+             */
+            cost?: number | null;
+            /**
+             * @description ISO 4217 code of the currency of these amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
+             * @example EUR
+             */
+            currency?: string | null;
             /** @description Attributes to set; `null` removes one. */
             attributes?: {
                 [key: string]: unknown;
@@ -4586,12 +4695,6 @@ export interface components {
              * @description Position among the variants, 0 to 10^9. Variants without a position come last.
              */
             position?: number | null;
-            /**
-             * Format: int64
-             * @description Crossed-out price in minor units of the currency of `price`, 0 to 10^15.
-             * @example 5999
-             */
-            compare_at_amount?: number | null;
             /** @description Names of at most 32 further categories. Missing categories are created. */
             collections?: string[];
             /** @description Attributes to set; `null` removes one. */
@@ -4938,6 +5041,44 @@ export interface components {
          * @enum {string}
          */
         RunbookStep: "scope" | "saturation" | "database" | "cache" | "queues" | "dependencies" | "traces" | "logs";
+        /** @description A reduced price, which starts and ends by itself. */
+        Sale: {
+            /**
+             * Format: int64
+             * @description Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below `regular_price`.
+             * @example 3999
+             */
+            price: number;
+            /**
+             * Format: date-time
+             * @description The first moment of the sale, before the year 2200; `null` if it starts at once.
+             */
+            starts_at?: string | null;
+            /**
+             * Format: date-time
+             * @description The first moment after the sale, before the year 2200; `null` if it lasts until it is removed.
+             */
+            ends_at?: string | null;
+        };
+        /** @description Fields to change. Missing fields keep their values. */
+        SalePatch: {
+            /**
+             * Format: int64
+             * @description Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below `regular_price`.
+             * @example 3999
+             */
+            price?: number;
+            /**
+             * Format: date-time
+             * @description The first moment of the sale, before the year 2200; `null` if it starts at once.
+             */
+            starts_at?: string | null;
+            /**
+             * Format: date-time
+             * @description The first moment after the sale, before the year 2200; `null` if it lasts until it is removed.
+             */
+            ends_at?: string | null;
+        };
         /** @description Recurring job. */
         Schedule: {
             name: string;
@@ -4996,7 +5137,9 @@ export interface components {
              */
             similar: components["schemas"]["SearchItem"][];
             category?: components["schemas"]["SearchedCategory"] | null;
-            /** @description The requested facets. */
+            /** @description Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters. */
+            unmatched_filters: components["schemas"]["UnmatchedFilter"][];
+            /** @description The requested facets. One for an attribute that no match has is empty. */
             facets: components["schemas"]["Facet"][];
             price_range?: components["schemas"]["PriceRange"] | null;
             /** @description Words of `q` that no product contains, with the words that were used instead. Both are in lower case and without accents. */
@@ -5021,13 +5164,8 @@ export interface components {
             name: string;
             /** @description Name of its category. */
             category: string;
-            /** @description Its price. */
+            /** @description The price that a shopper pays now. */
             price: components["schemas"]["Price"];
-            /**
-             * Format: int64
-             * @description Its crossed-out price.
-             */
-            compare_at_amount?: number | null;
             /** @description Names of the attributes that distinguish it from the other variants. */
             options?: string[];
             /** @description Its attributes. */
@@ -5040,6 +5178,20 @@ export interface components {
             description: string;
             /** @description Its ancestors from the top level down, for breadcrumbs. */
             ancestors: components["schemas"]["CategoryLink"][];
+        };
+        /** @description The shop. */
+        Shop: {
+            /**
+             * @description ISO 4217 code of the currency of all prices; `null` until it is set here or by the first product.
+             * @example EUR
+             */
+            currency: string | null;
+            /**
+             * Format: int32
+             * @description Number of decimal places of that currency by ISO 4217, for converting an amount that a user has typed to minor units.
+             * @example 2
+             */
+            decimals: number | null;
         };
         /**
          * @description Shop system that wrote a file.
@@ -5091,6 +5243,19 @@ export interface components {
             line: number;
             /** @description The value in that row, shortened. Never the value of a private column. */
             example: string;
+        };
+        /** @description The writable fields of the shop. */
+        ShopInput: {
+            /**
+             * @description Active ISO 4217 currency code.
+             * @example EUR
+             */
+            currency: string;
+            /**
+             * Format: int32
+             * @description Ignored, so that you can send back the response to a `GET`.
+             */
+            decimals?: number | null;
         };
         /**
          * @description Reason why a job was not changed.
@@ -5237,6 +5402,8 @@ export interface components {
             items: components["schemas"]["Stock"][];
             /** @description Value of `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
+            /** @description The filter `location`, if no location has that code. The page is then empty. */
+            unmatched_filters: components["schemas"]["UnmatchedFilter"][];
         };
         /** @description Settings of the stock of a SKU. Missing fields keep their values. */
         StockPatch: {
@@ -5411,6 +5578,13 @@ export interface components {
             key: string;
             /** @description States in which the job prevents duplicates; default `unfinished`. */
             scope?: components["schemas"]["ScopeName"];
+        };
+        /** @description A filter that matches nothing, whatever the rest of the request. */
+        UnmatchedFilter: {
+            /** @description Name of the query parameter, such as `category`. */
+            name: string;
+            /** @description Its value as it was sent. */
+            value: string;
         };
         /** @description Keys that stay valid after a revocation. */
         ValidDescendants: {
@@ -5682,6 +5856,7 @@ export type MessageFormat = components['schemas']['MessageFormat'];
 export type MitigationEnd = components['schemas']['MitigationEnd'];
 export type MitigationInput = components['schemas']['MitigationInput'];
 export type MitigationList = components['schemas']['MitigationList'];
+export type Money = components['schemas']['Money'];
 export type MovementKind = components['schemas']['MovementKind'];
 export type MovementPage = components['schemas']['MovementPage'];
 export type Offer = components['schemas']['Offer'];
@@ -5694,8 +5869,8 @@ export type PolicyInput = components['schemas']['PolicyInput'];
 export type PolicyView = components['schemas']['PolicyView'];
 export type PresentStock = components['schemas']['PresentStock'];
 export type Price = components['schemas']['Price'];
-export type PriceInput = components['schemas']['PriceInput'];
-export type PricePatch = components['schemas']['PricePatch'];
+export type PriceChange = components['schemas']['PriceChange'];
+export type PriceHistory = components['schemas']['PriceHistory'];
 export type PriceRange = components['schemas']['PriceRange'];
 export type Problem = components['schemas']['Problem'];
 export type Product = components['schemas']['Product'];
@@ -5727,6 +5902,8 @@ export type Return = components['schemas']['Return'];
 export type RotationInput = components['schemas']['RotationInput'];
 export type RunbookResult = components['schemas']['RunbookResult'];
 export type RunbookStep = components['schemas']['RunbookStep'];
+export type Sale = components['schemas']['Sale'];
+export type SalePatch = components['schemas']['SalePatch'];
 export type Schedule = components['schemas']['Schedule'];
 export type ScheduleDefinition = components['schemas']['ScheduleDefinition'];
 export type ScheduleList = components['schemas']['ScheduleList'];
@@ -5736,9 +5913,11 @@ export type SearchItem = components['schemas']['SearchItem'];
 export type SearchPage = components['schemas']['SearchPage'];
 export type SearchVariant = components['schemas']['SearchVariant'];
 export type SearchedCategory = components['schemas']['SearchedCategory'];
+export type Shop = components['schemas']['Shop'];
 export type ShopFileFormat = components['schemas']['ShopFileFormat'];
 export type ShopFileReport = components['schemas']['ShopFileReport'];
 export type ShopFileWarning = components['schemas']['ShopFileWarning'];
+export type ShopInput = components['schemas']['ShopInput'];
 export type SkippedReason = components['schemas']['SkippedReason'];
 export type SkippedView = components['schemas']['SkippedView'];
 export type Source = components['schemas']['Source'];
@@ -5762,6 +5941,7 @@ export type SwitchView = components['schemas']['SwitchView'];
 export type Topic = components['schemas']['Topic'];
 export type Transfer = components['schemas']['Transfer'];
 export type UniqueInput = components['schemas']['UniqueInput'];
+export type UnmatchedFilter = components['schemas']['UnmatchedFilter'];
 export type ValidDescendants = components['schemas']['ValidDescendants'];
 export type Variant = components['schemas']['Variant'];
 export type VariantCount = components['schemas']['VariantCount'];
@@ -7404,7 +7584,7 @@ export interface operations {
             query?: {
                 /** @description Number of other products to recommend. The list is empty while the search is unavailable */
                 related?: number;
-                /** @description Whether to add the details that an editor needs: private attributes, components and, with `stock:read`, the units at each location. Requires `catalog:write`, bypasses the cache, does not follow old slugs, and cannot be combined with `related` */
+                /** @description Whether to add the details that an editor needs: private attributes, costs, scheduled sales, components and, with `stock:read`, the units at each location. Requires `catalog:write`, bypasses the cache, does not follow old slugs, and cannot be combined with `related` */
                 details?: boolean;
             };
             header?: never;
@@ -13214,7 +13394,7 @@ export interface operations {
                 q?: string;
                 /** @description Exact SKU; the page has one product at most */
                 sku?: string;
-                /** @description Category name or slug; includes its descendants and collections. An unknown category returns 400 */
+                /** @description Category name or slug; includes its descendants and collections */
                 category?: string;
                 /** @description One or more product statuses */
                 status?: components["schemas"]["Status"][];
@@ -13224,6 +13404,8 @@ export interface operations {
                 has_image?: boolean;
                 /** @description Sort order; default `relevance` with `q`, otherwise `newest` */
                 sort?: "name" | "-name" | "price" | "-price" | "newest" | "relevance" | "popular" | "featured";
+                /** @description Whether to add the private fields: `cost`, a sale that is not in effect, private attributes and components. Requires `catalog:write`, and bypasses all caches */
+                details?: boolean;
             };
             header?: never;
             path?: never;
@@ -13582,12 +13764,10 @@ export interface operations {
                 replace?: boolean;
                 /** @description NDJSON: whether several lines can have the same SKU. The last one wins. By default, only the first one is imported */
                 allow_duplicates?: boolean;
-                /** @description CSV: ISO 4217 currency code of the prices. Required for Shopify and WooCommerce */
+                /** @description ISO 4217 currency code of the prices. Needed only while the shop has no currency and the file does not state one. A code that differs from the shop's currency is refused */
                 currency?: string;
                 /** @description CSV: whether to also apply quantities to existing SKUs. Requires the scope `stock:write` */
                 set_stock?: boolean;
-                /** @description CSV: whether existing products may change their currency. By default, such rows are rejected */
-                change_currency?: boolean;
                 /** @description Inventory CSV: name of the location in the file that corresponds to `default` */
                 default_location?: string;
                 /** @description Whether to only report what would change, without writing. The last line then lists the `changes` */
@@ -14418,6 +14598,113 @@ export interface operations {
             };
             /** @description Invalid image (`bad-image`); Validation failed (`validation`) */
             422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_price_changes: {
+        parameters: {
+            query?: {
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path: {
+                /** @description Id of the product */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PriceHistory"];
+                };
+            };
+            /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -16305,23 +16592,25 @@ export interface operations {
             query?: {
                 /** @description Search text. Typos are corrected, and words are dropped if no product contains all of them */
                 q?: string;
-                /** @description Category name or slug; includes its descendants. An unknown category returns 400 */
-                category?: string;
+                /** @description Up to 20 category names or slugs, combined with OR. Each includes its descendants */
+                category?: string[];
+                /** @description Up to 100 current slugs, combined with OR */
+                slug?: string[];
+                /** @description Up to 100 exact SKUs, combined with OR. Variants of one group share an item */
+                sku?: string[];
                 /** @description Filters, each as `NAME:VALUE`. Values of one name combine with OR, different names with AND, and case is ignored; at most 8 names and 100 values */
                 attribute?: string[];
                 /** @description Lowest price in minor units */
                 price_min?: number;
                 /** @description Highest price in minor units */
                 price_max?: number;
-                /** @description Currency of the prices. Required with a price range if the catalog has several currencies */
-                currency?: string;
                 /** @description With `true`, only variants that are available or on backorder. With `false`, only those that are sold out */
                 in_stock?: boolean;
                 /** @description With `true`, only variants that have a ready image, either their own or another active variant's. With `false`, only those that have none */
                 has_image?: boolean;
                 /** @description Up to 16 facets to count: names of attributes, `category`, or `*` for the eight most common attributes of the matches */
                 facet?: string[];
-                /** @description Sort order; default `relevance` with `q`, otherwise `featured` with `category`, otherwise `newest` */
+                /** @description Sort order; default `relevance` with `q`, otherwise `featured` with one `category`, otherwise `newest`. `featured` needs exactly one `category` */
                 sort?: "name" | "-name" | "price" | "-price" | "newest" | "relevance" | "popular" | "featured";
                 /** @description Maximum number of items; default 24 */
                 limit?: number;
@@ -16407,6 +16696,230 @@ export interface operations {
             };
             /** @description Search disabled (`search-disabled`) */
             501: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_shop: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The shop */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Shop"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    replace_shop: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ShopInput"];
+            };
+        };
+        responses: {
+            /** @description The shop */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Shop"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Currency in use (`currency-in-use`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
                 headers: {
                     [name: string]: unknown;
                 };
