@@ -30,7 +30,7 @@ pub fn retail_products() -> (Source, Vec<u8>) {
         return (Source::Generated, generated_products());
     };
     let path = Path::new(&directory).join("products/retail-demo.ndjson");
-    match std::fs::read(&path) {
+    match read_products(&path) {
         Ok(lines) => {
             eprintln!("retail products: {}", path.display());
             (Source::Real, lines)
@@ -46,18 +46,35 @@ pub fn retail_products() -> (Source, Vec<u8>) {
 pub fn variant_products() -> Vec<u8> {
     if let Some(directory) = std::env::var_os("STANCHION_DATA") {
         let path = Path::new(&directory).join("products/magento-variants.ndjson");
-        return std::fs::read(path).expect("STANCHION_DATA contains the variants");
+        return read_products(&path).expect("STANCHION_DATA contains the variants");
     }
     let line = |n: usize| {
         let size = ["XS", "S", "M", "L", "XL"][n / 3 % 5];
         let color = ["Black", "Gray", "Red"][n % 3];
         let variant = json!({"sku": format!("MH{n}"), "slug": format!("hoodie-{}", n / 15), "name": format!("Hoodie {}", n / 15),
             "category": "Men/Tops/Hoodies & Sweatshirts", "collections": ["Collections/Eco Friendly"], "options": ["size", "color"],
-            "position": n % 15 + 1, "price": {"amount": 5200, "currency": "USD"}, "status": "active",
+            "position": n % 15 + 1, "regular_price": 5200, "currency": "EUR", "status": "active",
             "attributes": {"size": size, "color": color, "climate": ["Cool", "Windy"]}});
         variant.to_string() + "\n"
     };
     (0..600).map(line).collect::<String>().into_bytes()
+}
+
+/// Reads a product file of the data set, and returns it in the format of `stanchion import`.
+///
+/// The data set has each price as an object with an amount in US cents. The amounts become regular prices in euros, because a shop has one
+/// currency, and tests add their own products in euros.
+pub(crate) fn read_products(path: &Path) -> std::io::Result<Vec<u8>> {
+    let mut lines = Vec::new();
+    for line in std::fs::read_to_string(path)?.lines() {
+        let mut product: Map<String, Value> = serde_json::from_str(line)?;
+        let price = product.remove("price").unwrap_or_default();
+        product.insert("regular_price".into(), price["amount"].clone());
+        product.insert("currency".into(), json!("EUR"));
+        serde_json::to_writer(&mut lines, &product)?;
+        lines.push(b'\n');
+    }
+    Ok(lines)
 }
 
 /// Returns the generated products, also if `STANCHION_DATA` is set.
@@ -102,7 +119,8 @@ fn product(entropy: &Entropy, index: usize) -> Value {
         "name": format!("{quality} {material} {noun}"),
         "description": description(entropy, noun),
         "category": category,
-        "price": { "amount": price(entropy), "currency": "USD" },
+        "regular_price": price(entropy),
+        "currency": "EUR",
         "attributes": attributes,
         "status": "active",
     })
@@ -115,7 +133,7 @@ fn sku(entropy: &Entropy) -> String {
     stanchion_kernel::Uuid::from_u128(bits).to_string()
 }
 
-/// Generates a price. All orders of magnitude from 1 to 1,000 dollars are equally frequent.
+/// Generates a price. All orders of magnitude from 1 to 1,000 euros are equally frequent.
 fn price(entropy: &Entropy) -> u64 {
     let magnitude = 10_u64.pow(2 + u32::try_from(entropy.below(4)).unwrap_or_default());
     magnitude + entropy.below(magnitude * 9) / 100 * 100 + 99

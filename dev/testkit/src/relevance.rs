@@ -79,7 +79,7 @@ fn parse(name: &str, language: &'static str, file: &str) -> Shop {
         let fields: Vec<&str> = line.split(" | ").collect();
         json!({
             "sku": format!("P{number:03}"), "name": fields[0], "category": fields[1], "description": fields[2],
-            "price": {"amount": 100, "currency": "EUR"}, "status": "active",
+            "regular_price": 100, "currency": "EUR", "status": "active",
         })
     });
     let products: Vec<Value> = products.collect();
@@ -119,10 +119,9 @@ pub fn real_shops() -> std::io::Result<Vec<Shop>> {
         if !name.ends_with(".ndjson") {
             continue;
         }
-        let file = std::fs::read_to_string(entry.path())?;
-        let products: Vec<Value> = file
-            .lines()
-            .map(serde_json::from_str)
+        let lines = crate::data::read_products(&entry.path())?;
+        let products: Vec<Value> = serde_json::Deserializer::from_slice(&lines)
+            .into_iter()
             .collect::<Result<_, _>>()?;
         let sample = products.iter().step_by(products.len() / SAMPLE + 1);
         let names = sample.filter_map(|product| product["name"].as_str());

@@ -24,7 +24,7 @@ wait_for known
 check "$FIRST" | grep -q '"allowed":false'
 
 echo "== a killed worker loses no job"
-PRODUCT=$(call -X POST -d "{\"sku\":\"CHAIR-$RUN\",\"name\":\"Chair\",\"category\":\"seats\",\"price\":{\"amount\":9900,\"currency\":\"EUR\"}}" \
+PRODUCT=$(call -X POST -d "{\"sku\":\"CHAIR-$RUN\",\"name\":\"Chair\",\"category\":\"seats\",\"regular_price\":9900,\"currency\":\"EUR\"}" \
   "http://$FIRST/v1/products" | field id)
 { cat image.jpg; echo "run $RUN"; } > chair.jpg
 JOB=$(curl -sf -H "Authorization: Bearer $KEY" -F file=@chair.jpg "http://$FIRST/v1/products/$PRODUCT/images" | field job_id)

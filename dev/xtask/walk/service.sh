@@ -23,18 +23,18 @@ test "$(status -H "If-None-Match: $ETAG" "$BASE/v1/products/$ID")" = 304
 curl -sf -o /dev/null -D - "$BASE/v1/products" | has -i '^ratelimit: "anonymous"'
 
 echo "== update a product: the second change with the same ETag is rejected"
-update() { status -X PATCH -H "If-Match: $ETAG" -H 'Content-Type: application/merge-patch+json' -d "{\"price\":{\"amount\":$1}}" "$BASE/v1/products/$ID"; }
+update() { status -X PATCH -H "If-Match: $ETAG" -H 'Content-Type: application/merge-patch+json' -d "{\"regular_price\":$1}" "$BASE/v1/products/$ID"; }
 test "$(update "$((1000 + RUN))")" = 200
 test "$(update 990)" = 412
 
 echo "== create a product twice with one Idempotency-Key: both responses are the same"
-LAMP="{\"sku\":\"LAMP-$RUN\",\"name\":\"Reading lamp\",\"category\":\"lighting\",\"price\":{\"amount\":4900,\"currency\":\"EUR\"},\"status\":\"active\"}"
+LAMP="{\"sku\":\"LAMP-$RUN\",\"name\":\"Reading lamp\",\"category\":\"lighting\",\"regular_price\":4900,\"currency\":\"EUR\",\"status\":\"active\"}"
 create() { call -X POST -H "Idempotency-Key: lamp-$RUN" -d "$LAMP" "$BASE/v1/products"; }
 PRODUCT=$(create | field id)
 test "$(create | field id)" = "$PRODUCT"
 
 echo "== import accepts valid lines and reports invalid ones; export returns the same format"
-printf '%s\n' "{\"sku\":\"DESK-$RUN\",\"name\":\"Desk lamp\",\"category\":\"lighting\",\"price\":{\"amount\":5900,\"currency\":\"EUR\"}}" '{"sku":' |
+printf '%s\n' "{\"sku\":\"DESK-$RUN\",\"name\":\"Desk lamp\",\"category\":\"lighting\",\"regular_price\":5900,\"currency\":\"EUR\"}" '{"sku":' |
   curl -sf -X POST -H "Authorization: Bearer $KEY" -H 'Content-Type: application/x-ndjson' --data-binary @- "$BASE/v1/products/import" > import.txt
 grep -q '"errors":\[{' import.txt || grep -q '"line":2' import.txt
 call "$BASE/v1/products/export" | has "DESK-$RUN"

@@ -23,7 +23,7 @@ const OPEN: [&str; 9] = [
     "GET /readyz",
 ];
 /// Routes that can be public, depending on the configuration.
-const ANONYMOUS: [&str; 11] = [
+const ANONYMOUS: [&str; 12] = [
     "GET /media/{key}",
     "GET /v1/availability",
     "GET /v1/categories",
@@ -34,6 +34,7 @@ const ANONYMOUS: [&str; 11] = [
     "GET /v1/products",
     "GET /v1/products/{id}",
     "GET /v1/search",
+    "GET /v1/shop",
     "POST /v1/products/{id}/views",
 ];
 
@@ -130,7 +131,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
         assert!(!refused, "{name} rejects a key with the scope");
     }
-    assert_eq!(checked, 106, "check the access of the new route");
+    assert_eq!(checked, 109, "check the access of the new route");
 }
 
 #[tokio::test]

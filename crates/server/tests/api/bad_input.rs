@@ -179,7 +179,9 @@ async fn hostile_queries_are_rejected_or_return_nothing(world: World) {
         problem(ask(&world, "cursor", cursor).await, "invalid-cursor").await;
     }
     for text in HOSTILE {
-        problem(ask(&world, "category", text).await, "bad-request").await;
+        let page = ask(&world, "category", text).ok().await;
+        assert_eq!(page["items"], json!([]));
+        assert_eq!(page["unmatched_filters"][0]["value"], text);
         for parameter in ["q", "sku", "attr.color", "attr.a'--"] {
             let page = ask(&world, parameter, text).ok().await;
             assert!(page["items"].as_array().unwrap().len() <= 1);

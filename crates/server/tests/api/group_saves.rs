@@ -33,7 +33,7 @@ struct Shop {
 }
 
 fn shared() -> Value {
-    json!({"name": "Tee", "category": "tops", "status": "active", "options": ["size"], "price": {"amount": 1900, "currency": "EUR"}})
+    json!({"name": "Tee", "category": "tops", "status": "active", "options": ["size"], "regular_price": 1900, "currency": "EUR"})
 }
 
 fn size(size: &str, more: &Value) -> Value {
@@ -44,7 +44,7 @@ fn size(size: &str, more: &Value) -> Value {
 impl FromWorld for Shop {
     async fn from_world(world: World) -> Self {
         let key = world.key(&Scope::ALL).await;
-        let small = json!({"position": 1, "private_attributes": {"cost": 7}});
+        let small = json!({"position": 1, "cost": 7, "private_attributes": {"supplier": "Acme"}});
         let medium = json!({"position": 2, "status": "draft", "weight_grams": 180});
         let body = json!({"shared": shared(), "variants": [size("S", &small), size("M", &medium)]});
         let create = world.request(Method::PUT, TEE).bearer_auth(&key);
@@ -103,7 +103,11 @@ async fn a_save_changes_only_what_it_mentions(shop: Shop) {
         ("/product/sku", json!(["TOP-S", "M", "L"])),
         ("/product/status", json!(["active", "draft", "active"])),
         ("/product/weight_grams", json!([null, 180, null])),
-        ("/product/private_attributes/cost", json!([7, null, null])),
+        ("/product/cost", json!([7, null, null])),
+        (
+            "/product/private_attributes/supplier",
+            json!(["Acme", null, null]),
+        ),
         ("/product/version", json!([2, 2, 1])),
         ("/stock/0/on_hand", json!([5, 5, 5])),
     ] {
@@ -176,15 +180,15 @@ async fn a_failed_save_changes_nothing(shop: Shop) {
 
 async fn all_invalid_fields_are_named_at_their_place(shop: Shop) {
     let variants = json!([
-        {"id": shop.ids[0], "product": {"barcode": "1", "price": {"amount": 1}}},
-        {"id": shop.ids[1], "product": {"price": {"amount": -1}}},
+        {"id": shop.ids[0], "product": {"barcode": "1", "regular_price": 1}},
+        {"id": shop.ids[1], "product": {"regular_price": -1}},
     ]);
-    let body = json!({"shared": {"price": {"currency": "EURO"}}, "variants": variants});
+    let body = json!({"shared": {"currency": "EURO"}, "variants": variants});
     let told = problem(shop.save(body).await, "validation").await;
     let expected = [
-        "/shared/price/currency",
+        "/shared/currency",
         "/variants/0/product/barcode",
-        "/variants/1/product/price/amount",
+        "/variants/1/product/regular_price",
     ];
     assert_eq!(each(&told["errors"], "/pointer"), json!(expected));
 }
@@ -222,14 +226,17 @@ async fn stock_and_private_fields_need_their_scopes(shop: Shop) {
 
     let group = world.get_as(&writer, &details).fetch().ok().await;
     let variant = &group["variants"][0];
-    assert_eq!(variant["product"]["private_attributes"]["cost"], 7);
+    assert_eq!(variant["product"]["cost"], 7);
+    assert_eq!(variant["product"]["private_attributes"]["supplier"], "Acme");
     assert_eq!(variant.get("stock"), None);
     let reader = world.key(&[Scope::CatalogRead, Scope::StockRead]).await;
     for request in [world.get(&details), world.get_as(&reader, &details)] {
         problem(request.fetch().await, "forbidden").await;
     }
     let plain = world.get_as(&shop.key, TEE).read_text().await;
-    assert!(!plain.contains("cost") && !plain.contains("on_hand"));
+    for private in ["cost", "supplier", "on_hand"] {
+        assert!(!plain.contains(private), "{plain}");
+    }
 }
 
 async fn only_one_of_several_clients_creates_a_group(shop: Shop) {

@@ -106,7 +106,8 @@ async fn a_group_has_its_active_variants_in_order(shop: Shop) {
         .fetch()
         .ok()
         .await;
-    let offer = |sku, level| json!({"sku": sku, "price": {"amount": 4999, "currency": "EUR"}, "availability": level});
+    let price = json!({"amount": 4999, "decimal": "49.99", "currency": "EUR"});
+    let offer = |sku, level| json!({"sku": sku, "price": price, "availability": level});
     assert_eq!(
         offers["items"],
         json!([offer("S", "sold_out"), offer("L", "low")])

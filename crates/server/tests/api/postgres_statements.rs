@@ -13,8 +13,9 @@ const MEASURED: usize = 20;
 
 /// A catalog that is large enough to give the planner a choice.
 const FILL: &str = "
+INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, 'EUR');
 INSERT INTO stanchion_catalog.products
-    (id, sku, name, name_key, description, category, price_amount, price_currency, attributes, status, version, created_at, updated_at, slug)
+    (id, sku, name, name_key, description, category, regular_price, currency, attributes, status, version, created_at, updated_at, slug)
 SELECT ('00000000-0000-7000-8000-' || lpad(n::text, 12, '0'))::uuid, 'S-' || n, 'Lamp', 'lamp', '', 'lamps', 100, 'EUR', '{}', 'active', 1,
     now(), now(), 'lamp-' || n
 FROM generate_series(0, 10000) AS n;
@@ -158,8 +159,8 @@ async fn main_routes_need_few_statements_and_no_planning() {
     shop.expect(2, |n| get(format!("/v1/availability?sku=S-{n}&sku=S-9000")))
         .await;
 
-    // BEGIN, the lock timeout, the category, the product, the change feed, the idempotency key, COMMIT.
-    shop.expect(7, |n| {
+    // BEGIN, the lock timeout, the currency, the category, the product, the change feed, the idempotency key, COMMIT.
+    shop.expect(8, |n| {
         (
             Method::POST,
             "/v1/products".into(),
@@ -168,7 +169,7 @@ async fn main_routes_need_few_statements_and_no_planning() {
     })
     .await;
     // BEGIN, the lock, the product, the change feed, COMMIT.
-    let price = json!({"price": {"amount": 200}});
+    let price = json!({"regular_price": 200});
     shop.expect(5, |n| {
         (
             Method::PATCH,

@@ -43,6 +43,7 @@ async fn private_attributes_reach_only_writers(world: World) {
         (path.as_str(), true),
         ("/v1/products/export", true),
         ("/v1/products/export?complete=true", true),
+        ("/v1/products?details=true", true),
         ("/v1/products?status=active", false),
         ("/v1/groups/lamp", false),
         ("/v1/availability?sku=LAMP", false),

@@ -82,13 +82,14 @@ async fn change_and_delete(subject: &Subject<'_>, first: &str) {
         2
     );
 
-    let patch = json!({"attributes": {"color": null, "watts": 9}, "price": {"amount": 1}});
+    let patch = json!({"attributes": {"color": null, "watts": 9}, "regular_price": 1});
     let patched = subject.change(Method::PATCH, &second, Some(&patch)).await;
     assert_eq!(patched.status(), StatusCode::OK);
     let third = header(&patched, "etag");
     let patched: Value = patched.json().await.unwrap();
     assert_eq!(patched["attributes"], json!({"watts": 9}));
-    assert_eq!(patched["price"], json!({"amount": 1, "currency": "EUR"}));
+    let price = json!({"amount": 1, "decimal": "0.01", "currency": "EUR"});
+    assert_eq!(patched["price"], price);
     assert_eq!(patched["version"], 3);
 
     let deleted = subject.change(Method::DELETE, &third, None).await;
@@ -231,7 +232,7 @@ async fn pages_filters_and_search_work_together(world: World) {
     let none = world.get("/v1/products?attr.color=red").fetch().await;
     assert_eq!(
         none.json::<Value>().await.unwrap(),
-        json!({"items": [], "next_cursor": null})
+        json!({"items": [], "next_cursor": null, "unmatched_filters": [{"name": "attr.color", "value": "red"}]})
     );
 }
 

@@ -124,7 +124,7 @@ async fn partial_exports_of_woocommerce_mix_up_neither_products_nor_prices() {
     let [a, b]: [Value; 2] = products.collect::<Vec<_>>().try_into().unwrap();
     assert_eq!(a["slug"], "ring", "{a}");
     assert!(
-        a["price"]["amount"] == 800 && a["compare_at_amount"] == 1200,
+        a["sale"]["price"] == 800 && a["regular_price"] == 1200,
         "{a}"
     );
     assert_ne!(b["slug"], "ring");
@@ -142,7 +142,7 @@ async fn the_content_of_an_import_decides_on_its_options() {
         ("", "currency=ECU", HEADER, 400),
         ("", "currency=EUR&replace=true", HEADER, 400),
         ("", "currency=EUR&set_stock=true", HEADER, 403),
-        ("text/csv", "currency=EUR", "{}", 400),
+        ("text/csv", "currency=EUR", "{}", 200),
         ("text/csv", "currency=EUR", "Order,Total\n1,2", 415),
     ] {
         let request = world.post_as(&key, &format!("/v1/products/import?{query}"));
@@ -210,8 +210,7 @@ async fn an_import_can_replace_products_and_accept_duplicates() {
     let key = world.key(&[Scope::CatalogWrite]).await;
     world.product(&key, "A", "active").await;
     let line = |name: &str| {
-        let price = json!({"amount": 1, "currency": "EUR"});
-        json!({"sku": "A", "name": name, "category": "lamps", "price": price}).to_string()
+        json!({"sku": "A", "name": name, "category": "lamps", "regular_price": 1}).to_string()
     };
     let both = format!("{}\n{}", line("First"), line("Second")).into_bytes();
     let lines = import_to(&world, &key, "", both.clone()).await;

@@ -421,7 +421,7 @@ pub(crate) fn client() -> reqwest::ClientBuilder {
 pub(crate) fn product(sku: &str, status: &str) -> Value {
     json!({
         "sku": sku, "name": format!("Lamp {sku}"), "description": "A lamp.", "category": "lamps",
-        "price": {"amount": 4999, "currency": "EUR"}, "attributes": {"color": "moss"}, "status": status,
+        "regular_price": 4999, "currency": "EUR", "attributes": {"color": "moss"}, "status": status,
     })
 }
 

@@ -56,8 +56,7 @@ fn script(text: &str) -> String {
 /// Creates a product for each SKU.
 async fn import_products(process: impl Fn() -> Process, directory: &Path) {
     let product = |n| {
-        let price = json!({"amount": 1, "currency": "EUR"});
-        json!({"sku": format!("S-{n}"), "name": "Lamp", "category": "lighting", "price": price})
+        json!({"sku": format!("S-{n}"), "name": "Lamp", "category": "lighting", "regular_price": 1, "currency": "EUR"})
             .to_string()
     };
     let lines: Vec<String> = (1..=movements() / 100).map(product).collect();

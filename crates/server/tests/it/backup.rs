@@ -106,8 +106,9 @@ fn reserve(server: &Server) -> RequestBuilder {
 async fn fill(server: &Server) -> Vec<String> {
     let product = json!({
         "sku": "TENT", "name": "Tent für zwei", "category": "camping", "status": "active",
-        "price": {"amount": 14900, "currency": "EUR"}, "attributes": {"color": "moss", "people": 2, "weight": 2.35},
-        "barcode": "4006381333931", "collections": ["Sale/Summer"],
+        "regular_price": 14900, "currency": "EUR", "attributes": {"color": "moss", "people": 2, "weight": 2.35},
+        "barcode": "4006381333931", "collections": ["Sale/Summer"], "cost": 7100,
+        "sale": {"price": 12900, "starts_at": "2020-01-01T00:00:00Z", "ends_at": "2100-01-01T00:00:00Z"},
     });
     let tent = server.post("/v1/products", product).await;
     let tent = format!("/v1/products/{}", id_of(&tent));

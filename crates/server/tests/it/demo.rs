@@ -62,8 +62,10 @@ fn every_field_is_plausible() {
             (1..=3).contains(&sentences) && product.description.ends_with('.'),
             "{shown}"
         );
-        assert!((100..=300_000).contains(&product.price.amount), "{shown}");
-        assert_eq!(product.price.currency, "EUR");
+        assert!((100..=300_000).contains(&product.price()), "{shown}");
+        let is_reduced = product.price() < product.regular_price;
+        assert_eq!(product.sale.is_some(), is_reduced, "{shown}");
+        assert_eq!(product.currency, "EUR");
         let weight = product.attributes.get("weight_g");
         assert!(
             matches!(weight, Some(Attribute::Integer(1..=100_000))),
@@ -131,13 +133,15 @@ fn a_product_serializes_to_an_import_line() {
         "description",
         "category",
         "position",
-        "price",
+        "regular_price",
+        "currency",
         "attributes",
         "status",
-        "compare_at_amount",
+        "sale",
         "collections",
     ];
     expected.sort_unstable();
     assert_eq!(keys, expected);
-    assert!(line["price"]["amount"].is_i64());
+    assert!(line["regular_price"].is_i64());
+    assert!(line["sale"]["price"].is_i64());
 }

@@ -253,6 +253,18 @@ async fn a_demo_start_continues_an_interrupted_fill() {
 }
 
 #[tokio::test]
+async fn a_demo_start_keeps_the_currency_of_the_shop() {
+    let directory = TempDir::new().expect("a directory");
+    let mut first = demo::products(demo::SEED, 1).next().expect("a product");
+    first.currency = "USD";
+    let line = serde_json::to_vec(&first).expect("JSON");
+    import(stanchion(directory.path()), &line).await;
+    Server::demo(directory.path()).await.stop().await;
+    let exported = succeed(stanchion(directory.path()).arg("export")).await;
+    assert_eq!(exported.matches(r#""currency":"USD""#).count(), WITH_BUNDLE);
+}
+
+#[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn the_demo_runs_on_postgres() {
     let directory = TempDir::new().expect("a directory");

@@ -71,7 +71,7 @@ async fn a_copied_image_is_ready_at_once_and_keeps_the_files() {
     let taken = client.upload(&product, lamp(1)).await;
     let ready = client.rendered(image_id(&taken), 6).await;
     let files = client.stored().len();
-    let lamp_b = json!({"sku": "B-1", "name": "Lamp", "category": "lamps", "price": {"amount": 1, "currency": "EUR"}});
+    let lamp_b = json!({"sku": "B-1", "name": "Lamp", "category": "lamps", "regular_price": 1, "currency": "EUR"});
     let body = json!({"variants": [{"product": lamp_b, "copy_images": [ready["id"]]}]});
     let save = client.request(Method::PUT, "/v1/groups/lamp").json(&body);
     let group: serde_json::Value = save.fetch().await.json().await.expect("JSON");

@@ -2,7 +2,7 @@ use stanchion_testkit::{Postgres, Process, TempDir, assert_contains, data};
 
 use crate::process::{directory_with_database, fail, finish, import, stanchion, succeed};
 
-const GOOD: &str = r#"{"sku":"A-1","name":"Tent","description":"","category":"camping","price":{"amount":1,"currency":"EUR"},"attributes":{},"status":"active"}"#;
+const GOOD: &str = r#"{"sku":"A-1","name":"Tent","description":"","category":"camping","regular_price":1,"currency":"EUR","attributes":{},"status":"active"}"#;
 
 #[tokio::test]
 async fn export_import_export_is_byte_identical_on_sqlite() {
@@ -55,7 +55,7 @@ async fn invalid_lines_are_reported_with_number_and_reason_and_the_others_are_im
     input.extend(b"\n\xff\xfe\n");
     input.extend(
         GOOD.replace("A-1", "A-3")
-            .replace("\"amount\":1", "\"amount\":1e30")
+            .replace("\"regular_price\":1", "\"regular_price\":1e30")
             .bytes(),
     );
     input.push(b'\n');
@@ -76,9 +76,9 @@ async fn invalid_lines_are_reported_with_number_and_reason_and_the_others_are_im
     let complaints = running.stderr();
     for expected in [
         "line 2: is not a product",
-        "line 4: /price/currency",
+        "line 4: /currency",
         "line 5: is not UTF-8",
-        "line 6: /price/amount",
+        "line 6: /regular_price",
         "line 7: /sku is a duplicate",
     ] {
         assert_contains(&complaints, expected);
@@ -119,7 +119,7 @@ async fn a_replacing_import_restores_an_export() {
         .map(|line| {
             let product: serde_json::Value = serde_json::from_str(line).expect("JSON");
             let change = serde_json::json!({
-                "sku": product["sku"], "price": {"amount": 1}, "weight_grams": 5,
+                "sku": product["sku"], "regular_price": 1, "weight_grams": 5,
                 "attributes": {"wrong": true},
             });
             format!("{change}\n")
@@ -179,9 +179,9 @@ async fn an_export_can_be_written_to_a_pipe() {
 #[tokio::test]
 async fn a_dry_run_prints_the_report_of_the_import_and_leaves_no_database() {
     let csv = include_str!("../../../../examples/products_export.csv");
-    for (input, flags, expected) in [
-        (GOOD, &[][..], "1 created"),
-        (csv, &["--currency", "EUR"], "11 counts applied"),
+    for (input, flags, expected, complaint) in [
+        (GOOD, &[][..], "1 created", "only to CSV"),
+        (csv, &["--currency", "EUR"], "11 counts applied", "currency"),
     ] {
         let directory = TempDir::new().expect("a directory");
         let import = || {
@@ -190,7 +190,7 @@ async fn a_dry_run_prints_the_report_of_the_import_and_leaves_no_database() {
                 .input(input.as_bytes())
         };
         let foreseen = succeed(import().args(flags).arg("--dry-run")).await;
-        assert_contains(&fail(import().arg("--set-stock")).await, "currency");
+        assert_contains(&fail(import().arg("--set-stock")).await, complaint);
         assert_eq!(directory.path().read_dir().expect("files").count(), 0);
         let report = succeed(import().args(flags)).await;
         assert_contains(&report, expected);
@@ -199,6 +199,21 @@ async fn a_dry_run_prints_the_report_of_the_import_and_leaves_no_database() {
             report + "This was a dry run: nothing was written.\n"
         );
     }
+}
+
+#[tokio::test]
+async fn a_shop_export_takes_the_currency_of_the_shop() {
+    let directory = TempDir::new().expect("a directory");
+    let shop = || stanchion(directory.path());
+    import(shop(), GOOD.replace("EUR", "JPY").as_bytes()).await;
+    let file = b"Handle,Title,SKU,Price\nmug,Mug,MUG,900";
+    let other = shop().args(["import", "-", "--currency", "EUR"]);
+    assert_contains(&fail(other.input(file)).await, "the shop's currency is JPY");
+    assert_contains(&import(shop(), file).await, "1 created");
+    assert_contains(
+        &succeed(shop().arg("export")).await,
+        r#""regular_price":900,"#,
+    );
 }
 
 #[tokio::test]

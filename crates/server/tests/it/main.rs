@@ -33,6 +33,7 @@ mod redaction;
 mod restarts;
 mod revocation;
 mod runbook;
+mod sale_dates;
 mod search;
 mod secret;
 mod server;

@@ -264,6 +264,6 @@ pub(crate) fn product_lines(count: usize) -> Vec<u8> {
 pub(crate) fn product(sku: &str) -> Value {
     json!({
         "sku": sku, "name": format!("Product {sku}"), "category": "tests", "status": "active",
-        "price": {"amount": 1, "currency": "EUR"},
+        "regular_price": 1, "currency": "EUR",
     })
 }

@@ -44,17 +44,16 @@ const DAMAGE: [&str; 6] = [
     r#"attributes = '{"size": {"eu": 42}}'"#,
     r#"attributes = '{"size": 1, "size": 2}'"#,
     r#"attributes = '{"size": "\ud800"}'"#,
-    r#"private_attributes = '{"cost": null}'"#,
+    r#"private_attributes = '{"supplier": null}'"#,
 ];
 /// SQLite also accepts JSON5, and text that is not UTF-8.
-const SQLITE_DAMAGE: [&str; 7] = [
+const SQLITE_DAMAGE: [&str; 6] = [
     "attributes = '{size: 42}'",
     "sku = sku || CAST(x'fc' AS TEXT)",
     "name = CAST(x'fc' AS TEXT)",
     "description = CAST(x'fc' AS TEXT)",
     "category = CAST(x'fc' AS TEXT)",
     "slug = CAST(x'fc' AS TEXT)",
-    "price_currency = CAST(x'5555fc' AS TEXT)",
 ];
 
 /// A variant of the slug `mug`.
@@ -307,7 +306,7 @@ async fn imports_continue_after_unreadable_rows(site: Site) {
         ["import", "shop.csv", "--currency", "EUR", "--json"]
     };
     site.succeed(&file("MUG", 5)).await;
-    change(&site, "MUG", r#"private_attributes = '{"cost": null}'"#).await;
+    change(&site, "MUG", r#"private_attributes = '{"supplier": null}'"#).await;
     let list = if site.is_sqlite() { "'['" } else { "'[1]'" };
     site.execute(&format!(
         "UPDATE stanchion_catalog.image_lists SET list = {list}"

@@ -240,7 +240,8 @@ async fn bulk_jobs_of_tiny_items_fit() {
 #[tokio::test]
 async fn the_largest_images_fit() {
     let target = Target::start().await;
-    let product = json!({"sku": "A", "name": "A", "category": "a", "price": {"amount": 1, "currency": "EUR"}});
+    let product =
+        json!({"sku": "A", "name": "A", "category": "a", "regular_price": 1, "currency": "EUR"});
     let product = target.server.post("/v1/products", product).await;
     let path = format!("/v1/products/{}/images", product["id"].as_str().unwrap());
     let mut image = Vec::new();

@@ -68,7 +68,8 @@ async fn measure(server: &Server, key: &str, dumps: &Path) -> anyhow::Result<Rep
     }
     let product = format!("/v1/products/{}", field(0, "id"));
     let cart = format!(r#"{{"lines":[{}]}}"#, lines.join(","));
-    let new = r#"{"sku":"NEW-#","name":"Lamp","category":"Lamps","price":{"amount":4900,"currency":"EUR"}}"#;
+    let new =
+        r#"{"sku":"NEW-#","name":"Lamp","category":"Lamps","regular_price":4900,"currency":"EUR"}"#;
     let requests = [
         ("`/healthz`", "GET", "/healthz", ""),
         ("product from the cache", "GET", &product, ""),
@@ -83,7 +84,7 @@ async fn measure(server: &Server, key: &str, dumps: &Path) -> anyhow::Result<Rep
             "change a price",
             "PATCH",
             &product,
-            r#"{"price":{"amount":#}}"#,
+            r#"{"regular_price":#}"#,
         ),
         ("create a product", "POST", "/v1/products", new),
     ];

@@ -11,12 +11,13 @@ fn parse(lines: &[u8]) -> Vec<Value> {
 
 /// Checks the properties that products of both sources have.
 fn assert_shape(products: &[Value]) {
-    const KEYS: [&str; 7] = [
+    const KEYS: [&str; 8] = [
         "attributes",
         "category",
+        "currency",
         "description",
         "name",
-        "price",
+        "regular_price",
         "sku",
         "status",
     ];
@@ -32,8 +33,8 @@ fn assert_shape(products: &[Value]) {
         let mut keys: Vec<&String> = product.as_object().expect("an object").keys().collect();
         keys.sort();
         assert_eq!(keys, KEYS);
-        assert!(product["price"]["amount"].is_u64());
-        assert_eq!(product["price"]["currency"], "USD");
+        assert!(product["regular_price"].is_u64());
+        assert_eq!(product["currency"], "EUR");
         for (name, value) in product["attributes"].as_object().expect("an object") {
             assert!(
                 value.is_string() || (name == "aliases" && value.is_array()),

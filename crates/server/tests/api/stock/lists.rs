@@ -55,7 +55,11 @@ async fn stock_is_searched_by_name_sku_and_barcode(shop: Shop) {
         shop.get("/v1/stock?code=LAMP").ok().await["items"][0]["product"],
         json!({"id": lamp["id"], "name": lamp["name"], "status": "active", "option_values": ["M", "40"], "barcode": "036000291452"})
     );
-    for query in ["q=%00", "location=mars", "sort=price"] {
+    assert_eq!(
+        shop.get("/v1/stock?location=mars").ok().await,
+        json!({"items": [], "next_cursor": null, "unmatched_filters": [{"name": "location", "value": "mars"}]})
+    );
+    for query in ["q=%00", "sort=price"] {
         shop.get(&format!("/v1/stock?{query}"))
             .refused(400, "bad-request")
             .await;

@@ -88,7 +88,7 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
 
 async fn stock_changes_its_level(shop: &Shop, all: &Webhook, stock: &Webhook) {
     let untracked = json!({"sku": "U-1", "name": "Gift card", "category": "gifts", "track_stock": false,
-        "price": {"amount": 1, "currency": "EUR"}});
+        "regular_price": 1, "currency": "EUR"});
     shop.post("/v1/products", untracked).await;
     for (sku, delta) in [("U-1", 1), ("U-1", -1), ("A-1", 5)] {
         shop.adjust(sku, delta).await;

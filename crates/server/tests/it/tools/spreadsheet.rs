@@ -42,35 +42,42 @@ const TEXTS: [&str; 30] = [
     "#N/A",
 ];
 
-fn products() -> Vec<u8> {
+fn products(currency: &str) -> Vec<u8> {
     let product = |(at, text): (usize, &str)| {
-        let currency = ["EUR", "JPY", "KWD"][at % 3];
         json!({
             "sku": text, "name": text, "category": text, "description": format!("{text}\r\n\tnext  line "), "barcode": "0012345678905",
-            "price": {"amount": 1_100 + 10 * at, "currency": currency}, "compare_at_amount": 10_i64.pow(at as u32 % 16),
+            "regular_price": 10_i64.pow(at as u32 % 16), "cost": at, "currency": currency,
+            "sale": {"price": 1_100 + 10 * at, "starts_at": "2001-02-03T04:05:06.789Z", "ends_at": "2150-01-01T00:00:00Z"},
             "attributes": {"text": text, "list": [text, 1], "number": at as f64 / 8.0, "flag": at % 2 == 0},
             "private_attributes": {"note": text},
         })
     };
     let mut lines: Vec<_> = TEXTS.into_iter().enumerate().map(product).collect();
     lines[0]["description_html"] = "<p>long</p>\n".repeat(4_000).into();
-    [
-        lines
-            .iter()
-            .map(|line| format!("{line}\n"))
-            .collect::<String>()
-            .into_bytes(),
-        data::retail_products().1,
-    ]
-    .concat()
+    let (_, retail) = data::retail_products();
+    let retail = serde_json::Deserializer::from_slice(&retail).into_iter::<Value>();
+    for product in retail {
+        let mut product = product.expect("JSON");
+        product["currency"] = currency.into();
+        lines.push(product);
+    }
+    let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
+    text.into_bytes()
 }
 
 #[tokio::test]
 #[ignore = "needs LibreOffice"]
 async fn slow_a_file_that_a_spreadsheet_has_saved_alters_no_product() {
+    // Two decimals, none, and three.
+    for currency in ["EUR", "JPY", "KWD"] {
+        save_and_import(currency).await;
+    }
+}
+
+async fn save_and_import(currency: &str) {
     let directory = TempDir::new().expect("a directory");
     let shop = || stanchion(directory.path());
-    import(shop(), &products()).await;
+    import(shop(), &products(currency)).await;
     let before = succeed(shop().arg("export")).await;
     succeed(shop().args(["export", "--output", "products.csv"])).await;
     // Commas, quotes and UTF-8, with the numbers of the United States and of Germany, and with the detection of dates.

@@ -88,6 +88,6 @@ async fn measure_case(bench: &Bench, database: Database, case: &Case) -> anyhow:
 }
 
 fn product(number: u64) -> Value {
-    let price = json!({"amount": 1_999, "currency": "EUR"});
-    json!({"sku": format!("LAB-{number}"), "name": "Lamp", "category": "lab", "status": "active", "price": price})
+    json!({"sku": format!("LAB-{number}"), "name": "Lamp", "category": "lab", "status": "active",
+        "regular_price": 1_999, "currency": "EUR"})
 }

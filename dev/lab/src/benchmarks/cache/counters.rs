@@ -95,7 +95,7 @@ async fn postgres(time: Duration) -> anyhow::Result<Counted> {
     for client in 0..CLIENTS {
         let product: ProductInput = serde_json::from_value(json!({
             "sku": format!("LAB-{client:02}"), "name": "A viewed product", "category": "lab",
-            "price": {"amount": 100, "currency": "EUR"}, "status": "active",
+            "regular_price": 100, "currency": "EUR", "status": "active",
         }))?;
         let product = product.check().ok().context("an invalid product")?;
         products.push(catalog.create(None, product).await?.id);

@@ -16,8 +16,8 @@ import (
 const pragmas = "?_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL)&_pragma=journal_size_limit(200000000)" +
 	"&_pragma=synchronous(FULL)&_pragma=foreign_keys(ON)&_pragma=temp_store(MEMORY)&_pragma=cache_size(-32000)"
 
-var texts = []string{"sku", "name", "description", "category", "status"}
-var values = []string{"price", "attributes"}
+var texts = []string{"sku", "name", "description", "category", "currency", "status"}
+var values = []string{"regular_price", "attributes"}
 
 func main() {
 	app := pocketbase.NewWithConfig(pocketbase.Config{

@@ -137,7 +137,7 @@ impl Day<'_> {
             )),
             (Action::Edit, _) => {
                 let price = format!(
-                    r#"{{"price":{{"amount":{}}}}}"#,
+                    r#"{{"regular_price":{}}}"#,
                     u16::from_le_bytes(self.random.bytes())
                 );
                 request(

@@ -46,14 +46,14 @@ end
 function reprice()
    wrk.headers["If-Match"] = "*"
    request = function()
-      local body = '{"price":{"amount":' .. math.random(100000) .. "}}"
+      local body = '{"regular_price":' .. math.random(100000) .. "}"
       return wrk.format("PATCH", "/v1/products/" .. products[math.random(#products)][1], nil, body)
    end
 end
 
 function create()
    request = function()
-      local body = '{"sku":"' .. unique() .. '","name":"New lamp","category":"Lamps","price":{"amount":4900,"currency":"EUR"},"status":"active"}'
+      local body = '{"sku":"' .. unique() .. '","name":"New lamp","category":"Lamps","regular_price":4900,"currency":"EUR","status":"active"}'
       return with_key("POST", "/v1/products", body)
    end
 end

@@ -15,7 +15,7 @@ use crate::server::{get_body, wait_until_up};
 pub(super) const PEER: &str = "Meilisearch 1.5";
 const PACKAGE: &str = "meilisearch=1.5";
 /// Fields that an item of `GET /v1/search` has too.
-const RETRIEVED: &str = "sku,slug,name,category,price,compare_at_amount,attributes";
+const RETRIEVED: &str = "sku,slug,name,category,regular_price,sale,currency,attributes";
 
 pub(super) struct Meilisearch {
     address: String,
