@@ -15,14 +15,14 @@ public class Shop {
         var stock = new StockApi(client);
 
         var tent = new ProductInput().sku("TENT-1").name("Tent").category("camping").status(Status.STATUS_ACTIVE)
-                .price(new PriceInput().amount(14900L).currency("EUR"))
+                .regularPrice(14900L).currency("EUR")
                 .attributes(Map.of("sleeping places", 2, "kg", 2.5, "vented", true, "poles", List.of("long", 1)));
         var created = catalog.createProductWithHttpInfo(tent, null);
         var product = created.getData();
         System.out.println("created " + product.getSku());
         System.out.println("listed " + list(catalog, null).size());
 
-        var patch = new ProductPatch().price(new PricePatch().amount(12900L)).putAttributesItem("color", "moss");
+        var patch = new ProductPatch().regularPrice(12900L).putAttributesItem("color", "moss");
         var price = catalog.updateProduct(product.getId(), created.getHeaders().get("etag").get(0), patch).getPrice();
         System.out.println("patched " + price.getAmount() + " " + price.getCurrency());
 
@@ -39,6 +39,6 @@ public class Shop {
     }
 
     private static List<Product> list(CatalogApi catalog, List<String> attributes) throws ApiException {
-        return catalog.listProducts(null, null, null, null, null, null, attributes, null, null).getItems();
+        return catalog.listProducts(null, null, null, null, null, null, attributes, null, null, null).getItems();
     }
 }
