@@ -23,7 +23,7 @@ test "$(status -H "If-None-Match: $ETAG" "$BASE/v1/products/$ID")" = 304
 curl -sf -o /dev/null -D - "$BASE/v1/products" | has -i '^ratelimit: "anonymous"'
 
 echo "== update a product: the second change with the same ETag is rejected"
-update() { status -X PATCH -H "If-Match: $ETAG" -H 'Content-Type: application/merge-patch+json' -d "{\"regular_price\":$1}" "$BASE/v1/products/$ID"; }
+update() { status -X PATCH -H "If-Match: $ETAG" -H 'Content-Type: application/merge-patch+json' -d "{\"regular_price\":$1,\"sale\":null}" "$BASE/v1/products/$ID"; }
 test "$(update "$((1000 + RUN))")" = 200
 test "$(update 990)" = 412
 
