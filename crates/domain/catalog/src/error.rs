@@ -3,37 +3,45 @@ use stanchion_kernel::json::JsonError;
 use stanchion_store::StoreError;
 
 use crate::Unreadable;
-use crate::model::{FieldError, Product};
+use crate::model::FieldError;
 
 /// Errors of the catalog. A write that fails changes nothing.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum CatalogError {
-    /// The product does not exist or is deleted.
+    /// The product, variant, image or category does not exist.
     #[error("product not found")]
     NotFound,
-    /// The product has another revision than the precondition requires.
-    #[error("the product has changed: its version is now {}", .current.version)]
-    RevisionConflict {
-        /// The product as it is now.
-        current: Box<Product>,
+    /// The caller has not read the last edit of something that it would change.
+    #[error("the product has changed: its version is now {version}")]
+    Changed {
+        /// Present version of the product.
+        version: i64,
     },
-    /// Another product has the same SKU.
-    #[error("another product has the SKU `{sku}`")]
+    /// Another variant has the same SKU.
+    #[error("another variant has the SKU `{sku}`")]
     SkuTaken {
         /// The SKU.
         sku: String,
-        /// Id of the other product; `None` if it has lost the SKU in the meantime.
+        /// Id of that variant's product; `None` if it has lost the SKU in the meantime.
         id: Option<Uuid>,
     },
-    /// Another variant with the same slug has the same values of the options.
-    #[error("another variant of this slug has the same option values{}", .sku.as_ref().map(|sku| format!(": `{sku}`")).unwrap_or_default())]
-    OptionsTaken {
-        /// SKU of the other variant, if it is known.
-        sku: Option<String>,
+    /// Another product has the same slug.
+    #[error("another product has the slug `{slug}`")]
+    SlugTaken {
+        /// The slug.
+        slug: String,
+        /// Id of the other product; `None` if it has lost the slug in the meantime.
+        id: Option<Uuid>,
     },
-    /// The slug has [`MAX_VARIANTS`](crate::MAX_VARIANTS) variants.
-    #[error("a slug can have at most {} variants", crate::MAX_VARIANTS)]
+    /// Two variants of a product would have the same option values.
+    #[error("another variant of this product has the same option values: `{sku}`")]
+    OptionsTaken {
+        /// SKU of the other variant.
+        sku: String,
+    },
+    /// The product would have more than [`MAX_VARIANTS`](crate::limits::MAX_VARIANTS) variants.
+    #[error("a product can have at most {} variants", crate::limits::MAX_VARIANTS)]
     TooManyVariants,
     /// The shop has products, so its currency cannot change.
     #[error("the shop has products in {currency}, so its currency cannot change")]
@@ -53,14 +61,11 @@ pub enum CatalogError {
     /// The row of the product contains values that cannot be read.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
-    /// A write of many products would change `components`, which must be written together with the stock.
-    #[error("components can only be changed together with the stock")]
-    ChangesComponents,
     /// The input has invalid fields.
     #[error("{} invalid fields", .0.len())]
     Invalid(Vec<FieldError>),
-    /// The result of the merge patch is not a product.
-    #[error("the patched product is invalid: {0}")]
+    /// The document is not a product.
+    #[error("the document is not a product: {0}")]
     InvalidPatch(String),
     /// The cursor was not created by this catalog for this query.
     #[error("invalid cursor: start again with the first page")]
@@ -71,13 +76,6 @@ pub enum CatalogError {
     /// Error of the database.
     #[error(transparent)]
     Store(#[from] StoreError),
-}
-
-impl CatalogError {
-    /// Whether the other variants of its slug have prevented the write of a product.
-    pub fn is_group_conflict(&self) -> bool {
-        matches!(self, Self::OptionsTaken { .. } | Self::TooManyVariants)
-    }
 }
 
 impl From<rusqlite::Error> for CatalogError {
@@ -96,7 +94,7 @@ impl From<JsonError> for CatalogError {
     fn from(error: JsonError) -> Self {
         match error {
             JsonError::Value { pointer, message } if !pointer.is_empty() => {
-                Self::Invalid(vec![FieldError { pointer, message }])
+                FieldError { pointer, message }.into()
             }
             JsonError::Value { message, .. } => Self::InvalidPatch(message),
             JsonError::Syntax {
@@ -104,9 +102,4 @@ impl From<JsonError> for CatalogError {
             } => Self::InvalidPatch(format!("{message} at column {column}")),
         }
     }
-}
-
-/// The error for a stored value that cannot be read.
-pub(crate) fn corrupt(reason: &dyn std::fmt::Display) -> CatalogError {
-    CatalogError::Store(StoreError::Corrupt(reason.to_string()))
 }

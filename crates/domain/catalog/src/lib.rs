@@ -1,49 +1,55 @@
 #![doc = include_str!("../README.md")]
 
-pub mod backend;
 mod catalog;
+mod categories;
 #[cfg(feature = "conformance")]
 pub mod conformance;
-mod cursor;
+mod edit;
 mod error;
-mod export;
-mod featured;
-mod groups;
-mod import;
+mod event;
+mod images;
+mod lists;
 mod migrations;
 mod model;
-mod patch;
+mod owners;
+#[cfg(test)]
+mod plans;
 mod popularity;
+mod precondition;
 mod prices;
 mod public_url;
 mod query;
 mod read_batcher;
+mod reads;
+mod revisions;
 mod row;
-pub mod shop_file;
+mod sql;
 mod tree;
 mod unreadable;
-mod upsert;
+mod variants;
+mod view;
+mod write;
+mod writer;
 
-pub use backend::{Edit, Precondition, RowState, TOPIC, Upserted, View};
 pub use catalog::Catalog;
+pub use edit::{EditKind, FLAT_FIELDS, ProductEdit};
 pub use error::CatalogError;
-pub use export::ExportOptions;
-pub use groups::{GroupPage, GroupSummary, MAX_VARIANTS, group_revision};
-pub use import::{
-    BACKORDER_LIMIT, BadLine, EarlierLine, FieldChange, ImportError, ImportEvent, ImportFailure,
-    ImportOptions, ImportReport, ImportSummary, ImportTarget, ImportedStock, Line, Lines, Preview,
-    ProductChange, Reason, StatedQuantity, StatedStock, parse_line,
-};
+pub use event::{CATEGORY_TOPIC, IMAGE_TOPIC, ProductState, SAME_BREADCRUMBS, TOPIC};
+pub use images::LockedImages;
+pub use lists::{Position, Scanned};
 pub use migrations::MIGRATIONS;
-pub use model::{
-    ATTRIBUTE_NAME_RULE, AddedImage, AttributeValue, Attributes, AttributesJson, Category,
-    CategoryEdit, CategoryInput, CategoryLink, Component, FieldError, Image, ImageEdit, ImageList,
-    ImagePatch, ImageState, ImportedImages, InboxImage, InboxOrigin, InboxPlace, ListedImage,
-    Money, NewImage, NewProduct, Price, PrivateAttributes, Product, ProductInput, Rendition,
-    Revision, Sale, SavedCategory, Scalar, Status, check_sku, currency, is_attribute_name, is_slug,
-    normalize_sku,
-};
+pub use model::*;
+pub use popularity::View;
+pub use precondition::Precondition;
 pub use prices::{PriceChange, PriceHistory};
-pub use query::{DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_PAGE_BYTES, Page, Sort, sort_key};
-pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH, MAX_FEATURED};
-pub use unreadable::Unreadable;
+pub use query::{
+    DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_LIST_BYTES, MAX_PAGE_BYTES, Page, Sort, VariantQuery,
+    sort_key,
+};
+pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH, MAX_FEATURED, slugify};
+pub use unreadable::{Unreadable, unreadable_in_file};
+pub use variants::{UNTRACKED_POSTGRES, UNTRACKED_SQLITE};
+pub use view::{
+    Audience, ITEM_IMAGES, ProductDetails, ProductItem, ProductSummary, ProductView, VariantView,
+};
+pub use write::{ProductInput, Saved, VariantInput, VariantWrite, Write, prepare};

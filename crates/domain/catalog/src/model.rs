@@ -1,28 +1,32 @@
-//! Products, categories and images.
+//! Products with their variants, categories and images.
 
 mod attributes;
-pub(crate) mod barcode;
+pub mod barcode;
 mod category;
+pub(crate) mod check;
 pub mod currency;
-mod document;
-pub(crate) mod html;
+pub mod html;
 mod image;
 mod inbox;
-pub(crate) mod input;
+pub mod limits;
+mod options;
 pub(crate) mod price;
 mod product;
+mod variant;
 
-pub use attributes::{AttributeValue, Attributes, AttributesJson, PrivateAttributes, Scalar};
+pub use attributes::{AttributeValue, Attributes, Private, Scalar};
 pub use category::{Category, CategoryEdit, CategoryInput, CategoryLink, SavedCategory};
+pub use check::{
+    ATTRIBUTE_NAME_RULE, FieldError, check_sku, is_attribute_name, is_slug, normalize_sku,
+    pointer_to,
+};
+pub(crate) use check::{check_line, check_text, reject};
 pub use image::{
-    AddedImage, Image, ImageEdit, ImageList, ImagePatch, ImageState, ImportedImages, ListedImage,
-    NewImage, Rendition,
+    AppliedList, Image, ImageEdit, ImageList, ImagePatch, ImageState, ImportedImages, ListedImage,
+    Original, Rendition, StoredImage,
 };
-pub use inbox::{InboxImage, InboxOrigin, InboxPlace};
-pub use input::{
-    ATTRIBUTE_NAME_RULE, Component, FieldError, NewProduct, ProductInput, check_sku,
-    is_attribute_name, is_slug, normalize_sku,
-};
-pub(crate) use input::{MAX_CATEGORY, MAX_DESCRIPTION, check_line, check_text, reject};
-pub use price::{Money, Price, Sale};
-pub use product::{Product, Revision, Status};
+pub use inbox::{InboxFile, InboxOrigin, InboxPlace};
+pub use options::{OptionValues, ProductOption, arrange_options};
+pub use price::{LAST_TIME, Money, Price, PriceRange, Sale, amount_at};
+pub use product::{Origin, Product, ProductFields, ProductLink, Revision, Status};
+pub use variant::{Component, FoundVariant, Variant, VariantFields};

@@ -1,12 +1,26 @@
-//! View counts, and the order of products by their popularity.
+//! View counts by day, and the order of products by their popularity.
+//!
+//! Neither gives a product a new version or appends to the change feed. Days are numbered from 1970.
 
-use std::sync::Arc;
+use std::collections::HashMap;
 
-use stanchion_kernel::{Clock, Timestamp, Uuid};
-use stanchion_store::{Batcher, StoreError};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::query::Row;
+use stanchion_store::{Batcher, Store, StoreError};
 
-use crate::backend::{CatalogStore, View};
+use crate::reads::visibility;
+use crate::sql::{Sql, json};
 use crate::{Catalog, CatalogError};
+
+static COUNT: Sql = Sql::new("view_count", include_str!("popularity/count.sql"));
+pub(crate) static RECENT: Sql = Sql::new("view_recent", include_str!("popularity/recent.sql"));
+pub(crate) static SET: Sql = Sql::new("view_set_popularity", include_str!("popularity/set.sql"));
+pub(crate) static PRUNE: Sql = Sql::new("view_delete", include_str!("popularity/prune.sql"));
+pub(crate) static POPULARITY: Sql = Sql::new(
+    "view_popularity",
+    "SELECT id, popularity AS number FROM stanchion_catalog.products
+    WHERE listing IN ('draft', 'active', 'disabled', 'archived') AND popularity > 0 AND deleted_at IS NULL",
+);
 
 /// Number of views from which on a transaction is full.
 const FULL_BATCH: usize = 500;
@@ -16,20 +30,48 @@ const PRODUCTS: u32 = 500;
 const DAYS: i64 = 30;
 const DAY_US: i64 = 86_400_000_000;
 
+/// A view of a product.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct View {
+    /// Id of the product.
+    pub product: Uuid,
+    /// Whether the viewer sees all products, and not only public ones.
+    pub can_read_inactive: bool,
+}
+
 /// Counts views. Concurrent calls share a transaction.
 pub(crate) type ViewBatcher = Batcher<View, Result<bool, StoreError>>;
 
-pub(crate) fn view_batcher(backend: Arc<dyn CatalogStore>, clock: Clock) -> ViewBatcher {
+pub(crate) fn view_batcher(store: Store) -> ViewBatcher {
     Batcher::new(FULL_BATCH, move |views: Vec<View>| {
-        let backend = Arc::clone(&backend);
-        let today = day(clock.now());
+        let store = store.clone();
         async move {
-            match backend.count_views(today, &views).await {
+            match count_views(&store, day(store.clock().now()), &views).await {
                 Ok(counted) => counted.into_iter().map(Ok).collect(),
                 Err(error) => vec![Err(error); views.len()],
             }
         }
     })
+}
+
+async fn count_views(store: &Store, day: i64, views: &[View]) -> Result<Vec<bool>, StoreError> {
+    let ids: Vec<Uuid> = views.iter().map(|view| view.product).collect();
+    let found = visibility(store, &ids).await?;
+    let mut counts: HashMap<Uuid, i64> = HashMap::new();
+    let mut counted = Vec::with_capacity(views.len());
+    for view in views {
+        let is_public = found.get(&view.product);
+        let is_seen = is_public.is_some_and(|is_public| *is_public || view.can_read_inactive);
+        if is_seen {
+            *counts.entry(view.product).or_default() += 1;
+        }
+        counted.push(is_seen);
+    }
+    if !counts.is_empty() {
+        let count = COUNT.query(store).bind(json(&counts)).bind(day);
+        count.execute(store).await?;
+    }
+    Ok(counted)
 }
 
 impl Catalog {
@@ -51,7 +93,7 @@ impl Catalog {
     /// Recalculates the popularity of all products from their views of the last 30 days, and deletes older counts. Returns the number of
     /// products whose popularity has changed.
     pub async fn update_popularity(&self) -> Result<u64, CatalogError> {
-        let since = day(self.clock.now()) - DAYS + 1;
+        let since = day(self.store.clock().now()) - DAYS + 1;
         let mut after = Uuid::nil();
         let mut changed = 0;
         loop {
@@ -66,6 +108,48 @@ impl Catalog {
             changed += self.set_popularity(since, &products).await?;
         }
     }
+
+    /// Lists the products whose popularity is above 0, with their popularity.
+    pub async fn popularity(&self) -> Result<Vec<(Uuid, i64)>, StoreError> {
+        let query = POPULARITY.query(&self.store);
+        query.read(&self.store, read_number).await
+    }
+
+    /// Adds views to the counts of a day. Returns for each view whether it was counted; otherwise the viewer sees no such product.
+    pub async fn count_views(&self, day: i64, views: &[View]) -> Result<Vec<bool>, StoreError> {
+        count_views(&self.store, day, views).await
+    }
+
+    /// Lists up to `limit` products with counts by id, after the id `after`, with their number of views since the day `since`.
+    pub async fn recent_views(
+        &self,
+        since: i64,
+        after: Uuid,
+        limit: u32,
+    ) -> Result<Vec<(Uuid, i64)>, StoreError> {
+        let query = RECENT.query(&self.store).bind(since).bind(after);
+        let query = query.bind(i64::from(limit));
+        query.read(&self.store, read_number).await
+    }
+
+    /// Sets the popularity of products, and deletes their counts before the day `since`. Returns the number of products that had another
+    /// popularity. Products that another client has locked are skipped and keep their counts.
+    pub async fn set_popularity(
+        &self,
+        since: i64,
+        products: &[(Uuid, i64)],
+    ) -> Result<u64, StoreError> {
+        let numbers = json(&products.iter().copied().collect::<HashMap<Uuid, i64>>());
+        let set = SET.query(&self.store).bind(numbers.clone());
+        let changed = set.write(&self.store, |_| Ok(())).await?;
+        let prune = PRUNE.query(&self.store).bind(numbers).bind(since);
+        prune.execute(&self.store).await?;
+        Ok(changed.len() as u64)
+    }
+}
+
+fn read_number(row: &Row<'_>) -> Result<(Uuid, i64), StoreError> {
+    Ok((row.get("id")?, row.get("number")?))
 }
 
 /// Number of a day since 1970.

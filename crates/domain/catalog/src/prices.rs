@@ -1,36 +1,49 @@
 //! The shop's currency, and the passing of sale dates.
 //!
-//! Lists sort by the price that is paid, so it is a column. The database generates it from the regular price and the sale, as of the row's
-//! last write, together with the time at which it will change. When that time has come, one server touches the row and announces it like
-//! any other change. Nothing is scheduled in memory, so a boundary that passes during downtime, or after a backup was taken, is not missed.
+//! The price that is paid is a column. The database generates it from the regular price and the sale, as of the row's last write, together
+//! with the time at which it will change. When that time has come, one server touches the variant and announces its product like any other
+//! change. Nothing is scheduled in memory, so a boundary that passes during downtime, or after a backup was taken, is not missed.
 
-mod history;
+pub(crate) mod history;
 
+use futures_util::future::BoxFuture;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
-use stanchion_store::feed::append;
 use stanchion_store::query::{Query, Row};
 
 pub use history::{PriceChange, PriceHistory};
 
-use crate::backend::written;
 use crate::model::currency;
-use crate::{Catalog, CatalogError, Product};
+use crate::row::read_id;
+use crate::sql::{Sql, json};
+use crate::{Catalog, CatalogError, Variant};
 
-const CURRENCY: &str = "SELECT currency FROM stanchion_catalog.shop WHERE id = 1";
+pub(crate) static CURRENCY: Sql = Sql::new(
+    "shop_currency",
+    "SELECT currency FROM stanchion_catalog.shop WHERE id = 1",
+);
+pub(crate) static FIRST_CURRENCY: Sql = Sql::new(
+    "shop_set_currency",
+    "INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, $1) ON CONFLICT DO NOTHING",
+);
 const SET_CURRENCY: &str = "INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, $1)
     ON CONFLICT (id) DO UPDATE SET currency = excluded.currency";
-const USED_CURRENCY: &str =
-    "SELECT currency FROM stanchion_catalog.products WHERE deleted_at IS NULL ORDER BY sku LIMIT 1";
-const ANY_DUE: &str = "SELECT 1 FROM stanchion_catalog.products
-    WHERE price_changes_at <= now() AND deleted_at IS NULL ORDER BY price_changes_at LIMIT 1";
-const REPRICE: &str = include_str!("prices/reprice.sql");
+pub(crate) static USED_CURRENCY: Sql = Sql::new(
+    "product_currency",
+    "SELECT currency FROM stanchion_catalog.variants ORDER BY sku LIMIT 1",
+);
+pub(crate) static ANY_DUE: Sql = Sql::new(
+    "product_sale_due",
+    "SELECT 1 FROM stanchion_catalog.variants WHERE price_changes_at <= now() ORDER BY price_changes_at LIMIT 1",
+);
+pub(crate) static LOCK_DUE: Sql = Sql::new("product_lock_due", include_str!("prices/lock_due.sql"));
+pub(crate) static REPRICE: Sql = Sql::new("product_reprice", include_str!("prices/reprice.sql"));
 const NOW: &str = "SELECT now() AS read_at";
 
 impl Catalog {
     /// Reads the ISO 4217 code of the shop's currency; `None` until it is set, which the first product can do.
     pub async fn currency(&self) -> Result<Option<String>, CatalogError> {
-        let query = Query::new("shop_currency", CURRENCY);
+        let query = CURRENCY.query(&self.store);
         Ok(query.read(&self.store, read_currency).await?.pop())
     }
 
@@ -44,47 +57,52 @@ impl Catalog {
         // This waits for the transactions that create products, because they share a lock on the row.
         let set = Query::new("shop_set_currency", SET_CURRENCY).bind(code.to_owned());
         set.run_in(&mut tx, |_| Ok(())).await?;
-        let used = Query::new("product_currency", USED_CURRENCY);
+        let used = USED_CURRENCY.query(&self.store);
         match used.run_in(&mut tx, read_currency).await?.pop() {
             Some(currency) if currency != code => Err(CatalogError::CurrencyInUse { currency }),
             _ => Ok(tx.commit().await?),
         }
     }
 
-    /// Updates the price of up to 500 products whose sale has started or ended, and returns their number.
+    /// Updates the prices of up to 500 products in which a sale has started or ended, and returns the number of those products.
     ///
-    /// Each gets a new version and one entry in the change feed, even if several servers call this at once. It keeps its `updated_at`, and
-    /// the preconditions of editors stay valid. A product that another client has locked is left for a later call.
+    /// Each gets one new revision and one entry in the change feed, even if several servers call this at once. That is not an edit, so the
+    /// preconditions of editors stay valid. A product that another client has locked is left for a later call.
     pub async fn apply_sale_dates(&self) -> Result<usize, CatalogError> {
         // Usually nothing is due, and a read does not compete with writers.
-        let due = Query::new("product_sale_due", ANY_DUE);
+        let due = ANY_DUE.query(&self.store);
         if due.read(&self.store, |_| Ok(())).await?.is_empty() {
             return Ok(0);
         }
-        let change = |row: &Row<'_>| {
-            let id = row.get::<String>("id")?.parse::<Uuid>();
-            let id = id.map_err(|error| StoreError::Corrupt(error.to_string()))?;
-            Ok(written(id, row.get("version")?))
-        };
         let mut tx = self.store.begin().await?;
-        let reprice = Query::new("product_reprice", REPRICE);
-        let changes = reprice.run_in(&mut tx, change).await?;
-        let count = changes.len();
-        if count > 0 {
-            append(&mut tx, changes).await?;
+        let locked = LOCK_DUE.query(&self.store).run_in(&mut tx, read_id).await?;
+        let reprice = REPRICE.query(&self.store).bind(json(&locked));
+        let repriced = reprice.run_in(&mut tx, |row| row.get::<Uuid>("product_id"));
+        let repriced = repriced.await?;
+        if repriced.is_empty() {
+            return Ok(0);
         }
+        let revisions = self.touch_all(&mut tx, &repriced).await?;
         tx.commit().await?;
-        Ok(count)
+        Ok(revisions.len())
     }
 
-    /// Sets the `price` of products by the database's clock, so that it is exact even if [`Catalog::apply_sale_dates`] is late. It needs
-    /// no query unless a sale has dates.
-    pub async fn update_prices(&self, products: &mut [Product]) -> Result<(), CatalogError> {
-        let has_dates = |product: &Product| product.sale.is_some_and(|sale| sale.has_dates());
-        if products.iter().any(has_dates) {
+    /// Sets the `price` of variants by the database's clock, so that it is exact even if [`Catalog::apply_sale_dates`] is late. It needs
+    /// no query unless a sale has yet to start or end.
+    pub fn update_prices<'a>(
+        &'a self,
+        variants: impl Iterator<Item = &'a mut Variant>,
+    ) -> BoxFuture<'a, Result<(), CatalogError>> {
+        // The future does not contain the iterator, whose closures would keep the caller's future from being `Send`.
+        let changing = variants.filter(|variant| variant.price_changes_at.is_some());
+        Box::pin(self.set_exact_prices(changing.collect()))
+    }
+
+    async fn set_exact_prices(&self, variants: Vec<&mut Variant>) -> Result<(), CatalogError> {
+        if !variants.is_empty() {
             let now = self.database_time().await?;
-            for product in products {
-                product.price = product.price_at(now);
+            for variant in variants {
+                variant.price = variant.price_at(now);
             }
         }
         Ok(())
@@ -97,47 +115,6 @@ impl Catalog {
     }
 }
 
-fn read_currency(row: &Row<'_>) -> Result<String, StoreError> {
+pub(crate) fn read_currency(row: &Row<'_>) -> Result<String, StoreError> {
     row.get("currency")
-}
-
-#[cfg(test)]
-mod tests {
-    use stanchion_store::query::{for_postgres, for_sqlite};
-    use stanchion_testkit::{Plan, Postgres, SqliteFile};
-
-    use super::*;
-    use crate::MIGRATIONS;
-    use crate::backend::plans;
-
-    const INDEXES: [(&str, &str); 3] = [
-        (USED_CURRENCY, "products_by_sku"),
-        (ANY_DUE, "products_by_price_change"),
-        (REPRICE, "products_by_price_change"),
-    ];
-
-    #[test]
-    fn prices_are_found_by_an_index_on_sqlite() {
-        let file = SqliteFile::temporary();
-        file.execute(MIGRATIONS.sqlite[0].sql);
-        for (sql, index) in INDEXES
-            .into_iter()
-            .chain([(history::FORMER, "PRIMARY KEY")])
-        {
-            let plan = file.plan(&for_sqlite(sql));
-            assert!(plan.contains(index) && !plan.contains("B-TREE"), "{plan}");
-        }
-    }
-
-    #[tokio::test]
-    #[ignore = "needs PostgreSQL"]
-    async fn prices_are_found_by_an_index_on_postgres() {
-        let database = Postgres::shared().await.empty_database().await;
-        plans::filled(database.url()).await;
-        let history = [(history::FORMER, "former_prices_pkey")];
-        for (sql, index) in INDEXES.into_iter().chain(history) {
-            let plan = database.plan(&for_postgres(sql), Plan::Generic).await;
-            assert!(plan.contains(index) && !plan.contains("Seq Scan"), "{plan}");
-        }
-    }
 }

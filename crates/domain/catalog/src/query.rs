@@ -1,15 +1,22 @@
+//! Queries for lists, and their bounds.
+
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use stanchion_kernel::Uuid;
 use unicode_normalization::UnicodeNormalization as _;
 use unicode_normalization::char::is_combining_mark;
 
-use crate::CatalogError;
-use crate::model::{Product, Status};
+use crate::model::{Status, normalize_sku};
+use crate::sql::json;
+use crate::{Catalog, CatalogError};
 
-/// Largest number of products on a page.
+/// Largest number of items on a page, and of values in a filter.
 pub const MAX_LIMIT: u32 = 200;
-/// Size after which a page ends, in bytes of JSON. A page contains at least one product.
+/// Size after which a page of variants ends, in bytes of JSON. A page contains at least one item.
 pub const MAX_PAGE_BYTES: usize = 1_000_000;
-/// Default number of products on a page.
+/// The same for a page of products. It counts whole products, of which a list usually shows only a small part.
+pub const MAX_LIST_BYTES: usize = 8_000_000;
+/// Default number of items on a page.
 pub const DEFAULT_LIMIT: u32 = 50;
 /// Largest length of a sort key, in characters. Products with equal sort keys are ordered by age.
 const MAX_SORT_KEY: usize = 100;
@@ -23,12 +30,6 @@ pub enum Sort {
     /// By name, descending.
     #[serde(rename = "-name")]
     NameDescending,
-    /// By the price that a shopper pays.
-    #[serde(rename = "price")]
-    Price,
-    /// By price, descending.
-    #[serde(rename = "-price")]
-    PriceDescending,
     /// Newest products first.
     #[default]
     #[serde(rename = "newest")]
@@ -40,11 +41,9 @@ pub enum Sort {
 
 impl Sort {
     /// All sort orders.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 4] = [
         Self::Name,
         Self::NameDescending,
-        Self::Price,
-        Self::PriceDescending,
         Self::Newest,
         Self::Popular,
     ];
@@ -54,23 +53,27 @@ impl Sort {
         match self {
             Self::Name => "name",
             Self::NameDescending => "-name",
-            Self::Price => "price",
-            Self::PriceDescending => "-price",
             Self::Newest => "newest",
             Self::Popular => "popular",
         }
     }
 }
 
-/// Filters, sort order and page of a list.
+/// Filters, sort order and page of a list of products. The values of one filter are alternatives, and an empty filter accepts everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ListQuery {
-    /// Exact SKU of the product.
-    pub sku: Option<String>,
-    /// Name or slug of a category. It includes its descendants, and products that have one of them among their collections.
-    pub category: Option<String>,
-    /// Accepted statuses; empty for all.
+    /// At most 200 ids.
+    pub ids: Vec<Uuid>,
+    /// At most 200 present slugs.
+    pub slugs: Vec<String>,
+    /// At most 200 SKUs, each of which matches the product of its variant.
+    pub skus: Vec<String>,
+    /// Keys or slugs of at most 20 categories. Each matches the products that have it or one of its descendants among their categories.
+    pub categories: Vec<String>,
+    /// Accepted statuses.
     pub statuses: Vec<Status>,
+    /// Whether only [public](crate::Product::is_public) products are listed. A SKU then matches only if its variant is enabled.
+    pub public_only: bool,
     /// Sort order. The default is the newest products first.
     pub sort: Option<Sort>,
     /// Number of products on the page, 1 to [`MAX_LIMIT`]. The default is [`DEFAULT_LIMIT`].
@@ -79,95 +82,64 @@ pub struct ListQuery {
     pub cursor: Option<String>,
 }
 
+/// Filters and page of a list of variants. The values of one filter are alternatives, and an empty filter accepts everything.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct VariantQuery {
+    /// At most 200 SKUs.
+    pub skus: Vec<String>,
+    /// At most 200 barcodes.
+    pub barcodes: Vec<String>,
+    /// Whether only the enabled variants of active products are listed.
+    pub public_only: bool,
+    /// Number of variants on the page, 1 to [`MAX_LIMIT`]. The default is [`DEFAULT_LIMIT`].
+    pub limit: Option<u32>,
+    /// `next_cursor` of the previous page.
+    pub cursor: Option<String>,
+}
+
 /// A page of a list.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Page {
-    /// Products in order.
-    pub items: Vec<Product>,
+pub struct Page<T> {
+    /// Items in order.
+    pub items: Vec<T>,
     /// Cursor for the next page; `None` on the last page.
     pub next_cursor: Option<String>,
 }
 
-/// Limit for the total size of products that are read together.
-pub(crate) struct SizeLimit {
-    left: usize,
-}
-
-impl SizeLimit {
-    pub(crate) fn new(max_bytes: usize) -> Self {
-        Self { left: max_bytes }
-    }
-
-    /// Counts a product. Returns whether the limit was already reached before it.
-    pub(crate) fn is_reached_before(&mut self, product: &Product) -> bool {
-        let is_reached = self.left == 0;
-        self.left = self.left.saturating_sub(product.json_bytes());
-        is_reached
-    }
-
-    /// Collects items up to the first one after the limit. The other items are not read.
-    pub(crate) fn collect<T>(
-        mut self,
-        items: impl Iterator<Item = Result<T, CatalogError>>,
-        product: impl Fn(&T) -> Option<&Product>,
-    ) -> Result<Vec<T>, CatalogError> {
-        let mut collected = Vec::new();
-        for item in items {
-            let item = item?;
-            let is_last = product(&item).is_some_and(|product| self.is_reached_before(product));
-            collected.push(item);
-            if is_last {
-                break;
-            }
-        }
-        Ok(collected)
+impl Catalog {
+    /// Reads the position in a cursor, if there is one.
+    pub(crate) fn read_cursor<T: DeserializeOwned>(
+        &self,
+        fingerprint: &[u8; 16],
+        cursor: Option<&str>,
+    ) -> Result<Option<T>, CatalogError> {
+        let read = |text| {
+            self.cursors
+                .read(fingerprint, text)
+                .ok_or(CatalogError::InvalidCursor)
+        };
+        cursor.map(read).transpose()
     }
 }
 
-/// A valid [`ListQuery`] for a database.
-#[derive(Clone, Debug)]
-pub struct CheckedQuery {
-    /// Exact SKU of the product.
-    pub sku: Option<String>,
-    /// Name of a category. It includes its descendants, and products that have one of them among their collections.
-    pub category: Option<String>,
-    /// Accepted statuses, at least one, without duplicates.
-    pub statuses: Vec<Status>,
-    /// Sort order.
-    pub sort: Sort,
-    /// Number of products on the page.
-    pub limit: u32,
+/// Hashes everything that selects and orders the items of a list. A cursor is valid only for the same hash.
+pub(crate) fn fingerprint(filters: &impl Serialize) -> [u8; 16] {
+    let mut fingerprint = [0; 16];
+    fingerprint.copy_from_slice(&blake3::hash(json(filters).as_bytes()).as_bytes()[..16]);
+    fingerprint
 }
 
-impl ListQuery {
-    pub(crate) fn check(&self) -> Result<CheckedQuery, CatalogError> {
-        let limit = check_limit(self.limit)?;
-        let accepts = |status: &Status| self.statuses.is_empty() || self.statuses.contains(status);
-        Ok(CheckedQuery {
-            sku: self.sku.clone().map(crate::normalize_sku),
-            category: self.category.clone(),
-            statuses: Status::ALL.into_iter().filter(accepts).collect(),
-            sort: self.sort.unwrap_or_default(),
-            limit,
-        })
-    }
+pub(crate) fn normalized(skus: &[String]) -> Vec<String> {
+    skus.iter().cloned().map(normalize_sku).collect()
+}
 
-    /// Hash of everything that selects and orders the products. A cursor is valid only for the same hash.
-    pub(crate) fn fingerprint(&self, sort: Sort) -> [u8; 16] {
-        let Self {
-            sku,
-            category,
-            statuses,
-            sort: _,
-            limit: _,
-            cursor: _,
-        } = self;
-        let filters = serde_json::to_vec(&(sku, category, statuses, sort));
-        let filters = filters.expect("strings and names can be written as JSON");
-        let mut fingerprint = [0; 16];
-        fingerprint.copy_from_slice(&blake3::hash(&filters).as_bytes()[..16]);
-        fingerprint
+/// Checks the number of values in a filter.
+pub(crate) fn check_count(filter: &str, count: usize) -> Result<(), CatalogError> {
+    if count <= MAX_LIMIT as usize {
+        return Ok(());
     }
+    let message = format!("`{filter}` can have at most {MAX_LIMIT} values");
+    Err(CatalogError::InvalidQuery(message))
 }
 
 /// Returns the number of items on a page.

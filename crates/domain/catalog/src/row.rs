@@ -1,162 +1,237 @@
-//! Products as database rows: the one list of the columns that clients set.
+//! Products and variants as database rows.
 //!
-//! Both databases use the same column names. Their SQL files contain placeholders for the list, so that a new field
-//! needs a migration and an entry in this file, but no change of a statement.
+//! Statements have placeholders for the lists of columns. So a new field needs a migration, an entry in its list and a line in its `read_`
+//! function, but no change of a statement.
 
 use std::borrow::Cow;
+use std::collections::HashSet;
 
-use rusqlite::types::FromSql;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use sqlx::{Decode, Postgres, Type};
+use sqlx::Row as _;
 use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::StoreError;
+use stanchion_store::query::Row;
 
-use crate::CatalogError;
-use crate::error::corrupt;
-use crate::model::ProductInput;
 use crate::model::{
-    AttributesJson, Category, Image, NewProduct, Price, PrivateAttributes, Product, Sale,
+    Category, FoundVariant, Image, Price, Private, Product, ProductFields, ProductLink, Revision,
+    Sale, Status, Variant, VariantFields,
 };
-use crate::query::sort_key;
+use crate::sql::{Dialect, json};
 
-/// A product that is ready to be written. Everything that needs no database has been computed.
-#[derive(Clone, Debug)]
-pub struct Prepared {
-    /// Id of the product.
-    pub id: Uuid,
-    /// Version after the write: 1 for a new product.
-    pub version: i64,
-    /// Fields that the client set.
-    pub product: NewProduct,
-    /// Canonical JSON of the attributes.
-    pub attributes: String,
-    /// Key for sorting by name.
-    pub name_key: String,
-    /// Whether the product gets a slug that it did not have, so that its group grows.
-    pub joins_group: bool,
-    /// Hash of the names and values of the options, if there are any.
-    pub options_key: Option<String>,
-    options: Option<String>,
-    collections: Option<String>,
-    private_attributes: Option<String>,
-    components: Option<String>,
+/// A column that stores a field of `T`: its name, and its value.
+pub(crate) enum Column<T> {
+    Text(&'static str, fn(&T) -> Option<&str>),
+    Json(&'static str, fn(&T) -> Option<String>),
+    Integer(&'static str, fn(&T) -> Option<i64>),
+    Boolean(&'static str, fn(&T) -> bool),
+    /// Its name must end in `_at`.
+    Time(&'static str, fn(&T) -> Option<Timestamp>),
 }
 
-/// A column that a client sets through a field: its name, and its value for a product that is written.
-pub(crate) enum Column {
-    Text(&'static str, fn(&Prepared) -> Option<&str>),
-    Json(&'static str, fn(&Prepared) -> Option<&str>),
-    Integer(&'static str, fn(&Prepared) -> Option<i64>),
-    Boolean(&'static str, fn(&Prepared) -> bool),
-    /// On SQLite, its name has the suffix `_us`.
-    Time(&'static str, fn(&Prepared) -> Option<Timestamp>),
-}
+type OfProduct = Column<ProductFields>;
+type OfVariant = Column<VariantFields>;
 
-/// All columns that clients set, and those that are derived from them.
-pub(crate) const COLUMNS: &[Column] = &[
-    Column::Text("sku", |new| Some(&new.product.sku)),
-    Column::Text("name", |new| Some(&new.product.name)),
-    Column::Text("name_key", |new| Some(&new.name_key)),
-    Column::Text("description", |new| Some(&new.product.description)),
-    Column::Text("description_html", |new| {
-        new.product.description_html.as_deref()
+/// The columns for the fields of a product. The slug is not among them, because the write may have to choose it.
+pub(crate) const PRODUCT_COLUMNS: &[OfProduct] = &[
+    OfProduct::Text("name", |new| Some(&new.name)),
+    OfProduct::Text("description", |new| Some(&new.description)),
+    OfProduct::Text("description_html", |new| new.description_html.as_deref()),
+    OfProduct::Text("seo_title", |new| new.seo_title.as_deref()),
+    OfProduct::Text("seo_description", |new| new.seo_description.as_deref()),
+    OfProduct::Text("status", |new| Some(new.status.as_str())),
+    OfProduct::Json("categories", |new| unless_empty(&new.categories)),
+    OfProduct::Json("options", |new| unless_empty(&new.options)),
+    OfProduct::Json("attributes", |new| unless_empty(&new.attributes)),
+    OfProduct::Json("private_attributes", |new| {
+        unless_empty(&new.private_attributes)
     }),
-    Column::Text("seo_title", |new| new.product.seo_title.as_deref()),
-    Column::Text("seo_description", |new| {
-        new.product.seo_description.as_deref()
-    }),
-    Column::Text("category", |new| Some(&new.product.category)),
-    Column::Integer("regular_price", |new| Some(new.product.regular_price)),
-    Column::Integer("sale_price", |new| Some(new.product.sale?.price)),
-    Column::Time("sale_starts_at", |new| new.product.sale?.starts_at),
-    Column::Time("sale_ends_at", |new| new.product.sale?.ends_at),
-    Column::Integer("cost", |new| new.product.cost),
-    Column::Json("attributes", |new| Some(&new.attributes)),
-    Column::Text("status", |new| Some(new.product.status.as_str())),
-    Column::Boolean("track_stock", |new| new.product.track_stock),
-    Column::Text("barcode", |new| new.product.barcode.as_deref()),
-    Column::Integer("weight_grams", |new| new.product.weight_grams),
-    Column::Text("slug", |new| new.product.slug.as_deref()),
-    Column::Json("options", |new| new.options.as_deref()),
-    Column::Text("options_key", |new| new.options_key.as_deref()),
-    Column::Integer("position", |new| new.product.position),
-    Column::Json("collections", |new| new.collections.as_deref()),
-    Column::Json("private_attributes", |new| {
-        new.private_attributes.as_deref()
-    }),
-    Column::Json("components", |new| new.components.as_deref()),
-    Column::Integer("edited_version", |new| Some(new.version)),
+    OfProduct::Json("origin", |new| unless_empty(&new.origin)),
 ];
 
-/// A row of a query for products or categories. Columns are read by name.
-pub(crate) trait ProductRow {
-    /// A value whose type is the same in both databases.
-    fn value<T>(&self, column: &str) -> Result<T, CatalogError>
-    where
-        T: FromSql + Type<Postgres> + for<'r> Decode<'r, Postgres>;
-    /// The bytes of a text; `None` for NULL.
-    fn bytes(&self, column: &str) -> Result<Option<&[u8]>, CatalogError>;
-    fn id(&self) -> Result<Uuid, CatalogError>;
-    fn optional_time(&self, column: &str) -> Result<Option<Timestamp>, CatalogError>;
+/// The columns for the fields of a variant.
+pub(crate) const VARIANT_COLUMNS: &[OfVariant] = &[
+    OfVariant::Text("sku", |new| Some(&new.sku)),
+    OfVariant::Json("options", |new| unless_empty(&new.options)),
+    OfVariant::Integer("position", |new| new.position),
+    OfVariant::Boolean("enabled", |new| new.enabled),
+    OfVariant::Text("description", |new| Some(&new.description)),
+    OfVariant::Integer("regular_price", |new| Some(new.regular_price)),
+    OfVariant::Integer("sale_price", |new| Some(new.sale?.price)),
+    OfVariant::Time("sale_starts_at", |new| new.sale?.starts_at),
+    OfVariant::Time("sale_ends_at", |new| new.sale?.ends_at),
+    OfVariant::Integer("cost", |new| *new.cost),
+    OfVariant::Text("barcode", |new| new.barcode.as_deref()),
+    OfVariant::Integer("weight_grams", |new| new.weight_grams),
+    OfVariant::Boolean("track_stock", |new| new.track_stock),
+    OfVariant::Json("components", |new| unless_empty(&new.components)),
+    OfVariant::Json("image_ids", |new| unless_empty(&new.image_ids)),
+    OfVariant::Json("attributes", |new| unless_empty(&new.attributes)),
+    OfVariant::Json("private_attributes", |new| {
+        unless_empty(&new.private_attributes)
+    }),
+    OfVariant::Json("origin", |new| unless_empty(&new.origin)),
+];
 
-    fn time(&self, column: &str) -> Result<Timestamp, CatalogError> {
-        let time = self.optional_time(column)?;
-        time.ok_or_else(|| corrupt(&format_args!("`{column}` is NULL")))
-    }
-}
+/// Further columns that reads need.
+const PRODUCT_STATE: [&str; 7] = [
+    "slug",
+    "popularity",
+    "version",
+    "updated_at",
+    "edited_version",
+    "edited_at",
+    "created_at",
+];
+const VARIANT_STATE: &str =
+    "v.id, v.product_id, v.currency, v.price_amount, v.price_changes_at, v.version, v.updated_at";
+/// Start of the names of a product's columns in a result, which can also have those of a variant.
+const PRODUCT_PREFIX: &str = "product_";
+/// Number of parameters that a write has in front of those for the columns.
+const PRODUCT_PARAMETERS: usize = 7;
+const VARIANT_PARAMETERS: usize = 5;
 
-/// Reads a product from a row of either database. A value that cannot be read gets a placeholder and an entry in
-/// [`Product::unreadable`].
-pub(crate) fn read_product(row: &impl ProductRow) -> Result<Product, CatalogError> {
-    let status: String = row.value("status")?;
-    let unreadable = Vec::new();
-    let mut fields = Fields { row, unreadable };
-    let attributes = fields.attributes("attributes")?;
-    let regular_price = row.value("regular_price")?;
-    let sale = read_sale(row)?;
-    let price = Price::new(
-        row.value("price_amount")?,
-        regular_price,
-        row.value("currency")?,
-    );
+const IMAGE_FIELDS: &str = "'state', i.state, 'position', i.position, 'alt', i.alt, 'media_type', i.media_type, 'width', i.width, \
+    'height', i.height";
+
+/// Reads a product without its variants. A value that cannot be read gets a placeholder and an entry in [`Product::unreadable`].
+pub(crate) fn read_product(row: &Row<'_>, id: Uuid) -> Result<Product, StoreError> {
+    let mut reader = Reader::new(row);
     Ok(Product {
-        id: row.id()?,
-        sku: fields.text("sku")?.unwrap_or_default(),
-        name: fields.text("name")?.unwrap_or_default(),
-        description: fields.text("description")?.unwrap_or_default(),
-        description_html: fields.text("description_html")?,
-        seo_title: fields.text("seo_title")?,
-        seo_description: fields.text("seo_description")?,
-        category: fields.text("category")?.unwrap_or_default(),
-        regular_price,
-        sale,
-        current_sale: sale.filter(|_| price.compare_at.is_some()),
-        price,
-        cost: row.value("cost")?,
-        attributes: attributes.unwrap_or_else(AttributesJson::empty),
-        status: status.parse().map_err(|()| corrupt(&status))?,
-        track_stock: row.value("track_stock")?,
-        barcode: fields.text("barcode")?,
-        weight_grams: row.value("weight_grams")?,
-        slug: fields.text("slug")?,
-        options: fields.list("options")?,
-        position: row.value("position")?,
-        collections: fields.list("collections")?,
-        private_attributes: PrivateAttributes(fields.attributes("private_attributes")?),
-        components: fields.list("components")?,
-        images: fields.images()?,
-        popularity: row.value("popularity")?,
-        version: row.value("version")?,
-        edited_version: row.value("edited_version")?,
-        created_at: row.time("created_at")?,
-        updated_at: row.time("updated_at")?,
-        unreadable: fields.unreadable,
+        id,
+        fields: ProductFields {
+            name: reader.text("product_name")?,
+            slug: reader.text("product_slug")?,
+            description: reader.text("product_description")?,
+            description_html: reader.optional_text("product_description_html")?,
+            seo_title: reader.optional_text("product_seo_title")?,
+            seo_description: reader.optional_text("product_seo_description")?,
+            status: read_status(row, "product_status")?,
+            categories: reader.json("product_categories")?,
+            options: reader.json("product_options")?,
+            attributes: reader.json("product_attributes")?,
+            private_attributes: reader.json("product_private_attributes")?,
+            origin: reader.json("product_origin")?,
+        },
+        variants: Vec::new(),
+        images: reader.images()?,
+        popularity: row.get("product_popularity")?,
+        unreadable: reader.unreadable,
+        revision: Revision {
+            version: row.get("product_version")?,
+            updated_at: row.time("product_updated_at")?,
+        },
+        edited: Revision {
+            version: row.get("product_edited_version")?,
+            updated_at: row.time("product_edited_at")?,
+        },
+        created_at: row.time("product_created_at")?,
     })
 }
 
-fn read_sale(row: &impl ProductRow) -> Result<Option<Sale>, CatalogError> {
-    let Some(price) = row.value("sale_price")? else {
+fn read_variant(reader: &mut Reader<'_>) -> Result<Variant, StoreError> {
+    let row = reader.row;
+    let fields = VariantFields {
+        sku: reader.text("sku")?,
+        options: reader.json("options")?,
+        position: row.get("position")?,
+        enabled: row.get("enabled")?,
+        description: reader.text("description")?,
+        regular_price: row.get("regular_price")?,
+        sale: read_sale(row)?,
+        cost: Private(row.get("cost")?),
+        barcode: reader.optional_text("barcode")?,
+        weight_grams: row.get("weight_grams")?,
+        track_stock: row.get("track_stock")?,
+        components: reader.json("components")?,
+        image_ids: reader.json("image_ids")?,
+        attributes: reader.json("attributes")?,
+        private_attributes: reader.json("private_attributes")?,
+        origin: reader.json("origin")?,
+    };
+    let amount = row.get("price_amount")?;
+    Ok(Variant {
+        id: row.get("id")?,
+        product_id: row.get("product_id")?,
+        price: Price::new(amount, fields.regular_price, row.get("currency")?),
+        price_changes_at: row.optional_time("price_changes_at")?,
+        fields,
+        edited: read_revision(row)?,
+    })
+}
+
+/// Reads a variant, and adds it to its product.
+pub(crate) fn add_variant(product: &mut Product, row: &Row<'_>) -> Result<(), StoreError> {
+    let mut reader = Reader::new(row);
+    let variant = read_variant(&mut reader)?;
+    let path = |field: &String| format!("variants/{}/{field}", variant.id);
+    let unreadable = reader.unreadable.iter().map(path);
+    product.unreadable.extend(unreadable);
+    product.variants.push(variant);
+    Ok(())
+}
+
+/// Orders the variants of a product that has all of them, and drops the ids of deleted images.
+pub(crate) fn finish(product: &mut Product) {
+    let images: HashSet<Uuid> = product.images.iter().map(|image| image.id).collect();
+    let variants = &mut product.variants;
+    variants.sort_by_key(|variant| (variant.fields.position, variant.id));
+    for variant in variants {
+        variant.fields.image_ids.retain(|id| images.contains(id));
+    }
+}
+
+/// Reads a row of `variants/find.sql`. An unreadable image is left out, because a variant can be sold without it.
+pub(crate) fn read_found_variant(row: &Row<'_>) -> Result<FoundVariant, StoreError> {
+    let mut reader = Reader::new(row);
+    let mut variant = read_variant(&mut reader)?;
+    let images: Vec<Uuid> = reader.json("product_image_ids")?;
+    variant.fields.image_ids.retain(|id| images.contains(id));
+    let product = ProductLink {
+        id: variant.product_id,
+        slug: reader.text("product_slug")?,
+        name: reader.text("product_name")?,
+        status: read_status(row, "product_status")?,
+    };
+    let image = bytes(row, "image")?.and_then(|image| serde_json::from_slice(image).ok());
+    Ok(FoundVariant {
+        variant,
+        product,
+        image: image.map(Image::with_url),
+        is_unreadable: !reader.unreadable.is_empty(),
+    })
+}
+
+/// Reads a category. Bytes that are not UTF-8 are replaced, because products and the search need the whole tree.
+pub(crate) fn read_category(row: &Row<'_>) -> Result<Category, StoreError> {
+    let mut reader = Reader::new(row);
+    let category = Category {
+        key: reader.text("key")?,
+        name: reader.text("name")?,
+        slug: reader.text("slug")?,
+        parent: reader.optional_text("parent")?,
+        position: row.get("position")?,
+        description: reader.text("description")?,
+        seo_title: reader.optional_text("seo_title")?,
+        seo_description: reader.optional_text("seo_description")?,
+        in_menu: row.get("in_menu")?,
+        featured: reader.json("featured")?,
+        created_at: row.time("created_at")?,
+        old_slugs: reader.json("old_slugs")?,
+    };
+    for field in reader.unreadable {
+        tracing::warn!(
+            category = category.key,
+            field,
+            "a category has text that is not UTF-8; replace it"
+        );
+    }
+    Ok(category)
+}
+
+pub(crate) fn read_sale(row: &Row<'_>) -> Result<Option<Sale>, StoreError> {
+    let Some(price) = row.get("sale_price")? else {
         return Ok(None);
     };
     Ok(Some(Sale {
@@ -166,122 +241,205 @@ fn read_sale(row: &impl ProductRow) -> Result<Option<Sale>, CatalogError> {
     }))
 }
 
-/// Reads a category from a row of either database. Bytes that are not UTF-8 are replaced, because products and the search need the whole
-/// tree.
-pub(crate) fn read_category(row: &impl ProductRow) -> Result<Category, CatalogError> {
-    let unreadable = Vec::new();
-    let mut fields = Fields { row, unreadable };
-    let category = Category {
-        name: fields.text("name")?.unwrap_or_default(),
-        label: fields.text("label")?.unwrap_or_default(),
-        slug: fields.text("slug")?.unwrap_or_default(),
-        parent: fields.text("parent")?,
-        position: row.value("position")?,
-        description: fields.text("description")?.unwrap_or_default(),
-        featured: fields.list("featured")?,
-        created_at: row.time("created_at")?,
-    };
-    for field in fields.unreadable {
-        tracing::warn!(
-            category = category.name,
-            field,
-            "a category has text that is not UTF-8; replace it"
-        );
-    }
-    Ok(category)
+pub(crate) fn read_revision(row: &Row<'_>) -> Result<Revision, StoreError> {
+    Ok(Revision {
+        version: row.get("version")?,
+        updated_at: row.time("updated_at")?,
+    })
 }
 
-/// Reader for the columns whose constraints allow more than the catalog can read. Each method returns `None` or an empty list for NULL.
-struct Fields<'a, R> {
-    row: &'a R,
+pub(crate) fn read_status(row: &Row<'_>, column: &str) -> Result<Status, StoreError> {
+    let status: String = row.get(column)?;
+    status.parse().map_err(|()| StoreError::Corrupt(status))
+}
+
+pub(crate) fn read_id(row: &Row<'_>) -> Result<Uuid, StoreError> {
+    row.get("id")
+}
+
+/// Returns the bytes of a text; `None` for NULL.
+fn bytes<'a>(row: &Row<'a>, column: &str) -> Result<Option<&'a [u8]>, StoreError> {
+    Ok(match *row {
+        Row::Sqlite(row) => {
+            let bytes = row.get_ref(column)?.as_bytes_or_null();
+            bytes.map_err(rusqlite::Error::from)?
+        }
+        Row::Postgres(row) => row.try_get_unchecked(column)?,
+    })
+}
+
+/// Reader for the columns whose constraints allow more than the catalog can read.
+struct Reader<'a> {
+    row: &'a Row<'a>,
     unreadable: Vec<String>,
 }
 
-impl<R: ProductRow> Fields<'_, R> {
+impl<'a> Reader<'a> {
+    fn new(row: &'a Row<'a>) -> Self {
+        let unreadable = Vec::new();
+        Self { row, unreadable }
+    }
+
+    fn text(&mut self, column: &str) -> Result<String, StoreError> {
+        Ok(self.optional_text(column)?.unwrap_or_default())
+    }
+
     /// Reads a text. SQLite accepts any bytes, and those that are not UTF-8 are replaced.
-    fn text(&mut self, column: &str) -> Result<Option<String>, CatalogError> {
-        let text = self.row.bytes(column)?.map(String::from_utf8_lossy);
+    fn optional_text(&mut self, column: &str) -> Result<Option<String>, StoreError> {
+        let text = bytes(self.row, column)?.map(String::from_utf8_lossy);
         if matches!(text, Some(Cow::Owned(_))) {
-            self.unreadable.push(column.to_owned());
+            self.reject(column);
         }
         Ok(text.map(Cow::into_owned))
     }
 
-    fn json<T>(
-        &mut self,
-        column: &str,
-        parse: impl FnOnce(&str) -> Option<T>,
-    ) -> Result<Option<T>, CatalogError> {
-        let Some(bytes) = self.row.bytes(column)? else {
-            return Ok(None);
+    /// Reads a list or a map, which is empty for NULL.
+    fn json<T: DeserializeOwned + Default>(&mut self, column: &str) -> Result<T, StoreError> {
+        let Some(bytes) = bytes(self.row, column)? else {
+            return Ok(T::default());
         };
-        let parsed = str::from_utf8(bytes).ok().and_then(parse);
-        if parsed.is_none() {
-            self.unreadable.push(column.to_owned());
-        }
-        Ok(parsed)
-    }
-
-    fn attributes(&mut self, column: &str) -> Result<Option<AttributesJson>, CatalogError> {
-        self.json(column, |text| AttributesJson::stored(text.to_owned()))
-    }
-
-    fn list<T: DeserializeOwned>(&mut self, column: &str) -> Result<Vec<T>, CatalogError> {
-        let items = self.json(column, |text| serde_json::from_str(text).ok())?;
-        Ok(items.unwrap_or_default())
+        Ok(serde_json::from_slice(bytes).unwrap_or_else(|_| {
+            self.reject(column);
+            T::default()
+        }))
     }
 
     /// Reads the images. An unreadable one keeps its id, so that it can be deleted.
-    fn images(&mut self) -> Result<Vec<Image>, CatalogError> {
+    fn images(&mut self) -> Result<Vec<Image>, StoreError> {
         #[derive(Deserialize)]
         struct Placed {
             id: Uuid,
             position: i64,
         }
-        let Some(bytes) = self.row.bytes("images")? else {
+        let Some(bytes) = bytes(self.row, "product_images")? else {
             return Ok(Vec::new());
         };
-        if let Ok(images) = serde_json::from_slice(bytes) {
-            return Ok(images);
+        if let Ok(images) = serde_json::from_slice::<Vec<Image>>(bytes) {
+            return Ok(images.into_iter().map(Image::with_url).collect());
         }
         let text = String::from_utf8_lossy(bytes);
         // The database has written the array, the ids and the positions.
-        let all: Vec<&RawValue> = serde_json::from_str(&text).map_err(|error| corrupt(&error))?;
+        let corrupt = |error: serde_json::Error| StoreError::Corrupt(error.to_string());
+        let all: Vec<&RawValue> = serde_json::from_str(&text).map_err(corrupt)?;
         let mut images = Vec::new();
         for image in all.into_iter().map(RawValue::get) {
-            let Placed { id, position } =
-                serde_json::from_str(image).map_err(|error| corrupt(&error))?;
-            images.push(serde_json::from_str(image).unwrap_or_else(|_| {
+            let Placed { id, position } = serde_json::from_str(image).map_err(corrupt)?;
+            let parsed = serde_json::from_str(image).map(Image::with_url);
+            images.push(parsed.unwrap_or_else(|_| {
                 self.unreadable.push(format!("images/{id}"));
                 Image::placeholder(id, position)
             }));
         }
         Ok(images)
     }
+
+    fn reject(&mut self, column: &str) {
+        let field = column.strip_prefix(PRODUCT_PREFIX).unwrap_or(column);
+        self.unreadable.push(field.to_owned());
+    }
 }
 
-fn json(value: &(impl Serialize + ?Sized)) -> String {
-    serde_json::to_string(value).unwrap_or_default()
+/// Returns a list or a map as JSON; `None` if it is empty.
+fn unless_empty<T: Serialize + Default + PartialEq>(value: &T) -> Option<String> {
+    (*value != T::default()).then(|| json(value))
 }
 
-/// Hashes the options, because their values can be too long for an index. Their order does not count, and `42` equals `"42"`.
-pub(crate) fn options_key(product: &ProductInput) -> Option<String> {
-    let options = product
-        .attributes
-        .iter()
-        .filter(|(name, _)| product.options.iter().any(|option| option == name));
-    let values = options.flat_map(|(name, value)| {
-        value
-            .scalars()
-            .iter()
-            .map(move |value| (name, value.to_string()))
+/// Returns each placeholder with its text.
+///
+/// Reads select `{product}` from the table `p`, `{variant}` from `v`, and `{image}` from `i`. Writes have `{product.columns}` and the other
+/// lists of [`for_writes`].
+pub(crate) fn placeholders(dialect: Dialect) -> Vec<(&'static str, String)> {
+    let (image, images) = match dialect {
+        Dialect::Postgres => (
+            format!("json_build_object('id', i.id, {IMAGE_FIELDS}, 'renditions', i.renditions)"),
+            "json_agg({image} ORDER BY i.position, i.id)::text",
+        ),
+        Dialect::Sqlite => (
+            format!(
+                "json_object('id', lower(hex(i.id)), {IMAGE_FIELDS}, 'renditions', json(i.renditions))"
+            ),
+            "json_group_array({image} ORDER BY i.position, i.id)",
+        ),
+    };
+    let images =
+        format!("(SELECT {images} FROM stanchion_catalog.images AS i WHERE i.product_id = p.id)");
+    let state = PRODUCT_STATE.map(|name| (name, format!("p.{name}")));
+    let fields = PRODUCT_COLUMNS.iter();
+    let fields = fields.map(|column| (column.name(), column.selected("p")));
+    let product = fields.chain(state).chain([("images", images)]);
+    let product = list(product, |(name, value)| match dialect {
+        // Each variant has a row there, and only the first one needs the product.
+        Dialect::Postgres => {
+            format!("CASE WHEN v.nth = 1 THEN {value} END AS {PRODUCT_PREFIX}{name}")
+        }
+        Dialect::Sqlite => format!("{value} AS {PRODUCT_PREFIX}{name}"),
     });
-    let values: Vec<_> = values.collect();
-    (!values.is_empty()).then(|| blake3::hash(json(&values).as_bytes()).to_hex()[..32].to_owned())
+    let variant = list(VARIANT_COLUMNS, |column| {
+        format!("{} AS {}", column.selected("v"), column.name())
+    });
+    let mut all = vec![
+        ("{product}", product),
+        ("{variant}", format!("{VARIANT_STATE}, {variant}")),
+        ("{image}", image),
+    ];
+    let names = [
+        "{product.columns}",
+        "{product.parameters}",
+        "{product.new}",
+        "{product.excluded}",
+    ];
+    all.extend(
+        names
+            .into_iter()
+            .zip(for_writes(PRODUCT_COLUMNS, PRODUCT_PARAMETERS, dialect)),
+    );
+    let names = [
+        "{variant.columns}",
+        "{variant.parameters}",
+        "{variant.new}",
+        "{variant.excluded}",
+    ];
+    all.extend(
+        names
+            .into_iter()
+            .zip(for_writes(VARIANT_COLUMNS, VARIANT_PARAMETERS, dialect)),
+    );
+    all
 }
 
-impl Column {
-    pub(crate) const fn name(&self) -> &'static str {
+/// Lists the names of the columns, their parameters (arrays on PostgreSQL), and their values in the tables `new` and `excluded`.
+fn for_writes<T>(
+    columns: &[Column<T>],
+    earlier_parameters: usize,
+    dialect: Dialect,
+) -> [String; 4] {
+    let numbered = columns.iter().zip(earlier_parameters + 1..);
+    let parameters = list(numbered, |(column, number)| match (dialect, column) {
+        (Dialect::Sqlite, _) => format!("${number}"),
+        (_, Column::Text(..) | Column::Json(..)) => format!("${number}::text[]"),
+        (_, Column::Integer(..)) => format!("${number}::bigint[]"),
+        (_, Column::Boolean(..)) => format!("${number}::boolean[]"),
+        (_, Column::Time(..)) => format!("${number}::timestamptz[]"),
+    });
+    let new = list(columns, |column| match column {
+        Column::Json(name, _) => format!("new.{name}::json"),
+        other => format!("new.{}", other.name()),
+    });
+    [
+        list(columns, |column| column.name().to_owned()),
+        parameters,
+        new,
+        list(columns, |column| format!("excluded.{}", column.name())),
+    ]
+}
+
+fn list<T>(items: impl IntoIterator<Item = T>, format: impl Fn(T) -> String) -> String {
+    let texts: Vec<String> = items.into_iter().map(format).collect();
+    texts.join(", ")
+}
+
+impl<T> Column<T> {
+    const fn name(&self) -> &'static str {
         match self {
             Self::Text(name, _)
             | Self::Json(name, _)
@@ -291,41 +449,10 @@ impl Column {
         }
     }
 
-    /// The text that `format` gives for each column, separated by commas.
-    pub(crate) fn list(format: impl Fn(usize, &Self) -> String) -> String {
-        let columns = COLUMNS.iter().enumerate();
-        let texts: Vec<String> = columns
-            .map(|(index, column)| format(index, column))
-            .collect();
-        texts.join(", ")
-    }
-}
-
-impl Prepared {
-    /// Prepares a new product.
-    pub(crate) fn new(id: Uuid, product: NewProduct) -> Self {
-        let list = |names: &[String]| (!names.is_empty()).then(|| json(names));
-        Self {
-            id,
-            version: 1,
-            attributes: json(&product.attributes),
-            name_key: sort_key(&product.name),
-            joins_group: product.slug.is_some(),
-            options_key: options_key(&product),
-            options: list(&product.options),
-            collections: list(&product.collections),
-            private_attributes: product.private_attributes.as_ref().map(json),
-            components: (!product.components.is_empty()).then(|| json(&product.components)),
-            product,
-        }
-    }
-
-    /// Prepares the next version of `current`.
-    pub(crate) fn next(current: &Product, product: NewProduct) -> Self {
-        Self {
-            version: current.version + 1,
-            joins_group: product.slug.is_some() && product.slug != current.slug,
-            ..Self::new(current.id, product)
+    fn selected(&self, table: &str) -> String {
+        match self {
+            Self::Json(name, _) => format!("CAST({table}.{name} AS text)"),
+            other => format!("{table}.{}", other.name()),
         }
     }
 }

@@ -1,22 +1,21 @@
 //! Rules of the category tree, without I/O.
 //!
-//! A backend lets one transaction at a time read all categories into a [`Tree`], change it and write the changed rows. So concurrent
+//! Only one transaction at a time reads all categories into a [`Tree`], changes it and writes the changed rows. So concurrent
 //! changes cannot form a cycle, share a slug or exceed a bound together.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde_json::{Value, json};
 use stanchion_kernel::{Timestamp, json};
 use stanchion_store::feed::{Change, Kind};
 use unicode_normalization::char::is_combining_mark;
 
-use crate::backend::category_change;
+use crate::model::limits::{MAX_CATEGORY, MAX_SEO_DESCRIPTION};
 use crate::model::{
-    Category, CategoryEdit, CategoryInput, FieldError, MAX_CATEGORY, SavedCategory, check_line,
-    check_text, reject,
+    Category, CategoryEdit, CategoryInput, FieldError, SavedCategory, check_line, check_text,
+    reject,
 };
-use crate::row::Prepared;
-use crate::{Catalog, CatalogError};
+use crate::{CATEGORY_TOPIC, CatalogError, SAME_BREADCRUMBS, Write};
 
 /// Largest number of categories.
 pub const MAX_CATEGORIES: usize = 10_000;
@@ -28,32 +27,39 @@ pub const MAX_FEATURED: usize = 500;
 const MAX_ALL_FEATURED: usize = 50_000;
 /// Largest length of a description, in characters.
 const MAX_DESCRIPTION: usize = 10_000;
+/// Largest length of a title for search engines, in characters.
+const MAX_SEO_TITLE: usize = 200;
+/// Largest number of old slugs of a category. The oldest one stops working first.
+pub(crate) const MAX_OLD_SLUGS: usize = 20;
 const MAX_POSITION: i64 = 1_000_000;
-/// Largest length of a derived slug, which leaves room for a number.
+/// Largest length of a derived slug, which leaves room for a suffix.
 const MAX_DERIVED_SLUG: usize = MAX_CATEGORY - 10;
 
 /// All categories of a catalog.
 pub(crate) struct Tree {
     categories: BTreeMap<String, Category>,
-    /// Name of the category with each slug.
+    /// Key of the category that each present or old slug leads to.
     slugs: HashMap<String, String>,
-    now: Timestamp,
-    /// New and changed categories, which the backend must write.
+    pub(crate) now: Timestamp,
+    /// New and changed categories, which must be written.
     pub(crate) changed: Vec<Category>,
-    /// Their entries for the change feed.
+    /// Entries for the change feed.
     pub(crate) changes: Vec<Change>,
 }
 
 impl Tree {
     pub(crate) fn new(all: Vec<Category>, now: Timestamp) -> Self {
-        let slugs = all
-            .iter()
-            .map(|category| (category.slug.clone(), category.name.clone()));
+        let mut slugs = HashMap::new();
+        for category in &all {
+            for slug in category.old_slugs.iter().chain([&category.slug]) {
+                slugs.insert(slug.clone(), category.key.clone());
+            }
+        }
         Self {
-            slugs: slugs.collect(),
+            slugs,
             categories: all
                 .into_iter()
-                .map(|category| (category.name.clone(), category))
+                .map(|category| (category.key.clone(), category))
                 .collect(),
             now,
             changed: Vec::new(),
@@ -62,40 +68,44 @@ impl Tree {
     }
 
     /// Adds a category of a product with its ancestors, unless it exists.
-    pub(crate) fn add(&mut self, name: &str) -> Result<(), CatalogError> {
-        if self.categories.contains_key(name) {
+    pub(crate) fn add(&mut self, key: &str) -> Result<(), CatalogError> {
+        if self.categories.contains_key(key) {
             return Ok(());
         }
-        let (mut parent, label) = split(name);
+        let (mut parent, name) = split(key);
         if let Some(wanted) = parent {
             self.add(wanted)?;
-            // A deep name must not reject a product, so the category stays at the lowest level.
+            // A deep key must not reject a product, so the category stays at the lowest level.
             if self.lineage(wanted).count() >= MAX_CATEGORY_DEPTH {
                 parent = self.categories[wanted].parent.as_deref();
             }
         }
         self.insert(Category {
+            key: key.to_owned(),
             name: name.to_owned(),
-            label: label.to_owned(),
-            slug: self.free_slug(name),
+            slug: self.free_slug(key),
             parent: parent.map(str::to_owned),
             position: 0,
             description: String::new(),
+            seo_title: None,
+            seo_description: None,
+            in_menu: true,
             featured: Vec::new(),
             created_at: self.now,
+            old_slugs: Vec::new(),
         })
     }
 
     /// Creates or changes a category.
     pub(crate) fn put(
         &mut self,
-        name: &str,
+        key: &str,
         edit: &CategoryEdit,
     ) -> Result<SavedCategory, CatalogError> {
-        let current = self.categories.get(name).cloned();
-        let (named_parent, label) = split(name);
+        let current = self.categories.get(key).cloned();
+        let (implied_parent, name) = split(key);
         let (mut document, patch) = match edit {
-            CategoryEdit::Replace(fields) => (json!({"parent": named_parent}), fields),
+            CategoryEdit::Replace(fields) => (json!({"parent": implied_parent}), fields),
             CategoryEdit::Patch(patch) => (
                 json!(current.as_ref().ok_or(CatalogError::NotFound)?),
                 patch,
@@ -103,30 +113,39 @@ impl Tree {
         };
         json_patch::merge(&mut document, patch);
         let mut errors = Vec::new();
-        check_line(&mut errors, "/name", name, MAX_CATEGORY);
-        let sent_name = document.get("name").map(Value::as_str);
-        if sent_name.is_some_and(|sent| sent != Some(name)) {
-            reject(&mut errors, "/name", "cannot be changed; set `label`");
+        check_line(&mut errors, "/key", key, MAX_CATEGORY);
+        let sent_key = document.get("key").map(Value::as_str);
+        if sent_key.is_some_and(|sent| sent != Some(key)) {
+            reject(&mut errors, "/key", "cannot be changed; set `name`");
         }
-        let document = json::without(document, &["name", "created_at"]);
+        let document = json::without(document, &["key", "created_at"]);
         let input: CategoryInput = json::from_value(&document)?;
-        if let Some(parent) = named_parent
+        if let Some(parent) = implied_parent
             && errors.is_empty()
-            && input.parent.as_deref() == named_parent
+            && input.parent.as_deref() == implied_parent
         {
             self.add(parent)?;
         }
+        let slug = input.slug.unwrap_or_else(|| self.free_slug(key));
+        let old_slugs = current
+            .as_ref()
+            .map(|category| old_slugs_after(category, &slug))
+            .unwrap_or_default();
         let category = Category {
-            name: name.to_owned(),
-            label: input.label.unwrap_or_else(|| label.to_owned()),
-            slug: input.slug.unwrap_or_else(|| self.free_slug(name)),
+            key: key.to_owned(),
+            name: input.name.unwrap_or_else(|| name.to_owned()),
+            slug,
             parent: input.parent,
             position: input.position.unwrap_or_default(),
             description: input.description.unwrap_or_default(),
+            seo_title: input.seo_title,
+            seo_description: input.seo_description,
+            in_menu: input.in_menu.unwrap_or(true),
             featured: input.featured.unwrap_or_default(),
             created_at: current
                 .as_ref()
                 .map_or(self.now, |category| category.created_at),
+            old_slugs,
         };
         self.check(&mut errors, &category);
         if !errors.is_empty() {
@@ -140,16 +159,15 @@ impl Tree {
     }
 
     fn check(&self, errors: &mut Vec<FieldError>, new: &Category) {
-        check_line(errors, "/label", &new.label, MAX_CATEGORY);
+        check_line(errors, "/name", &new.name, MAX_CATEGORY);
         check_line(errors, "/slug", &new.slug, MAX_CATEGORY);
         if new.slug != slugify(&new.slug) {
             let rule =
                 "must consist of lowercase letters and digits, with single hyphens between them";
             reject(errors, "/slug", rule);
-        } else if let Some(other) = self
-            .slugs
-            .get(&new.slug)
-            .filter(|owner| **owner != new.name)
+        } else if let Some(other) = self.slugs.get(&new.slug)
+            && *other != new.key
+            && self.categories[other].slug == new.slug
         {
             reject(errors, "/slug", &format!("belongs to `{other}`"));
         }
@@ -157,12 +175,18 @@ impl Tree {
             reject(errors, "/position", "must be from 0 to 1,000,000");
         }
         check_text(errors, "/description", &new.description, MAX_DESCRIPTION);
+        if let Some(title) = &new.seo_title {
+            check_line(errors, "/seo_title", title, MAX_SEO_TITLE);
+        }
+        if let Some(summary) = &new.seo_description {
+            check_line(errors, "/seo_description", summary, MAX_SEO_DESCRIPTION);
+        }
         let others = self
             .categories
             .values()
-            .filter(|category| category.name != new.name);
+            .filter(|category| category.key != new.key);
         if new.featured.len() > MAX_FEATURED {
-            reject(errors, "/featured", "must have at most 500 slugs");
+            reject(errors, "/featured", "must have at most 500 products");
         } else if new.featured.len()
             + others
                 .map(|category| category.featured.len())
@@ -176,9 +200,9 @@ impl Tree {
             );
         }
         let Some(parent) = &new.parent else { return };
-        let distance = |name: &String| {
-            self.lineage(name)
-                .position(|ancestor| ancestor.name == new.name)
+        let distance = |key: &String| {
+            self.lineage(key)
+                .position(|ancestor| ancestor.key == new.key)
         };
         let levels = 1 + self
             .categories
@@ -186,7 +210,7 @@ impl Tree {
             .filter_map(distance)
             .max()
             .unwrap_or(0);
-        if *parent == new.name || distance(parent).is_some() {
+        if *parent == new.key || distance(parent).is_some() {
             let reason =
                 "would form a cycle, because it is this category or one of its descendants";
             reject(errors, "/parent", reason);
@@ -198,34 +222,46 @@ impl Tree {
     }
 
     fn insert(&mut self, new: Category) -> Result<(), CatalogError> {
-        if self.categories.len() >= MAX_CATEGORIES && !self.categories.contains_key(&new.name) {
+        if self.categories.len() >= MAX_CATEGORIES && !self.categories.contains_key(&new.key) {
             return Err(CatalogError::TooManyCategories);
         }
-        self.slugs.insert(new.slug.clone(), new.name.clone());
-        let old = self.categories.insert(new.name.clone(), new.clone());
-        let kind = old.map_or(Kind::Created, |_| Kind::Updated);
-        self.changes
-            .push(category_change(&new.name, kind, self.now));
+        if let Some(owner) = self.slugs.insert(new.slug.clone(), new.key.clone())
+            && owner != new.key
+            && let Some(previous) = self.categories.get_mut(&owner)
+        {
+            // Clients do not see old slugs, so the previous owner needs no entry in the change feed.
+            previous.old_slugs.retain(|slug| *slug != new.slug);
+            self.changed.push(previous.clone());
+        }
+        let old = self.categories.insert(new.key.clone(), new.clone());
+        let kind = old.as_ref().map_or(Kind::Created, |_| Kind::Updated);
+        let mut change = category_change(&new.key, kind, self.now);
+        if old.is_some_and(|old| {
+            old.name == new.name && old.slug == new.slug && old.parent == new.parent
+        }) {
+            change.state = Some(SAME_BREADCRUMBS.into());
+        }
+        self.changes.push(change);
         self.changed.push(new);
         Ok(())
     }
 
     /// Iterates over a category and its ancestors. It also ends in a cycle that someone has written to the database.
-    fn lineage(&self, name: &str) -> impl Iterator<Item = &Category> {
+    pub(crate) fn lineage(&self, key: &str) -> impl Iterator<Item = &Category> {
         let parent = |child: &&Category| self.categories.get(child.parent.as_ref()?);
-        std::iter::successors(self.categories.get(name), parent).take(MAX_CATEGORY_DEPTH)
+        std::iter::successors(self.categories.get(key), parent).take(MAX_CATEGORY_DEPTH)
     }
 
-    /// Derives a slug from a name, with a number if another category has it.
-    fn free_slug(&self, name: &str) -> String {
-        let start: String = slugify(name).chars().take(MAX_DERIVED_SLUG).collect();
-        let stem = match start.trim_end_matches('-') {
+    /// Derives a slug from a key, with a number if it is a present or old slug of another category.
+    fn free_slug(&self, key: &str) -> String {
+        let stem = slug_stem(key);
+        let stem = match stem.as_str() {
             "" => "category",
             stem => stem,
         };
         let mut slug = stem.to_owned();
         let mut number = 1;
-        while self.slugs.get(&slug).is_some_and(|owner| owner != name) {
+        while self.slugs.get(&slug).is_some_and(|owner| owner != key) {
             number += 1;
             slug = format!("{stem}-{number}");
         }
@@ -233,21 +269,35 @@ impl Tree {
     }
 }
 
-/// Splits a name into the name of its parent and its last part. A slash is part of the text at either end, next to a space or another
+/// Returns the old slugs that a category has once its slug is `new_slug`.
+fn old_slugs_after(category: &Category, new_slug: &str) -> Vec<String> {
+    let known = category.old_slugs.iter().chain([&category.slug]);
+    let mut slugs: Vec<String> = known.filter(|slug| *slug != new_slug).cloned().collect();
+    slugs.split_off(slugs.len().saturating_sub(MAX_OLD_SLUGS))
+}
+
+/// Splits a key into the key of its parent and its last part. A slash is part of the text at either end, next to a space or another
 /// slash, and between digits, as in `1/2 inch`.
-fn split(name: &str) -> (Option<&str>, &str) {
+fn split(key: &str) -> (Option<&str>, &str) {
     let is_text = |c: char| c != '/' && !c.is_whitespace();
     let is_digit = |c: char| c.is_ascii_digit();
-    let slashes = name.rmatch_indices('/');
-    let mut splits = slashes.map(|(at, _)| (&name[..at], &name[at + 1..]));
+    let slashes = key.rmatch_indices('/');
+    let mut splits = slashes.map(|(at, _)| (&key[..at], &key[at + 1..]));
     let split = splits.find(|(left, right)| {
         let is_fraction = left.ends_with(is_digit) && right.starts_with(is_digit);
         left.ends_with(is_text) && right.starts_with(is_text) && !is_fraction
     });
-    split.map_or((None, name), |(parent, last)| (Some(parent), last))
+    split.map_or((None, key), |(parent, last)| (Some(parent), last))
 }
 
-pub(crate) fn slugify(text: &str) -> String {
+/// Derives the start of a slug from a name or a key. It is empty if the text has no letters or digits.
+pub(crate) fn slug_stem(text: &str) -> String {
+    let start: String = slugify(text).chars().take(MAX_DERIVED_SLUG).collect();
+    start.trim_end_matches('-').to_owned()
+}
+
+/// Joins the words of a text with `-`, in lowercase.
+pub fn slugify(text: &str) -> String {
     let lower = text.to_lowercase();
     let words = lower.split(|c: char| !c.is_alphanumeric() && !is_combining_mark(c));
     let mut words = words.filter(|word| !word.is_empty());
@@ -255,49 +305,22 @@ pub(crate) fn slugify(text: &str) -> String {
     words.fold(first, |slug, word| slug + "-" + word)
 }
 
-/// Lists the categories and collections of products, each once.
-pub(crate) fn names(products: &[Prepared]) -> Vec<&str> {
-    let names = products.iter().flat_map(|new| new.product.categories());
-    let unique_names: BTreeSet<_> = names.collect();
-    unique_names.into_iter().collect()
+/// Lists the keys of the categories that writes may add to their products, each once.
+pub(crate) fn category_keys(writes: &[Write]) -> Vec<&str> {
+    let changing = writes.iter().filter(|write| write.changes_fields);
+    let keys = changing.flat_map(|write| &write.fields.categories);
+    let unique_keys: BTreeSet<_> = keys.map(String::as_str).collect();
+    unique_keys.into_iter().collect()
 }
 
-impl Catalog {
-    /// Lists the categories by name, with the present slugs of their featured products. Without `any_status`, only active products are
-    /// featured, and a category needs an active product, in it or in a descendant.
-    pub async fn list_categories(&self, any_status: bool) -> Result<Vec<Category>, CatalogError> {
-        let mut all = self.categories().await?;
-        if !any_status {
-            let active = self.active_categories().await?;
-            let tree = Tree::new(all.clone(), self.clock.now());
-            let visible = active.iter().flat_map(|name| tree.lineage(name));
-            let visible: HashSet<&str> = visible.map(|category| category.name.as_str()).collect();
-            all.retain(|category| visible.contains(&*category.name));
-        }
-        self.resolve_featured(&mut all, any_status).await?;
-        Ok(all)
-    }
-
-    /// Creates or changes a category like [`put_category`](crate::backend::CategoryStore::put_category), after checking that the products
-    /// which it features exist.
-    ///
-    /// # Errors
-    /// Those of `put_category`, and [`CatalogError::Invalid`] for a slug that is unknown or repeated.
-    pub async fn save_category(
-        &self,
-        name: &str,
-        mut edit: CategoryEdit,
-    ) -> Result<SavedCategory, CatalogError> {
-        let (CategoryEdit::Replace(fields) | CategoryEdit::Patch(fields)) = &mut edit;
-        if let Some(Value::Array(items)) = fields.get_mut("featured")
-            && items.len() <= MAX_FEATURED
-        {
-            self.pin_featured(items).await?;
-        }
-        let mut saved = self.put_category(name, edit).await?;
-        self.resolve_featured(std::slice::from_mut(&mut saved.category), true)
-            .await?;
-        Ok(saved)
+/// Returns the entry of the change feed for a category.
+pub(crate) fn category_change(key: &str, kind: Kind, now: Timestamp) -> Change {
+    Change {
+        topic: CATEGORY_TOPIC.into(),
+        key: key.to_owned(),
+        version: now.as_micros(),
+        kind,
+        state: None,
     }
 }
 
@@ -307,20 +330,36 @@ mod tests {
 
     #[test]
     fn only_a_slash_between_words_separates_levels() {
-        for name in ["A//B", "/A", "A/", "/", "A / B", "1/2 inch", "2024/25"] {
-            assert_eq!(split(name), (None, name));
+        for key in ["A//B", "/A", "A/", "/", "A / B", "1/2 inch", "2024/25"] {
+            assert_eq!(split(key), (None, key));
         }
         assert_eq!(split("Pipes/1/2 inch"), (Some("Pipes"), "1/2 inch"));
         assert_eq!(split("服/上着/T"), (Some("服/上着"), "T"));
     }
 
     #[test]
-    fn any_name_gives_a_valid_category_with_its_own_slug() {
+    fn an_entry_says_whether_breadcrumbs_stay_the_same() {
+        let mut tree = Tree::new(Vec::new(), Timestamp::from_micros(0));
+        tree.add("a/b").unwrap();
+        for (patch, expected) in [
+            (json!({"position": 1}), Some(SAME_BREADCRUMBS)),
+            (json!({"name": "New"}), None),
+            (json!({"slug": "new"}), None),
+            (json!({"parent": null}), None),
+        ] {
+            tree.changes.clear();
+            tree.put("a/b", &CategoryEdit::Patch(patch)).unwrap();
+            assert_eq!(tree.changes[0].state.as_deref(), expected);
+        }
+    }
+
+    #[test]
+    fn any_key_gives_a_valid_category_with_its_own_slug() {
         let mut tree = Tree::new(Vec::new(), Timestamp::from_micros(0));
         let long = "İ ".repeat(99) + "x";
         let deep = "a/".repeat(99) + "a";
-        for name in ["C", "C++", "c 2", "+", "/", "เสื้อ", &long, &deep] {
-            tree.add(name).unwrap();
+        for key in ["C", "C++", "c 2", "+", "/", "เสื้อ", &long, &deep] {
+            tree.add(key).unwrap();
         }
         let slugs: Vec<&str> = tree
             .changed

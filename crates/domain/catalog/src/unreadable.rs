@@ -1,41 +1,47 @@
 //! Products whose rows contain values that the catalog cannot read, usually after a manual `UPDATE`.
 //!
-//! A backend returns such a product with placeholders and names their fields in [`Product::unreadable`], so that one row never fails a
+//! Such a product is read with placeholders, whose fields are named in [`Product::unreadable`], so that one row never fails a
 //! query for many. Sales and writes can then use the rest of the row. [`Catalog`] keeps the product from readers, and remembers it.
 
 use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use rusqlite::Connection;
 use stanchion_kernel::Uuid;
 
-use crate::backend::Edit;
-use crate::{Catalog, CatalogError, Product};
+use crate::lists::SCAN_BYTES;
+use crate::row::read_id;
+use crate::sql::Sql;
+use crate::{Catalog, CatalogError, Product, reads};
+
+static ALL_IDS: Sql = Sql::new(
+    "product_check",
+    "SELECT id FROM stanchion_catalog.products ORDER BY id",
+);
 
 /// Largest number of unreadable products that a catalog remembers and logs.
 const MAX_KNOWN: usize = 1_000;
-/// Number of products that are read again at once.
-const CHUNK: usize = 100;
 
 /// A product that cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct Unreadable {
     /// Id of the product.
     pub id: Uuid,
-    /// Its SKU.
-    pub sku: String,
-    /// The unreadable columns, and `images/ID` for each unreadable image. Their values are left out, because they can be private.
+    /// Its slug.
+    pub slug: String,
+    /// The paths of [`Product::unreadable`]. Their values are left out, because they can be private.
     pub fields: Vec<String>,
 }
 
 impl fmt::Display for Unreadable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let sku = &self.sku;
+        let slug = &self.slug;
         let id = self.id;
         let fields = self.fields.join(", ");
         write!(
             f,
-            "the product {sku:?} ({id}) has unreadable values in {fields}"
+            "the product {slug:?} ({id}) has unreadable values in {fields}"
         )
     }
 }
@@ -61,24 +67,9 @@ impl Product {
         }
         Err(Unreadable {
             id: self.id,
-            sku: self.sku.clone(),
+            slug: self.fields.slug.clone(),
             fields: self.unreadable.clone(),
         })
-    }
-
-    /// Checks that an edit overwrites all unreadable fields, so that no placeholder is ever stored.
-    pub(crate) fn check_repaired_by(&self, edit: &Edit) -> Result<(), Unreadable> {
-        let is_overwritten = |field: &String| match edit {
-            _ if field.starts_with("images/") => false,
-            Edit::Replace(_) => true,
-            // An object would be merged into the placeholder.
-            Edit::Patch(patch) => patch.get(field).is_some_and(|value| !value.is_object()),
-        };
-        if self.unreadable.iter().all(is_overwritten) {
-            Ok(())
-        } else {
-            self.check_readable()
-        }
     }
 }
 
@@ -92,7 +83,7 @@ impl Catalog {
             let mut known = self.unreadable.ids();
             if known.len() < MAX_KNOWN && known.insert(found.id) {
                 let fields = found.fields.join(", ");
-                tracing::error!(id = %found.id, sku = found.sku, fields, "a product is unreadable");
+                tracing::error!(id = %found.id, slug = found.slug, fields, "a product is unreadable");
             }
         })
     }
@@ -104,18 +95,58 @@ impl Catalog {
 
     /// Reads the known unreadable products again, and forgets those that are repaired or deleted.
     pub async fn forget_repaired(&self) -> Result<(), CatalogError> {
-        for ids in self
-            .known_unreadable()
-            .into_iter()
-            .collect::<Vec<_>>()
-            .chunks(CHUNK)
-        {
-            let mut found = self.backend().products(ids).await?;
-            found.retain(|product| !product.unreadable.is_empty());
-            let is_repaired =
-                |id: &Uuid| ids.contains(id) && found.iter().all(|product| product.id != *id);
-            self.unreadable.ids().retain(|id| !is_repaired(id));
+        let known: Vec<Uuid> = self.known_unreadable().into_iter().collect();
+        let mut rest = known.as_slice();
+        while !rest.is_empty() {
+            let found = reads::read(&self.store, "product_check", rest, SCAN_BYTES).await?;
+            for (id, product) in rest.iter().zip(&found) {
+                if product
+                    .as_ref()
+                    .is_none_or(|product| product.unreadable.is_empty())
+                {
+                    self.unreadable.ids().remove(id);
+                }
+            }
+            rest = &rest[found.len()..];
         }
         Ok(())
     }
+
+    /// Reads all products, and lists the first `limit` of those that are unreadable.
+    pub async fn find_unreadable(&self, limit: usize) -> Result<Vec<Unreadable>, CatalogError> {
+        let mut unreadable = Vec::new();
+        let mut after = None;
+        while unreadable.len() < limit {
+            let ids = self.scan_ids(after, &[]).await?;
+            let found = reads::read(&self.store, "product_check", &ids, SCAN_BYTES).await?;
+            let Some(last) = ids[..found.len()].last() else {
+                break;
+            };
+            after = Some(*last);
+            for product in found.into_iter().flatten() {
+                unreadable.extend(product.check_readable().err());
+            }
+        }
+        unreadable.truncate(limit);
+        Ok(unreadable)
+    }
+}
+
+/// Like [`Catalog::find_unreadable`], for a SQLite file with the schema of this release that is not open as a store.
+///
+/// # Errors
+/// [`CatalogError::Store`] if the file cannot be read.
+pub fn unreadable_in_file(
+    file: &Connection,
+    limit: usize,
+) -> Result<Vec<Unreadable>, CatalogError> {
+    let mut unreadable = Vec::new();
+    for id in ALL_IDS.rows(file, [], read_id)? {
+        if unreadable.len() == limit {
+            break;
+        }
+        let product = reads::one_on_sqlite(file, id)?;
+        unreadable.extend(product.and_then(|product| product.check_readable().err()));
+    }
+    Ok(unreadable)
 }

@@ -1,14 +1,19 @@
 -- One transaction at a time changes the tree, and checks parents and slugs. A foreign key for the parent would make a restore depend on the
 -- order of rows, and a unique index for the slug would make each change wait for the writers of products.
 CREATE TABLE stanchion_catalog.categories (
-    name text PRIMARY KEY CHECK (length(name) BETWEEN 1 AND 200),
-    label text NOT NULL,
+    key text PRIMARY KEY CHECK (length(key) BETWEEN 1 AND 200),
+    name text NOT NULL,
     slug text NOT NULL,
     parent text,
     position bigint NOT NULL,
     description text NOT NULL,
-    -- JSON array of strings, each with a slug and the ids of some of its variants; NULL if it is empty.
+    seo_title text,
+    seo_description text,
+    in_menu boolean NOT NULL,
+    -- JSON array of product ids; NULL if it is empty.
     featured text,
+    -- JSON array of the earlier slugs that still lead here, oldest first; NULL if it is empty.
+    old_slugs text,
     created_at timestamptz NOT NULL
 );
 CREATE INDEX categories_by_parent ON stanchion_catalog.categories (parent);
@@ -19,23 +24,60 @@ CREATE TABLE stanchion_catalog.shop (
     currency text COLLATE "C" NOT NULL CHECK (length(currency) = 3)
 );
 
+-- A deleted product keeps its row, so that caches can tell its last version.
 CREATE TABLE stanchion_catalog.products (
     id uuid PRIMARY KEY,
-    sku text COLLATE "C" NOT NULL CHECK (length(sku) BETWEEN 1 AND 64),
+    -- NULL once the product is deleted.
+    slug text COLLATE "C" CHECK (length(slug) BETWEEN 1 AND 200),
+    status text COLLATE "C" NOT NULL CHECK (status IN ('draft', 'active', 'archived')),
+    -- The status for lists. An active product without an enabled variant is `disabled`, so shoppers see exactly what is `active`.
+    listing text COLLATE "C" NOT NULL CHECK (listing IN ('draft', 'active', 'disabled', 'archived', 'deleted')),
+    popularity bigint NOT NULL DEFAULT 0 CHECK (popularity >= 0),
+    -- The last change of anything, including variants, images and the prices that follow a sale.
+    version bigint NOT NULL CHECK (version >= 1),
+    created_at timestamptz NOT NULL,
+    updated_at timestamptz NOT NULL CHECK (updated_at >= created_at),
+    -- The last edit of the product's own fields.
+    edited_version bigint NOT NULL DEFAULT 1,
+    edited_at timestamptz NOT NULL,
+    deleted_at timestamptz,
     name text NOT NULL CHECK (length(name) BETWEEN 1 AND 200),
     name_key text COLLATE "C" NOT NULL,
-    description text NOT NULL CHECK (length(description) <= 50000),
-    description_html text CHECK (length(description_html) <= 100000),
+    -- Empty lists and maps are NULL, here and in the variants. Those that no statement looks into are `json`, which is faster to write.
+    categories jsonb CHECK (jsonb_typeof(categories) = 'array'),
+    options json CHECK (json_typeof(options) = 'array'),
+    attributes json CHECK (json_typeof(attributes) = 'object'),
+    private_attributes json CHECK (json_typeof(private_attributes) = 'object'),
+    origin json CHECK (json_typeof(origin) = 'object'),
     seo_title text,
     seo_description text,
-    -- No foreign key, because the row of a deleted product must not keep its category.
-    category text NOT NULL,
+    description text NOT NULL DEFAULT '' CHECK (length(description) <= 50000),
+    description_html text CHECK (length(description_html) <= 100000)
+);
+
+CREATE UNIQUE INDEX products_by_slug ON stanchion_catalog.products (slug);
+-- A lookup by id must not contain `deleted_at IS NULL`. A plan that is made while the table is empty could then read all of one of these.
+CREATE INDEX products_newest ON stanchion_catalog.products (listing, id) WHERE deleted_at IS NULL;
+CREATE INDEX products_by_name ON stanchion_catalog.products (listing, name_key, id) WHERE deleted_at IS NULL;
+CREATE INDEX products_by_popularity ON stanchion_catalog.products (listing, popularity, id) WHERE deleted_at IS NULL;
+
+-- Every writer of a variant locks its product first.
+CREATE TABLE stanchion_catalog.variants (
+    id uuid PRIMARY KEY,
+    -- A foreign key would slow down imports.
+    product_id uuid NOT NULL,
+    sku text COLLATE "C" NOT NULL CHECK (length(sku) BETWEEN 1 AND 64),
+    position bigint NOT NULL DEFAULT 1 CHECK (position BETWEEN 0 AND 1000000000),
+    enabled boolean NOT NULL DEFAULT true,
+    track_stock boolean NOT NULL DEFAULT true,
+    barcode text COLLATE "C" CHECK (barcode ~ '^([0-9]{8}|[0-9]{12,14})$'),
+    weight_grams bigint CHECK (weight_grams BETWEEN 1 AND 1000000000),
     regular_price bigint NOT NULL CHECK (regular_price BETWEEN 0 AND 1000000000000000),
     sale_price bigint CHECK (sale_price BETWEEN 0 AND 1000000000000000),
     sale_starts_at timestamptz,
     sale_ends_at timestamptz CHECK (sale_ends_at > sale_starts_at),
     cost bigint CHECK (cost BETWEEN 0 AND 1000000000000000),
-    -- A copy of the shop's currency, so that a read needs only this table. A foreign key would slow down imports.
+    -- A copy of the shop's currency, so that a read does not need that table.
     currency text COLLATE "C" NOT NULL CHECK (length(currency) = 3),
     -- The last time at which a server found that the sale had started or ended.
     repriced_at timestamptz,
@@ -50,64 +92,37 @@ CREATE TABLE stanchion_catalog.products (
         WHEN sale_starts_at > greatest(updated_at, repriced_at) THEN sale_starts_at
         WHEN sale_ends_at > greatest(updated_at, repriced_at) THEN sale_ends_at
     END) STORED,
-    -- Not `jsonb`, because responses contain this text as it is, and no statement looks into it.
-    attributes json NOT NULL CHECK (json_typeof(attributes) = 'object'),
-    status text COLLATE "C" NOT NULL CHECK (status IN ('draft', 'active', 'archived')),
-    track_stock boolean NOT NULL DEFAULT true,
+    -- `version` and `updated_at` are those that the product got with the last edit of this variant.
     version bigint NOT NULL CHECK (version >= 1),
-    -- The version that the last edit of the fields has made. Editors may overwrite any version from this one on.
-    edited_version bigint NOT NULL DEFAULT 1,
     created_at timestamptz NOT NULL,
     updated_at timestamptz NOT NULL CHECK (updated_at >= created_at),
-    deleted_at timestamptz,
-    barcode text COLLATE "C" CHECK (barcode ~ '^([0-9]{8}|[0-9]{12,14})$'),
-    weight_grams bigint CHECK (weight_grams BETWEEN 1 AND 1000000000),
-    popularity bigint NOT NULL DEFAULT 0 CHECK (popularity >= 0),
-    slug text COLLATE "C" CHECK (length(slug) BETWEEN 1 AND 200),
-    -- Lists and private attributes are NULL if they are empty.
-    options json CHECK (json_typeof(options) = 'array'),
-    -- Hash of the names and values of the options.
-    options_key text COLLATE "C",
-    position bigint CHECK (position BETWEEN 0 AND 1000000000),
-    collections jsonb CHECK (jsonb_typeof(collections) = 'array'),
+    options json CHECK (json_typeof(options) = 'object'),
+    components json CHECK (json_typeof(components) = 'array'),
+    -- It can contain the ids of deleted images, which reads drop.
+    image_ids json CHECK (json_typeof(image_ids) = 'array'),
+    attributes json CHECK (json_typeof(attributes) = 'object'),
     private_attributes json CHECK (json_typeof(private_attributes) = 'object'),
-    components json CHECK (json_typeof(components) = 'array')
+    origin json CHECK (json_typeof(origin) = 'object'),
+    description text NOT NULL DEFAULT '' CHECK (length(description) <= 50000)
 );
 
-CREATE UNIQUE INDEX products_by_sku ON stanchion_catalog.products (sku) WHERE deleted_at IS NULL;
--- The list of stock searches and sorts all products, which must not read their descriptions.
-CREATE INDEX products_by_sku_for_stock
-    ON stanchion_catalog.products (sku) INCLUDE (status, track_stock, name_key, barcode) WHERE deleted_at IS NULL;
-CREATE INDEX products_by_barcode ON stanchion_catalog.products (barcode) WHERE deleted_at IS NULL AND barcode IS NOT NULL;
-CREATE INDEX products_newest ON stanchion_catalog.products (status, id) WHERE deleted_at IS NULL;
-CREATE INDEX products_by_name ON stanchion_catalog.products (status, name_key, id) WHERE deleted_at IS NULL;
-CREATE INDEX products_by_price
-    ON stanchion_catalog.products (status, price_amount, id) WHERE deleted_at IS NULL;
-CREATE INDEX products_newest_in_category
-    ON stanchion_catalog.products (category, status, id) WHERE deleted_at IS NULL;
-CREATE INDEX products_by_name_in_category
-    ON stanchion_catalog.products (category, status, name_key, id) WHERE deleted_at IS NULL;
-CREATE INDEX products_by_price_in_category
-    ON stanchion_catalog.products (category, status, price_amount, id) WHERE deleted_at IS NULL;
-CREATE INDEX products_by_popularity
-    ON stanchion_catalog.products (status, popularity, id) WHERE deleted_at IS NULL;
-CREATE INDEX products_by_popularity_in_category
-    ON stanchion_catalog.products (category, status, popularity, id) WHERE deleted_at IS NULL;
-CREATE UNIQUE INDEX products_by_options
-    ON stanchion_catalog.products (slug, options_key) WHERE deleted_at IS NULL AND slug IS NOT NULL;
-CREATE INDEX products_ungrouped ON stanchion_catalog.products (id) WHERE deleted_at IS NULL AND slug IS NULL;
-CREATE INDEX products_by_price_change
-    ON stanchion_catalog.products (price_changes_at) WHERE deleted_at IS NULL AND price_changes_at IS NOT NULL;
+CREATE UNIQUE INDEX variants_by_sku ON stanchion_catalog.variants (sku);
+-- The stock list searches and sorts all variants, which must read neither their descriptions nor those of their products.
+CREATE INDEX variants_by_sku_for_stock ON stanchion_catalog.variants (sku) INCLUDE (product_id, barcode, track_stock, enabled);
+CREATE INDEX products_by_id_for_stock ON stanchion_catalog.products (id) INCLUDE (status, name_key);
+CREATE INDEX variants_by_product ON stanchion_catalog.variants (product_id, enabled);
+CREATE INDEX variants_by_barcode ON stanchion_catalog.variants (barcode) WHERE barcode IS NOT NULL;
+CREATE INDEX variants_by_price_change ON stanchion_catalog.variants (price_changes_at) WHERE price_changes_at IS NOT NULL;
 
--- The prices that edits have replaced.
+-- The prices that edits have replaced. They outlive their variant, because a shop may have to prove what it has charged.
 CREATE TABLE stanchion_catalog.former_prices (
-    product_id uuid NOT NULL,
+    variant_id uuid NOT NULL,
     replaced_at timestamptz NOT NULL,
     regular_price bigint NOT NULL,
     sale_price bigint,
     sale_starts_at timestamptz,
     sale_ends_at timestamptz,
-    PRIMARY KEY (product_id, replaced_at)
+    PRIMARY KEY (variant_id, replaced_at)
 );
 
 -- Only a manual update can repeat a time.
@@ -119,13 +134,13 @@ BEGIN
 END
 $$;
 
-CREATE TRIGGER prices_changed AFTER UPDATE OF regular_price, sale_price, sale_starts_at, sale_ends_at ON stanchion_catalog.products
+CREATE TRIGGER prices_changed AFTER UPDATE OF regular_price, sale_price, sale_starts_at, sale_ends_at ON stanchion_catalog.variants
     FOR EACH ROW WHEN (
         (old.regular_price, old.sale_price, old.sale_starts_at, old.sale_ends_at)
         IS DISTINCT FROM (new.regular_price, new.sale_price, new.sale_starts_at, new.sale_ends_at))
     EXECUTE FUNCTION stanchion_catalog.remember_prices();
 
--- The product that has last left a slug. It counts only while no product has that slug.
+-- The product that has last left a slug. It counts only while no product has that slug, and while that product is not deleted.
 CREATE TABLE stanchion_catalog.former_slugs (
     slug text COLLATE "C" PRIMARY KEY,
     product_id uuid NOT NULL
@@ -141,33 +156,14 @@ $$;
 CREATE TRIGGER slug_changed AFTER UPDATE OF slug ON stanchion_catalog.products
     FOR EACH ROW WHEN (old.slug IS NOT NULL AND old.slug IS DISTINCT FROM new.slug) EXECUTE FUNCTION stanchion_catalog.remember_slug();
 
--- Index of the column `collections` of undeleted products. Products without collections never run the function.
-CREATE TABLE stanchion_catalog.collections (
+-- Index of the `categories` of undeleted products. The server writes it, because a trigger slows down every insert.
+CREATE TABLE stanchion_catalog.memberships (
     category text NOT NULL,
-    status text COLLATE "C" NOT NULL,
+    listing text COLLATE "C" NOT NULL,
     product_id uuid NOT NULL,
-    PRIMARY KEY (category, status, product_id)
+    PRIMARY KEY (category, listing, product_id)
 );
-
-CREATE FUNCTION stanchion_catalog.index_collections() RETURNS trigger LANGUAGE plpgsql SET enable_seqscan = off AS $$
-BEGIN
-    IF TG_OP = 'UPDATE' THEN
-        DELETE FROM stanchion_catalog.collections
-        WHERE category = ANY (ARRAY(SELECT jsonb_array_elements_text(old.collections))) AND status = old.status AND product_id = old.id;
-    END IF;
-    INSERT INTO stanchion_catalog.collections
-    SELECT jsonb_array_elements_text(new.collections), new.status, new.id WHERE new.deleted_at IS NULL;
-    RETURN NULL;
-END
-$$;
-
-CREATE TRIGGER collections_added AFTER INSERT ON stanchion_catalog.products
-    FOR EACH ROW WHEN (new.collections IS NOT NULL) EXECUTE FUNCTION stanchion_catalog.index_collections();
-CREATE TRIGGER collections_changed AFTER UPDATE OF collections, status, deleted_at ON stanchion_catalog.products
-    FOR EACH ROW WHEN (
-        coalesce(old.collections, new.collections) IS NOT NULL
-        AND (old.collections, old.status, old.deleted_at) IS DISTINCT FROM (new.collections, new.status, new.deleted_at))
-    EXECUTE FUNCTION stanchion_catalog.index_collections();
+CREATE INDEX memberships_by_product ON stanchion_catalog.memberships (product_id);
 
 CREATE TABLE stanchion_catalog.images (
     id uuid PRIMARY KEY,

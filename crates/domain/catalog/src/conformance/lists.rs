@@ -1,7 +1,10 @@
-use super::{Subject, active, product_with};
-use crate::CatalogError;
-use crate::model::{AttributeValue, Sale, Scalar, Status};
-use crate::query::{ListQuery, MAX_PAGE_BYTES, Sort};
+use serde_json::json;
+use stanchion_kernel::Uuid;
+
+use super::{Subject, active, first_sku, product, product_in_sizes, product_with};
+use crate::{
+    AttributeValue, Audience, CatalogError, ListQuery, MAX_LIST_BYTES, Scalar, Sort, Status,
+};
 
 fn sorted(sort: Sort, limit: u32) -> ListQuery {
     ListQuery {
@@ -14,18 +17,14 @@ fn sorted(sort: Sort, limit: u32) -> ListQuery {
 pub(super) async fn pages_contain_every_product_once_in_order(subject: Subject) {
     let names = ["delta", "Álpha", "charlie", "Bravo", "echo"];
     for (n, name) in names.iter().enumerate() {
-        let new = product_with(&format!("S-{n}"), name, |input| {
-            // The order follows the price that is paid.
-            input.regular_price = [300, 200, 200, 900, 400][n];
-            input.sale = (n == 3).then(|| Sale::open_ended(100));
-        });
-        subject.create(new).await;
+        // A page counts products, however many variants they have.
+        let skus = [format!("S-{n}"), format!("M-{n}"), format!("L-{n}")];
+        let skus = skus.each_ref().map(String::as_str);
+        subject.create(product_in_sizes(name, &skus)).await;
     }
     for (sort, expected) in [
         (Sort::Name, ["S-1", "S-3", "S-2", "S-0", "S-4"]),
         (Sort::NameDescending, ["S-4", "S-0", "S-2", "S-3", "S-1"]),
-        (Sort::Price, ["S-3", "S-1", "S-2", "S-0", "S-4"]),
-        (Sort::PriceDescending, ["S-4", "S-0", "S-2", "S-1", "S-3"]),
         (Sort::Newest, ["S-4", "S-3", "S-2", "S-1", "S-0"]),
     ] {
         for limit in [1, 2, 5, 200] {
@@ -44,10 +43,10 @@ pub(super) async fn equal_sort_keys_lose_no_product_between_pages(subject: Subje
     }
     let mut expected: Vec<String> = (0..20).map(|n| format!("S-{n:02}")).collect();
     assert_eq!(subject.skus(&sorted(Sort::Name, 3)).await, expected);
-    assert_eq!(subject.skus(&sorted(Sort::Price, 7)).await, expected);
     expected.reverse();
+    assert_eq!(subject.skus(&sorted(Sort::Popular, 7)).await, expected);
     assert_eq!(
-        subject.skus(&sorted(Sort::PriceDescending, 3)).await,
+        subject.skus(&sorted(Sort::NameDescending, 3)).await,
         expected
     );
 }
@@ -56,18 +55,12 @@ pub(super) async fn concurrent_inserts_do_not_disturb_pages(subject: Subject) {
     for n in 0..10 {
         subject.add(&format!("OLD-{n}"), &format!("name {n}")).await;
     }
-    for sort in [
-        Sort::Name,
-        Sort::NameDescending,
-        Sort::Price,
-        Sort::Newest,
-        Sort::Popular,
-    ] {
+    for sort in Sort::ALL {
         let mut query = sorted(sort, 3);
         let mut seen = Vec::new();
         for round in 0.. {
             let page = subject.page(&query).await;
-            seen.extend(page.items.into_iter().map(|product| product.sku));
+            seen.extend(page.items.iter().map(first_sku));
             let between = format!("NEW-{sort:?}-{round}");
             let made = subject.add(&between, &format!("name {round}")).await;
             if round % 2 == 0 {
@@ -88,9 +81,12 @@ pub(super) async fn concurrent_inserts_do_not_disturb_pages(subject: Subject) {
 
 pub(super) async fn filters_are_exact(subject: Subject) {
     for n in 0..7 {
-        let new = product_with(&format!("S-{n}"), "Thing", |input| {
-            input.category = if n % 2 == 0 { "even" } else { "odd one" }.to_owned();
-        });
+        let category = if n % 2 == 0 { "even" } else { "odd one" };
+        let new = product_with(
+            &format!("S-{n}"),
+            "Thing",
+            json!({"categories": [category]}),
+        );
         subject.create(new).await;
     }
     let cases: [(_, &[&str]); 3] = [
@@ -99,9 +95,9 @@ pub(super) async fn filters_are_exact(subject: Subject) {
         ("odd", &[]),
     ];
     for (category, expected) in cases {
-        for sort in [Sort::Name, Sort::Price, Sort::Newest] {
+        for sort in [Sort::Name, Sort::Newest] {
             let query = ListQuery {
-                category: Some(category.to_owned()),
+                categories: vec![category.to_owned()],
                 ..sorted(sort, 2)
             };
             let mut skus = subject.skus(&query).await;
@@ -120,7 +116,7 @@ pub(super) async fn a_sku_selects_one_product_in_any_list(subject: Subject) {
     for sort in Sort::ALL {
         for (sku, expected) in [("A-1", &["A-1"][..]), ("A", &[])] {
             let query = ListQuery {
-                sku: Some(sku.to_owned()),
+                skus: vec![sku.to_owned()],
                 ..sorted(sort, 2)
             };
             assert_eq!(subject.skus(&query).await, expected, "{query:?}");
@@ -130,9 +126,11 @@ pub(super) async fn a_sku_selects_one_product_in_any_list(subject: Subject) {
 
 pub(super) async fn lists_contain_only_the_requested_statuses(subject: Subject) {
     for (n, status) in Status::ALL.into_iter().cycle().take(9).enumerate() {
-        let new = product_with(&format!("S-{n}"), &format!("word {n}"), |input| {
-            input.status = status;
-        });
+        let new = product_with(
+            &format!("S-{n}"),
+            &format!("word {n}"),
+            json!({"status": status}),
+        );
         subject.create(new).await;
     }
     for sort in [Sort::Name, Sort::Newest] {
@@ -163,13 +161,21 @@ pub(super) async fn a_cursor_of_another_query_is_rejected(subject: Subject) {
     let page = subject.page(&sorted(Sort::Name, 1)).await;
     let cursor = page.next_cursor.expect("more");
     for query in [
-        sorted(Sort::Price, 1),
+        sorted(Sort::Newest, 1),
         ListQuery {
-            category: Some("things".to_owned()),
+            categories: vec!["things".to_owned()],
             ..sorted(Sort::Name, 1)
         },
         ListQuery {
-            sku: Some("S-1".to_owned()),
+            skus: vec!["S-1".to_owned()],
+            ..sorted(Sort::Name, 1)
+        },
+        ListQuery {
+            slugs: vec!["thing".to_owned()],
+            ..sorted(Sort::Name, 1)
+        },
+        ListQuery {
+            ids: vec![Uuid::nil()],
             ..sorted(Sort::Name, 1)
         },
         ListQuery {
@@ -196,18 +202,18 @@ pub(super) async fn a_cursor_of_another_query_is_rejected(subject: Subject) {
 }
 
 pub(super) async fn pages_of_large_products_end_early(subject: Subject) {
-    const PRODUCTS: usize = 12;
+    const PRODUCTS: usize = 40;
     let text = "x".repeat(1_000);
     let values = vec![Scalar::Text(text); 64];
     for n in 0..PRODUCTS {
-        let new = product_with(&format!("S-{n:02}"), "The same large thing", |input| {
-            input.status = [Status::Active, Status::Draft][n % 2];
-            let attribute = |n: usize| (format!("a{n}"), AttributeValue::Many(values.clone()));
-            input.attributes = (0..4).map(attribute).collect();
-        });
+        let mut new = product(&format!("S-{n:02}"), "The same large thing");
+        new.fields.status = [Status::Active, Status::Draft][n % 2];
+        let attribute = |n: usize| (format!("a{n}"), AttributeValue::Many(values.clone()));
+        new.fields.attributes = (0..2).map(attribute).collect();
+        new.variants[0].fields.attributes = (2..4).map(attribute).collect();
         subject.create(new).await;
     }
-    for sort in [Sort::Name, Sort::Newest, Sort::Price] {
+    for sort in [Sort::Name, Sort::Newest] {
         let mut query = ListQuery {
             statuses: vec![Status::Active, Status::Draft],
             ..sorted(sort, 200)
@@ -215,10 +221,11 @@ pub(super) async fn pages_of_large_products_end_early(subject: Subject) {
         let mut skus = Vec::new();
         loop {
             let page = subject.page(&query).await;
-            let bytes = serde_json::to_vec(&page.items).expect("JSON").len();
-            assert!(bytes < MAX_PAGE_BYTES + 300_000, "{bytes} bytes, {sort:?}");
+            let views = page.items.iter().map(|item| item.view(Audience::Editor));
+            let bytes = json!(views.collect::<Vec<_>>()).to_string().len();
+            assert!(bytes < MAX_LIST_BYTES + 300_000, "{bytes} bytes, {sort:?}");
             assert!(!page.items.is_empty(), "no page is empty, {sort:?}");
-            skus.extend(page.items.into_iter().map(|product| product.sku));
+            skus.extend(page.items.iter().map(first_sku));
             query.cursor = page.next_cursor;
             if query.cursor.is_none() {
                 break;
@@ -230,4 +237,63 @@ pub(super) async fn pages_of_large_products_end_early(subject: Subject) {
         let expected: Vec<String> = (0..PRODUCTS).map(|n| format!("S-{n:02}")).collect();
         assert_eq!(skus, expected, "{sort:?}");
     }
+}
+
+pub(super) async fn values_of_a_filter_are_alternatives_and_filters_narrow(subject: Subject) {
+    let mut ids = Vec::new();
+    for (name, skus, categories) in [
+        ("a", ["A", "A-2"], ["Men/Tops", "Sale"]),
+        ("b", ["B", "B-2"], ["Men", "Men/Tops"]),
+        ("c", ["C", "C-2"], ["Women", "Sale"]),
+        ("d", ["D", "D-2"], ["Kids", "Toys"]),
+    ] {
+        let mut new = product_in_sizes(name, &skus);
+        new.fields.categories = categories.map(str::to_owned).to_vec();
+        ids.push(subject.create(new).await.id);
+    }
+    let words = |text: &str| text.split_whitespace().map(str::to_owned).collect();
+    for (ids, slugs, skus, categories, expected) in [
+        (vec![ids[3], ids[0], ids[3], Uuid::nil()], "", "", "", "A D"),
+        (vec![], "c a unknown a", "", "", "A C"),
+        (vec![], "", "B B-2 D-2 UNKNOWN", "", "B D"),
+        (vec![], "", "", "Men Sale Men/Tops", "A B C"),
+        (vec![], "", "", "kids Unknown", "D"),
+        (vec![], "", "", "Unknown", ""),
+        (vec![], "a b c", "B C-2 D", "", "B C"),
+        (ids.clone(), "a b c", "B C-2 D", "Sale Toys", "C"),
+        (vec![ids[0]], "b", "", "", ""),
+    ] {
+        for sort in Sort::ALL {
+            let query = ListQuery {
+                ids: ids.clone(),
+                slugs: words(slugs),
+                skus: words(skus),
+                categories: words(categories),
+                ..sorted(sort, 1)
+            };
+            let mut found = subject.skus(&query).await;
+            if sort != Sort::Name {
+                found.reverse();
+            }
+            assert_eq!(found.join(" "), expected, "{query:?}");
+        }
+    }
+    let mut left = ListQuery {
+        ids: vec![ids[0], Uuid::nil()],
+        slugs: words("b C"),
+        skus: words("b C"),
+        categories: words("kids Unknown"),
+        ..active()
+    };
+    let removed = subject.catalog.remove_matched(&mut left).await;
+    removed.expect("a result");
+    assert_eq!(left.ids, [Uuid::nil()]);
+    let names = [left.slugs, left.skus, left.categories].concat();
+    assert_eq!(names, ["C", "b", "Unknown"]);
+    let too_many = ListQuery {
+        skus: (0..201).map(|n| n.to_string()).collect(),
+        ..active()
+    };
+    let refused = subject.catalog.list(&too_many).await;
+    assert!(matches!(refused, Err(CatalogError::InvalidQuery(_))));
 }

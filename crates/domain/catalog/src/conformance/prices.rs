@@ -5,31 +5,32 @@ use serde_json::json;
 use stanchion_kernel::Timestamp;
 use stanchion_store::query::Query;
 
-use super::{Subject, active, product_with};
-use crate::backend::{Edit, Precondition};
-use crate::model::{NewProduct, Sale};
-use crate::query::{ListQuery, Sort};
-use crate::{CatalogError, group_revision};
+use super::{Subject, product, product_changes, product_in_sizes, product_with};
+use crate::{CatalogError, Precondition, ProductInput, ProductState, Sale};
 
 /// These move a date of all sales to just after their last write, as if the time had come.
-const START_SALES: &str = "UPDATE stanchion_catalog.products SET sale_starts_at = updated_at + $1 WHERE sale_price IS NOT NULL";
-const END_SALES: &str = "UPDATE stanchion_catalog.products SET sale_ends_at = repriced_at + $1 WHERE sale_price IS NOT NULL";
+const START_SALES: &str = "UPDATE stanchion_catalog.variants SET sale_starts_at = updated_at + $1 WHERE sale_price IS NOT NULL";
+const END_SALES: &str = "UPDATE stanchion_catalog.variants SET sale_ends_at = repriced_at + $1 WHERE sale_price IS NOT NULL";
 
 fn year(year: u32) -> Option<Timestamp> {
     format!("{year}-01-01T00:00:00Z").parse().ok()
 }
 
-fn priced(sku: &str, regular_price: i64, sale: Option<Sale>) -> NewProduct {
-    product_with(sku, sku, |input| {
-        input.regular_price = regular_price;
-        input.sale = sale;
-    })
+fn priced(sku: &str, regular_price: i64, sale: Option<Sale>) -> ProductInput {
+    let fields = json!({"regular_price": regular_price, "sale": sale});
+    product_with(sku, sku, fields)
 }
 
-fn stating(sku: &str, currency: Option<&str>) -> NewProduct {
-    product_with(sku, sku, |input| {
-        input.currency = currency.map(str::to_owned);
-    })
+fn stating(sku: &str, currency: Option<&str>) -> ProductInput {
+    ProductInput {
+        currency: currency.map(str::to_owned),
+        ..product(sku, sku)
+    }
+}
+
+async fn pass_time(subject: &Subject, statement: &'static str) {
+    let pass = Query::new("pass_time", statement).bind_duration(Duration::from_micros(1));
+    pass.execute(&subject.store).await.expect("changed");
 }
 
 fn is_wrong_currency<T>(result: &Result<T, CatalogError>) -> bool {
@@ -56,9 +57,19 @@ pub(super) async fn the_database_and_the_model_agree_on_the_price(subject: Subje
             ends_at,
         });
         let made = subject.create(priced(&format!("P-{n}"), 100, sale)).await;
-        assert_eq!((made.sale, made.price.amount), (sale, expected), "{n}");
-        assert_eq!(made.current_sale, sale.filter(|_| expected < 100), "{n}");
-        assert_eq!(made.price, made.price_at(made.updated_at), "{n}");
+        let read = subject.read(made.id).await.expect("a product");
+        assert_eq!(read, made, "{n}");
+        let variant = &read.variants[0];
+        assert_eq!(
+            (variant.fields.sale, variant.price.amount),
+            (sale, expected),
+            "{n}"
+        );
+        assert_eq!(
+            variant.current_sale(),
+            sale.filter(|_| expected < 100),
+            "{n}"
+        );
     }
     let due = subject.catalog.apply_sale_dates().await;
     assert_eq!(due.expect("a count"), 0);
@@ -73,43 +84,83 @@ pub(super) async fn a_sale_starts_and_ends_once_and_keeps_preconditions_valid(su
     };
     let read = subject.create(priced("SALE", 100, Some(sale))).await;
     subject.create(priced("PLAIN", 50, None)).await;
-    let by_price = ListQuery {
-        sort: Some(Sort::Price),
-        ..active()
-    };
     let mut tail = subject.tail().await;
-    for (pass_time, amount, version, order) in [
-        (START_SALES, 40, 2, ["SALE", "PLAIN"]),
-        (END_SALES, 100, 3, ["PLAIN", "SALE"]),
-    ] {
-        let pass = Query::new("pass_time", pass_time).bind_duration(Duration::from_micros(1));
-        pass.execute(&subject.store).await.expect("changed");
-        let mut late = [subject.read(read.id).await.expect("a product")];
+    for (statement, amount, version) in [(START_SALES, 40, 2), (END_SALES, 100, 3)] {
+        pass_time(&subject, statement).await;
+        let mut late = subject.read(read.id).await.expect("a product").variants;
         assert_ne!(late[0].price.amount, amount);
-        catalog.update_prices(&mut late).await.expect("a time");
+        catalog
+            .update_prices(late.iter_mut())
+            .await
+            .expect("a time");
         assert_eq!(late[0].price.amount, amount);
 
         let servers = join_all((0..4).map(|_| catalog.apply_sale_dates())).await;
         let counts = servers.into_iter().map(|count| count.expect("a count"));
         assert_eq!(counts.sum::<usize>(), 1);
         let now = subject.read(read.id).await.expect("a product");
-        assert_eq!((now.price.amount, now.version), (amount, version));
-        assert_eq!(subject.skus(&by_price).await, order);
-        let entries = tail.poll().await.expect("a page").entries;
-        let versions: Vec<_> = entries.iter().map(|entry| entry.change.version).collect();
-        assert_eq!(versions, [version]);
-        assert_eq!(entries[0].change.key, read.id.to_string());
+        let variant = &now.variants[0];
         assert_eq!(
-            group_revision(&[now]),
-            group_revision(std::slice::from_ref(&read))
+            (variant.price.amount, now.revision.version),
+            (amount, version)
         );
+        // Once the sale has ended, readers no longer need the database's time.
+        let next_change = sale.ends_at.filter(|_| amount == sale.price);
+        assert_eq!(variant.price_changes_at, next_change);
+        let entries = product_changes(&mut tail).await;
+        let versions: Vec<_> = entries.iter().map(|change| change.version).collect();
+        assert_eq!(versions, [version]);
+        assert_eq!(entries[0].key, read.id.to_string());
+        assert_eq!((now.edited, variant.edited), (read.revision, read.revision));
     }
-    let form = Precondition::OneOf(vec![read.revision()]);
-    let rename = |name| catalog.update(None, read.id, &form, Edit::Patch(json!({"name": name})));
-    let saved = rename("First").await.expect("an open form is still valid");
-    assert!(!saved.is_unedited_since(3) && saved.is_unedited_since(4));
-    let again = rename("Second").await;
-    assert!(matches!(again, Err(CatalogError::RevisionConflict { .. })));
+    let form = Precondition::Read(vec![read.revision]);
+    let save = |name: &str| subject.edit_if(read.id, &form, json!({"name": name, "cost": 1}));
+    let saved = save("First").await.expect("an open form is still valid");
+    assert_eq!(
+        (saved.edited.version, saved.variants[0].edited.version),
+        (4, 4)
+    );
+    let again = save("Second").await;
+    assert!(matches!(again, Err(CatalogError::Changed { version: 4 })));
+}
+
+pub(super) async fn a_sale_of_several_variants_makes_one_revision(subject: Subject) {
+    let mut shirt = product_in_sizes("Shirt", &["S", "M", "L", "XL"]);
+    for variant in &mut shirt.variants[..3] {
+        variant.fields.sale = Some(Sale {
+            price: 40,
+            starts_at: year(2100),
+            ends_at: None,
+        });
+    }
+    let before = subject.create(shirt).await;
+    let stale = subject.prepare(&before, json!({"name": "Tee"}));
+    let mut tail = subject.tail().await;
+    pass_time(&subject, START_SALES).await;
+    let catalog = &subject.catalog;
+    assert_eq!(catalog.apply_sale_dates().await.expect("a count"), 1);
+    assert_eq!(catalog.apply_sale_dates().await.expect("a count"), 0);
+
+    let after = subject.read(before.id).await.expect("a product");
+    let amounts: Vec<_> = after
+        .variants
+        .iter()
+        .map(|variant| variant.price.amount)
+        .collect();
+    assert_eq!(
+        (amounts, after.revision.version),
+        (vec![40, 40, 40, 100], 2)
+    );
+    let entries = product_changes(&mut tail).await;
+    let states: Vec<_> = entries.iter().map(ProductState::of).collect();
+    assert_eq!(states, [Some(ProductState::kept("shirt".to_owned(), true))]);
+    let history = catalog.price_history(before.variants[2].id, None).await;
+    let changes = history.expect("a page").items;
+    let amounts: Vec<_> = changes.iter().map(|change| change.price.amount).collect();
+    assert_eq!(amounts, [40, 100]);
+    // Otherwise two different changes would have the same version.
+    let saved = catalog.write(None, [stale].into()).await;
+    assert_eq!(saved.expect("skipped"), [None]);
 }
 
 pub(super) async fn the_history_has_each_change_once_across_pages(subject: Subject) {
@@ -117,19 +168,22 @@ pub(super) async fn the_history_has_each_change_once_across_pages(subject: Subje
     let mut expected = vec![(made.created_at, 0)];
     for amount in 1..=120 {
         let patch = json!({"regular_price": amount, "cost": amount});
-        let edited = subject.edit(made.id, Edit::Patch(patch)).await;
-        expected.push((edited.expect("edited").updated_at, amount));
+        let edited = subject.edit(made.id, patch).await;
+        expected.push((edited.expect("edited").revision.updated_at, amount));
     }
     // Neither changes the price that is paid.
     for patch in [
         json!({"name": "B"}),
         json!({"sale": {"price": 1, "starts_at": year(2100)}}),
     ] {
-        let edited = subject.edit(made.id, Edit::Patch(patch)).await;
+        let edited = subject.edit(made.id, patch).await;
         edited.expect("edited");
     }
     let history = async |cursor: Option<&str>| {
-        let page = subject.catalog.price_history(made.id, cursor).await;
+        let page = subject
+            .catalog
+            .price_history(made.variants[0].id, cursor)
+            .await;
         page.expect("a page")
     };
     let first = history(None).await;
@@ -143,45 +197,46 @@ pub(super) async fn the_history_has_each_change_once_across_pages(subject: Subje
 pub(super) async fn the_first_stated_currency_is_that_of_the_shop(subject: Subject) {
     let catalog = &subject.catalog;
     assert!(is_wrong_currency(
-        &catalog.create(None, stating("A", None)).await
+        &subject.try_create(stating("A", None)).await
     ));
     assert_eq!(catalog.currency().await.expect("a result"), None);
     let first = subject.create(stating("A", Some("JPY"))).await;
     let second = subject.create(stating("B", None)).await;
-    assert_eq!(second.price.currency, "JPY");
+    assert_eq!(second.currency(), "JPY");
     let other = || stating("C", Some("EUR"));
-    assert!(is_wrong_currency(&catalog.create(None, other()).await));
-    assert!(is_wrong_currency(&catalog.upsert(vec![other()]).await));
-    let patch = Edit::Patch(json!({"currency": "EUR"}));
+    assert!(is_wrong_currency(&subject.try_create(other()).await));
+    let batch = vec![stating("D", None), other()];
+    assert!(is_wrong_currency(&subject.create_all(None, batch).await));
+    let patch = json!({"currency": "EUR"});
     assert!(is_wrong_currency(&subject.edit(first.id, patch).await));
-    let same = Edit::Replace(Box::new(stating("A", None)));
+    let same = json!({"currency": "JPY", "regular_price": 100});
     assert_eq!(subject.edit(first.id, same).await.expect("saved"), first);
 
     catalog.set_currency("JPY").await.expect("no change");
     let changed = catalog.set_currency("EUR").await;
     assert!(matches!(changed, Err(CatalogError::CurrencyInUse { currency }) if currency == "JPY"));
-    assert!(is_wrong_currency(&catalog.create(None, other()).await));
+    assert!(is_wrong_currency(&subject.try_create(other()).await));
     subject.delete(first.id).await;
     subject.delete(second.id).await;
     assert!(is_wrong_currency(&catalog.set_currency("eur").await));
     catalog.set_currency("EUR").await.expect("an empty shop");
     let third = subject.create(stating("C", None)).await;
-    assert_eq!(third.price.currency, "EUR");
+    assert_eq!(third.currency(), "EUR");
 }
 
 pub(super) async fn concurrent_writers_agree_on_one_currency(subject: Subject) {
     let catalog = &subject.catalog;
     let codes = ["EUR", "USD", "CHF", "JPY"];
     for _ in 0..10 {
-        let creations = codes.map(|code| catalog.create(None, stating(code, Some(code))));
+        let creations = codes.map(|code| subject.try_create(stating(code, Some(code))));
         let settings = codes.map(|code| catalog.set_currency(code));
         let (created, _some_are_refused) = join(join_all(creations), join_all(settings)).await;
         let shop = catalog.currency().await.expect("a result");
         for result in created {
             match result {
                 Ok(product) => {
-                    assert_eq!(Some(&product.sku), shop.as_ref());
-                    assert_eq!(product.price.currency, product.sku);
+                    assert_eq!(Some(&product.fields.name), shop.as_ref());
+                    assert_eq!(product.currency(), product.fields.name);
                     subject.delete(product.id).await;
                 }
                 refused => assert!(is_wrong_currency(&refused), "{refused:?}"),

@@ -1,9 +1,9 @@
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
+use serde_json::json;
 use stanchion_kernel::Uuid;
 
-use super::{Subject, product_with};
-use crate::backend::Edit;
-use crate::model::Status;
+use super::{Subject, active, product_in_sizes, product_with};
+use crate::{Product, Status};
 
 /// Some callers are aborted. The others must still get their results.
 pub(super) async fn concurrent_reads_get_their_own_products(subject: Subject) {
@@ -47,18 +47,16 @@ pub(super) async fn a_read_after_a_write_returns_the_new_version(subject: Subjec
         })
         .collect();
     for n in 0..50 {
-        let name = serde_json::json!({ "name": format!("Thing {n}") });
-        let edit = subject.edit(made.id, Edit::Patch(name));
+        let edit = subject.edit(made.id, json!({"name": format!("Thing {n}")}));
         let written = edit.await.expect("changed");
-        let read = subject.read(made.id).await;
-        assert_eq!(read.map(|product| product.version), Some(written.version));
+        assert_eq!(subject.read(made.id).await, Some(written));
     }
     crowd.iter().for_each(tokio::task::JoinHandle::abort);
 }
 
 pub(super) async fn statuses_are_read_by_sku(subject: Subject) {
     subject.add("A", "Thing").await;
-    let draft = |input: &mut crate::ProductInput| input.status = Status::Draft;
+    let draft = json!({"status": "draft"});
     subject.create(product_with("B", "Thing", draft)).await;
     let gone = subject.add("C", "Thing").await;
     subject.delete(gone.id).await;
@@ -66,23 +64,112 @@ pub(super) async fn statuses_are_read_by_sku(subject: Subject) {
     let expected = [Some(Status::Draft), None, Some(Status::Active), None];
     assert_eq!(statuses.expect("a result"), expected);
 
-    let archived = |input: &mut crate::ProductInput| input.status = Status::Archived;
+    let archived = json!({"status": "archived"});
     subject.create(product_with("E", "Thing", archived)).await;
     for (sku, status, part, expected) in [
         ("KIT-1", Status::Active, "B", Status::Active),
         ("KIT-2", Status::Active, "E", Status::Archived),
         ("KIT-3", Status::Draft, "E", Status::Draft),
     ] {
-        let component = |sku: &str| crate::Component {
-            sku: sku.to_owned(),
-            quantity: 1,
-        };
-        let bundle = |input: &mut crate::ProductInput| {
-            input.status = status;
-            input.components = vec![component("A"), component(part)];
-        };
+        let components = ["A", part].map(|sku| json!({"sku": sku, "quantity": 1}));
+        let bundle = json!({"status": status, "components": components});
         subject.create(product_with(sku, "Kit", bundle)).await;
         let statuses = subject.catalog.statuses(&[sku]).await;
         assert_eq!(statuses.expect("a result"), [Some(expected)], "{sku}");
     }
+}
+
+pub(super) async fn a_read_never_mixes_two_versions(subject: Subject) {
+    const LAST_VERSION: i64 = 60;
+    let created = subject.create(product_in_sizes("Shirt", &["S", "M"])).await;
+    let write = async {
+        for version in 2..=LAST_VERSION {
+            let variants = ["S", "M"].map(|sku| json!({"sku": sku, "cost": version}));
+            let edited = subject.edit(created.id, json!({"variants": variants}));
+            edited.await.expect("edited");
+        }
+    };
+    let read = async {
+        let mut version = 0;
+        while version < LAST_VERSION {
+            let mut products = subject.page(&active()).await.items;
+            products.extend(subject.read(created.id).await);
+            let scanned = subject.catalog.scan(None, &[]).await;
+            products.extend(scanned.expect("a chunk").products);
+            assert_eq!(products.len(), 3);
+            for product in products {
+                let edits: Vec<_> = product
+                    .variants
+                    .iter()
+                    .map(|variant| variant.edited)
+                    .collect();
+                assert_eq!(edits, [product.revision; 2]);
+                version = product.revision.version;
+            }
+            // A read can be ready at once, and the writer needs its turn.
+            tokio::task::yield_now().await;
+        }
+    };
+    join(write, read).await;
+}
+
+pub(super) async fn a_large_read_returns_a_prefix_of_its_products(subject: Subject) {
+    let mut ids = vec![Uuid::nil()];
+    for n in 0..100 {
+        let large = json!({"description": "x".repeat(50_000)});
+        let created = subject.create(product_with(&format!("S-{n}"), "Thing", large));
+        ids.insert(0, created.await.id);
+    }
+    let mut found = Vec::new();
+    while found.len() < ids.len() {
+        let next = subject
+            .catalog
+            .stored_products(&ids[found.len()..], 1)
+            .await;
+        let next = next.expect("a result");
+        assert!((1..100).contains(&next.len()), "{} products", next.len());
+        found.extend(
+            next.iter()
+                .map(|product| product.as_ref().map_or(Uuid::nil(), |product| product.id)),
+        );
+    }
+    assert_eq!(found, ids);
+}
+
+async fn scan(subject: &Subject, statuses: &[Status]) -> Vec<Vec<Product>> {
+    let mut chunks = Vec::new();
+    let mut after = None;
+    loop {
+        let scanned = subject.catalog.scan(after, statuses).await;
+        let scanned = scanned.expect("a chunk");
+        chunks.push(scanned.products);
+        after = scanned.next;
+        if after.is_none() {
+            return chunks;
+        }
+    }
+}
+
+pub(super) async fn a_scan_returns_whole_products_in_order(subject: Subject) {
+    let input = |n: usize| {
+        let count = if n % 400 == 7 { 600 } else { 1 + n % 2 };
+        let skus: Vec<String> = (0..count).map(|size| format!("S-{n}-{size}")).collect();
+        let skus: Vec<&str> = skus.iter().map(String::as_str).collect();
+        let mut input = product_in_sizes(&format!("Shirt {n}"), &skus);
+        input.fields.status = Status::ALL[n % 3];
+        for (at, variant) in (0..).zip(&mut input.variants) {
+            variant.fields.position = Some(at % 7);
+        }
+        input
+    };
+    let created = subject.create_all(None, (0..1_200).map(input).collect());
+    let mut expected = created.await.expect("created");
+    subject.delete(expected.remove(3).id).await;
+    expected.sort_by_key(|product| product.id);
+    let chunks = scan(&subject, &[]).await;
+    assert!(chunks.len() > 1);
+    assert!(chunks.concat() == expected);
+    expected.retain(|product| product.fields.status != Status::Draft);
+    let chunks = scan(&subject, &[Status::Archived, Status::Active]).await;
+    assert!(chunks.concat() == expected);
 }

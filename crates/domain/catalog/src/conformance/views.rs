@@ -1,11 +1,9 @@
+use serde_json::json;
 use stanchion_kernel::Uuid;
 use tokio::task::JoinSet;
 
 use super::{Subject, active, product, product_with};
-use crate::CatalogError;
-use crate::backend::View;
-use crate::model::{Product, Status};
-use crate::query::{ListQuery, Sort};
+use crate::{Audience, CatalogError, ListQuery, Product, Sort, View};
 
 /// A day in the future, so that its counts are recent.
 const LATER: i64 = 1_000_000;
@@ -39,9 +37,9 @@ pub(super) async fn the_most_viewed_products_come_first(subject: Subject) {
     let views = [0, 3, 0, 250, 3, 259, 1];
     let mut expected: Vec<(usize, usize)> = Vec::new();
     for (n, times) in views.into_iter().enumerate() {
-        let new = product_with(&format!("S-{n}"), &format!("Lamp {n}"), |input| {
-            input.category = ["odd", "even"][n % 2].to_owned();
-        });
+        let category = ["odd", "even"][n % 2];
+        let fields = json!({"categories": [category]});
+        let new = product_with(&format!("S-{n}"), &format!("Lamp {n}"), fields);
         let created = subject.create(new).await;
         if times > 0 {
             subject.count(LATER, &created, times).await;
@@ -63,7 +61,7 @@ pub(super) async fn the_most_viewed_products_come_first(subject: Subject) {
         ..active()
     };
     let even = |limit| ListQuery {
-        category: Some("even".to_owned()),
+        categories: vec!["even".to_owned()],
         ..list(limit)
     };
     for limit in [1, 2, 200] {
@@ -100,13 +98,18 @@ pub(super) async fn concurrent_views_sum_up(subject: Subject) {
 }
 
 pub(super) async fn views_are_counted_for_visible_products_only(subject: Subject) {
-    let draft = product_with("DRAFT", "Lamp", |input| input.status = Status::Draft);
+    let draft = product_with("DRAFT", "Lamp", json!({"status": "draft"}));
     let draft = subject.create(draft).await.id;
+    let disabled = product_with("DISABLED", "Lamp", json!({"enabled": false}));
+    let disabled = subject.create(disabled).await.id;
     let deleted = subject.add("DELETED", "Lamp").await.id;
     subject.delete(deleted).await;
-    for (product, can_read_inactive) in
-        [(Uuid::from_u128(7), true), (deleted, true), (draft, false)]
-    {
+    for (product, can_read_inactive) in [
+        (Uuid::from_u128(7), true),
+        (deleted, true),
+        (draft, false),
+        (disabled, false),
+    ] {
         let refused = subject.view(product, can_read_inactive).await;
         assert!(
             matches!(refused, Err(CatalogError::NotFound)),
@@ -150,9 +153,9 @@ pub(super) async fn views_change_neither_versions_nor_the_feed(subject: Subject)
     assert_eq!(updated.expect("updated"), 1);
     let read = subject.catalog.product(created.id).await;
     let read = read.expect("read").expect("a product");
-    assert_eq!(read.revision(), created.revision());
-    let json = |product: &Product| serde_json::to_string(product).expect("JSON");
-    assert_eq!(json(&read), json(&created));
+    assert_eq!(read.revision, created.revision);
+    let view = |product: &Product| json!(product.view(Audience::Editor));
+    assert_eq!(view(&read), view(&created));
     // Announced after all earlier changes.
     subject.add("TENT", "Tent").await;
     let mut announced = Vec::new();

@@ -1,42 +1,47 @@
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::{Deref, DerefMut};
 
 use serde::de::{self, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-/// Properties of a product, sorted by name. A value is a string, a number, a boolean, or an array of up to 64 of these.
+/// Properties of a product or a variant, sorted by name. A value is a string, a number, a boolean, or an array of up to 64 of these.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
 // The values have no schema, because generated clients for Java and Python fail on unions with arrays.
 #[schema(value_type = BTreeMap<String, Value>, example = json!({"color": "moss", "weight_g": 420}))]
 pub struct Attributes(pub(crate) BTreeMap<String, AttributeValue>);
 
-/// Attributes of a stored product as JSON text. Responses contain this text, so that they need not write it again.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+/// A value that only callers with `catalog:write` may see. Its `Debug` output is empty, so that it cannot reach a log.
+#[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct AttributesJson(Box<RawValue>);
+pub struct Private<T>(pub T);
 
-/// Attributes that only callers with `catalog:write` may see. The JSON and the `Debug` output of a product omit them.
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct PrivateAttributes(#[serde(serialize_with = "hide")] pub(crate) Option<AttributesJson>);
-
-impl PrivateAttributes {
-    /// Returns the attributes; `None` if there are none.
-    pub fn reveal(&self) -> Option<&AttributesJson> {
-        self.0.as_ref()
+impl<T: Default + PartialEq> Private<T> {
+    /// Whether the value is unset.
+    pub fn is_default(&self) -> bool {
+        self.0 == T::default()
     }
 }
 
-impl fmt::Debug for PrivateAttributes {
+impl<T> Deref for Private<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.0
+    }
+}
+
+impl<T> DerefMut for Private<T> {
+    fn deref_mut(&mut self) -> &mut T {
+        &mut self.0
+    }
+}
+
+impl<T> fmt::Debug for Private<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("..")
     }
-}
-
-fn hide<T, S: serde::Serializer>(_: &T, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_none()
 }
 
 /// Value of an attribute.
@@ -83,37 +88,24 @@ impl Attributes {
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
-}
 
-impl AttributesJson {
-    /// Accepts the text of a database; `None` if it has other values than attributes can have.
-    pub(crate) fn stored(text: String) -> Option<Self> {
-        let stored = Self(RawValue::from_string(text).ok()?);
-        stored.parse().is_ok().then_some(stored)
+    /// Sets an attribute, or removes it without a value.
+    pub fn set(&mut self, name: &str, value: Option<AttributeValue>) {
+        match value {
+            Some(value) => self.0.insert(name.to_owned(), value),
+            None => self.0.remove(name),
+        };
     }
 
-    /// No attributes.
-    pub(crate) fn empty() -> Self {
-        Self(RawValue::from_string("{}".to_owned()).expect("this is valid JSON"))
-    }
-
-    /// Length of the text in bytes.
-    pub(crate) fn bytes(&self) -> usize {
-        self.0.get().len()
-    }
-
-    /// Parses the attributes.
-    ///
-    /// # Errors
-    /// [`serde_json::Error`] if the text has other values than attributes can have.
-    pub fn parse(&self) -> serde_json::Result<Attributes> {
-        serde_json::from_str(self.0.get())
-    }
-}
-
-impl PartialEq for AttributesJson {
-    fn eq(&self, other: &Self) -> bool {
-        self.0.get() == other.0.get()
+    /// Approximate size as JSON, in bytes.
+    pub(crate) fn json_bytes(&self) -> usize {
+        const PUNCTUATION: usize = 8;
+        let scalar = |scalar: &Scalar| match scalar {
+            Scalar::Text(text) => PUNCTUATION + text.len(),
+            _ => PUNCTUATION,
+        };
+        let values = self.0.values().flat_map(AttributeValue::scalars);
+        self.0.keys().map(String::len).sum::<usize>() + values.map(scalar).sum::<usize>()
     }
 }
 
@@ -145,17 +137,6 @@ impl fmt::Display for Scalar {
 }
 
 impl Scalar {
-    /// Values that match `text` in a filter: the text, and the number or boolean with this text form.
-    pub fn meanings(text: &str) -> Vec<Self> {
-        let mut meanings = vec![Self::Text(text.to_owned())];
-        if let Ok(other @ (Self::Bool(_) | Self::Integer(_) | Self::Decimal(_))) =
-            serde_json::from_str::<Self>(text)
-        {
-            meanings.push(other);
-        }
-        meanings
-    }
-
     fn from_f64(number: f64) -> Option<Self> {
         const LIMIT: f64 = 9_223_372_036_854_775_808.0;
         if !number.is_finite() {
@@ -279,7 +260,7 @@ impl<'de> Visitor<'de> for ValueVisitor {
     fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Parsed, A::Error> {
         let mut scalars = Vec::new();
         while let Some(scalar) = seq.next_element()? {
-            if scalars.len() == super::input::MAX_LIST {
+            if scalars.len() == super::limits::MAX_LIST {
                 return Err(de::Error::custom("must have at most 64 values"));
             }
             scalars.push(scalar);

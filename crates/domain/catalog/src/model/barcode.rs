@@ -1,8 +1,10 @@
+//! Barcodes of trade items.
+
 /// Checks a GTIN-8, -12, -13 or -14 with its check digit.
 ///
 /// # Errors
 /// The message for the client.
-pub(crate) fn check(barcode: &str) -> Result<(), String> {
+pub fn check(barcode: &str) -> Result<(), String> {
     let is_gtin =
         matches!(barcode.len(), 8 | 12..=14) && barcode.bytes().all(|byte| byte.is_ascii_digit());
     if !is_gtin {

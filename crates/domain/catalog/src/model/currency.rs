@@ -3,7 +3,7 @@
 use super::FieldError;
 use crate::CatalogError;
 
-pub(super) const UNKNOWN: &str = "is not an active ISO 4217 code";
+pub(crate) const UNKNOWN: &str = "is not an active ISO 4217 code";
 
 /// Active currency codes of ISO 4217, without funds, metals and test codes.
 const CODES: [&str; 158] = [
@@ -72,10 +72,7 @@ pub(crate) fn check_known(code: &str) -> Result<(), CatalogError> {
 }
 
 fn invalid(message: &str) -> CatalogError {
-    CatalogError::Invalid(vec![FieldError {
-        pointer: "/currency".to_owned(),
-        message: message.to_owned(),
-    }])
+    FieldError::new("/currency", message).into()
 }
 
 #[cfg(test)]

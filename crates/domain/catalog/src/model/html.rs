@@ -8,7 +8,7 @@ use html5gum::emitters::callback::{CallbackEmitter, CallbackEvent};
 use html5gum::{Span, Tokenizer};
 
 /// Largest number of tags. The time to parse nested elements grows with the square of their number.
-pub(crate) const MAX_TAGS: usize = 10_000;
+pub const MAX_TAGS: usize = 10_000;
 /// Largest number of times that HTML is sanitized until it no longer changes.
 const MAX_PASSES: usize = 4;
 const BLOCKS: &str = "p div br li ul ol dt dd tr table h1 h2 h3 h4 h5 h6 hr blockquote section pre";
@@ -29,7 +29,7 @@ thread_local! {
 
 /// Keeps only markup that cannot run a script, load a frame or style the page. Sanitizing the result again does not change it. Returns
 /// `None` for more than [`MAX_TAGS`] tags.
-pub(crate) fn sanitize(html: &str) -> Option<String> {
+pub fn sanitize(html: &str) -> Option<String> {
     LAST.with_borrow_mut(|(input, output)| {
         if html != input && html != output {
             let mut clean = html.replace(|c: char| c.is_control() && !matches!(c, '\n' | '\t'), "");
@@ -59,7 +59,7 @@ pub(crate) fn sanitize(html: &str) -> Option<String> {
 }
 
 /// Whether HTML has a paragraph, a list, a table or another block.
-pub(crate) fn has_block(html: &str) -> bool {
+pub fn has_block(html: &str) -> bool {
     let tags = html
         .split('<')
         .skip(1)
@@ -74,7 +74,7 @@ pub(crate) fn has_block(html: &str) -> bool {
 }
 
 /// Converts HTML to text with a line for each block. With `keeps_lines`, its line breaks end a line too.
-pub(crate) fn to_text(html: &str, keeps_lines: bool) -> String {
+pub fn to_text(html: &str, keeps_lines: bool) -> String {
     let mut text = String::new();
     let mut is_hidden = false;
     let line_break = if keeps_lines { "\n" } else { " " };

@@ -1,10 +1,10 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Uuid, json};
 use utoipa::ToSchema;
 
-use super::{Product, check_text, reject};
+use super::{InboxOrigin, check_text, reject};
 use crate::CatalogError;
 
 /// Largest length of an alternative text, in characters.
@@ -29,6 +29,10 @@ pub struct Image {
     pub width: i64,
     /// Height of the original in pixels, after rotating it upright.
     pub height: i64,
+    /// URL of the largest JPEG or PNG rendition, or of the largest rendition if there is neither. It is missing while the image has no
+    /// renditions, and is relative to the server unless `media.public_url` is set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
     /// Available sizes and formats.
     pub renditions: Vec<Rendition>,
     /// Reason for the state `failed`. Only `GET /v1/images/{id}` returns it.
@@ -74,9 +78,20 @@ impl Image {
             media_type: String::new(),
             width: 0,
             height: 0,
+            url: None,
             renditions: Vec::new(),
             failure: None,
         }
+    }
+
+    /// Derives `url` from the renditions. JPEG and PNG are preferred, because emails, product feeds and link previews all accept them.
+    pub(crate) fn with_url(mut self) -> Self {
+        let best = self.renditions.iter().max_by_key(|rendition| {
+            let is_widely_supported = matches!(rendition.format.as_str(), "jpeg" | "png");
+            (is_widely_supported, rendition.width, rendition.height)
+        });
+        self.url = best.map(|rendition| rendition.url.clone());
+        self
     }
 }
 
@@ -90,53 +105,75 @@ impl ImageState {
     }
 }
 
-/// Result of adding an image.
-#[derive(Clone, Debug, PartialEq)]
-pub struct AddedImage {
-    /// Id of the new image, or of an earlier image with the same bytes.
-    pub id: Uuid,
-    /// The product with the image.
-    pub product: Product,
-}
-
-/// A new image whose original is in the object store.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct NewImage {
+/// An image with the data that only the server needs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoredImage {
     /// Id of the image.
     pub id: Uuid,
-    /// Id of the product.
-    pub product_id: Uuid,
-    /// BLAKE3 hash of the original.
+    /// State of the renditions. It is `failed` if they cannot be read.
+    pub state: ImageState,
+    /// Position among the images of the product.
+    pub position: i64,
+    /// Alternative text.
+    pub alt: Option<String>,
+    /// The file that was uploaded or downloaded.
+    pub original: Original,
+    /// Renditions with relative URLs.
+    pub renditions: Vec<Rendition>,
+    /// Whether it belongs to the [`ImageList`] of its product, so that a later import can remove it.
+    pub is_listed: bool,
+    /// Its files in the inbox.
+    pub inbox: InboxOrigin,
+}
+
+/// The file from which the renditions of an image are made.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Original {
+    /// BLAKE3 hash of its bytes.
     pub content_hash: [u8; 32],
-    /// Media type of the original.
+    /// Media type.
     pub media_type: String,
-    /// Size of the original in bytes, more than 0.
+    /// Size in bytes, more than 0.
     pub bytes: i64,
-    /// Width of the upright original in pixels, more than 0.
+    /// Width in pixels when it is upright, more than 0.
     pub width: i64,
-    /// Height of the upright original in pixels, more than 0.
+    /// Height in pixels when it is upright, more than 0.
     pub height: i64,
     /// The [`ListedImage::source`] of a downloaded image, or a hash of a file from the inbox; `None` for an upload.
     pub source: Option<String>,
-    /// Whether it belongs to the [`ImageList`] of its product, so that a later import can remove it.
-    pub is_listed: bool,
 }
 
-/// The images that the last import has listed for a product.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// The images that imports have listed for a product.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ImageList {
     /// Id of the product.
     pub product: Uuid,
-    /// Its SKU.
-    pub sku: String,
     /// The images in their order.
     pub listed: Vec<ListedImage>,
-    /// The image with the bytes of each downloaded source. Several sources can have the same image, and a client may have deleted it.
-    #[serde(skip_serializing)]
-    pub downloaded: BTreeMap<String, Uuid>,
-    /// All images of the product, each with its [`NewImage::is_listed`].
-    #[serde(skip_serializing)]
+    /// What jobs have made of it so far.
+    pub applied: AppliedList,
+    /// All images of the product, each with its [`StoredImage::is_listed`].
     pub images: BTreeMap<Uuid, bool>,
+}
+
+impl ImageList {
+    /// Returns the list of a product for which no import has listed an image.
+    pub fn empty(product: Uuid) -> Self {
+        Self {
+            product,
+            ..Self::default()
+        }
+    }
+}
+
+/// The part of an [`ImageList`] that jobs write.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AppliedList {
+    /// The image with the bytes of each downloaded source. Several sources can have the same image, and a client may have deleted it.
+    pub downloaded: BTreeMap<String, Uuid>,
+    /// The pairs of a variant and an image that jobs have linked. A client may have undone that.
+    pub links: BTreeSet<(Uuid, Uuid)>,
 }
 
 /// An entry of an [`ImageList`].
@@ -146,13 +183,16 @@ pub struct ListedImage {
     pub source: String,
     /// Alternative text.
     pub alt: Option<String>,
+    /// Ids of the variants that it shows.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub variants: BTreeSet<Uuid>,
     /// The latest job that downloads it.
     pub job: Option<Uuid>,
     /// Whether the first list of the product had this file already, so that it is no replacement for another file.
     pub is_initial: bool,
 }
 
-/// Image counts by state at the time of an import. An image that a product's variants share counts once.
+/// Image counts by state at the time of an import.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ImportedImages {
     /// Images in the file that their products already have.
@@ -241,26 +281,53 @@ impl ImageEdit {
         })
     }
 
-    /// Applies the edit to the image `id` among those of its product. Returns the images that change.
+    /// Applies the edit to the image `id` among those of its product.
     ///
     /// A free position moves no other image, so that imports give the same order whichever of them finishes first.
-    pub(crate) fn apply(&self, images: &[Image], id: Uuid) -> Result<Vec<Image>, CatalogError> {
+    pub(crate) fn apply(&self, images: &mut [StoredImage], id: Uuid) -> Result<(), CatalogError> {
         let edited = images.iter().find(|image| image.id == id);
         let from = edited.ok_or(CatalogError::NotFound)?.position;
         let to = self.fields.position.unwrap_or(from);
         let is_taken = images.iter().any(|image| image.position == to);
-        let changed = images.iter().filter_map(|old| {
-            let mut new = old.clone();
-            if old.id == id {
-                new.position = to;
+        for image in images {
+            if image.id == id {
+                image.position = to;
                 if self.has_alt {
-                    new.alt.clone_from(&self.fields.alt);
+                    image.alt.clone_from(&self.fields.alt);
                 }
-            } else if is_taken && (from.min(to)..=from.max(to)).contains(&old.position) {
-                new.position += (from - to).signum();
+            } else if is_taken && (from.min(to)..=from.max(to)).contains(&image.position) {
+                image.position += (from - to).signum();
             }
-            (new != *old).then_some(new)
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn url(renditions: &[(&str, i64)]) -> Option<String> {
+        let renditions = renditions.iter().map(|&(format, width)| Rendition {
+            width,
+            height: width,
+            format: format.to_owned(),
+            bytes: 1,
+            url: format!("/{width}.{format}"),
         });
-        Ok(changed.collect())
+        let image = Image {
+            renditions: renditions.collect(),
+            ..Image::placeholder(Uuid::nil(), 0)
+        };
+        image.with_url().url
+    }
+
+    #[test]
+    fn the_url_is_that_of_the_largest_widely_supported_rendition() {
+        let mixed = [("jpeg", 200), ("jpeg", 800), ("png", 400), ("webp", 1600)];
+        assert_eq!(url(&mixed).unwrap(), "/800.jpeg");
+        assert_eq!(url(&[("png", 400), ("jpeg", 200)]).unwrap(), "/400.png");
+        assert_eq!(url(&[("webp", 800), ("webp", 200)]).unwrap(), "/800.webp");
+        assert_eq!(url(&[]), None);
     }
 }

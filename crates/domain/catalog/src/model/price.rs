@@ -7,13 +7,12 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
 use utoipa::ToSchema;
 
-use super::input::reject;
-use super::{FieldError, currency};
+use super::{FieldError, currency, reject};
 
 /// Largest amount in minor units. The sum of a few thousand prices still fits into 64 bits.
 const MAX_AMOUNT: i64 = 1_000_000_000_000_000;
 /// The end of the year 2199. A backup of PostgreSQL would round much later times.
-pub(crate) const LAST_TIME: Timestamp = Timestamp::from_micros(7_258_118_399_999_999);
+pub const LAST_TIME: Timestamp = Timestamp::from_micros(7_258_118_399_999_999);
 
 /// A reduced price, which starts and ends by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -61,21 +60,46 @@ pub struct Money {
     pub decimal: String,
 }
 
-impl Sale {
-    /// Creates a sale without dates.
-    pub const fn open_ended(price: i64) -> Self {
+/// Lowest and highest price.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct PriceRange {
+    /// Lowest price in minor units.
+    pub min: i64,
+    /// Highest price in minor units.
+    pub max: i64,
+    /// Lowest price as a decimal number, such as `19.00`.
+    pub min_decimal: String,
+    /// Highest price as a decimal number.
+    pub max_decimal: String,
+    /// ISO 4217 code of the shop's currency.
+    pub currency: String,
+}
+
+impl PriceRange {
+    /// Creates a range from amounts in minor units of a currency.
+    pub fn new(min: i64, max: i64, currency: &str) -> Self {
         Self {
-            price,
-            starts_at: None,
-            ends_at: None,
+            min,
+            max,
+            min_decimal: currency::decimal(min, currency),
+            max_decimal: currency::decimal(max, currency),
+            currency: currency.to_owned(),
         }
     }
+}
 
+impl Sale {
     /// Whether the sale lowers the price at this time. The column `price_amount` of the migrations has the same rule.
     pub fn is_in_effect(&self, regular_price: i64, now: Timestamp) -> bool {
         self.price < regular_price
             && self.starts_at.is_none_or(|start| start <= now)
             && self.ends_at.is_none_or(|end| now < end)
+    }
+
+    /// Returns the next time at which the sale changes the price. The column `price_changes_at` of the migrations has the same rule.
+    pub fn next_change(&self, regular_price: i64, now: Timestamp) -> Option<Timestamp> {
+        let mut dates = [self.starts_at, self.ends_at].into_iter().flatten();
+        dates.find(|date| *date > now && self.price < regular_price)
     }
 
     /// Whether the sale has a start or an end.
@@ -123,7 +147,7 @@ impl Money {
 }
 
 /// Returns the amount that a shopper pays at a time.
-pub(crate) fn amount_at(regular_price: i64, sale: Option<Sale>, now: Timestamp) -> i64 {
+pub fn amount_at(regular_price: i64, sale: Option<Sale>, now: Timestamp) -> i64 {
     sale.filter(|sale| sale.is_in_effect(regular_price, now))
         .map_or(regular_price, |sale| sale.price)
 }

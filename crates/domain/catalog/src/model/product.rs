@@ -1,3 +1,4 @@
+use std::collections::{BTreeMap, HashSet};
 use std::fmt;
 use std::str::FromStr;
 
@@ -5,114 +6,109 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
-use crate::CatalogError;
-use crate::error::corrupt;
-
-use super::price::amount_at;
+use super::check::{check_attributes, check_identifier, longer_than};
+use super::limits::{
+    MAX_CATEGORY, MAX_DESCRIPTION, MAX_DESCRIPTION_HTML, MAX_NAME, MAX_OPTIONS,
+    MAX_PRODUCT_CATEGORIES, MAX_SEO_DESCRIPTION,
+};
 use super::{
-    Attributes, AttributesJson, Component, Image, Price, PrivateAttributes, ProductInput, Sale,
+    Attributes, FieldError, Image, ImageState, Private, ProductOption, Variant, check_line,
+    check_text, html, is_slug, reject,
 };
 
-/// A stored product.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+/// What an importer remembers about the source of a product or a variant, such as its id in the old shop. Clients never see it.
+pub type Origin = BTreeMap<String, String>;
+
+/// A stored product with everything that belongs to it. It has private data, so responses use a [`ProductView`](crate::ProductView).
+#[derive(Clone, Debug, PartialEq)]
 pub struct Product {
     /// Id, a UUIDv7.
     pub id: Uuid,
-    /// Stock keeping unit. No other product has the same one, except for deleted products.
-    pub sku: String,
-    /// Name.
-    pub name: String,
-    /// Description as plain text; can be empty. Escape it before you insert it into a page.
-    pub description: String,
-    /// Formatted description. It is sanitized, so that a page can insert it as it is.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub description_html: Option<String>,
-    /// Title for search engines.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub seo_title: Option<String>,
-    /// Summary for search engines.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub seo_description: Option<String>,
-    /// Name of the category.
-    pub category: String,
-    /// Price without a sale, in minor units.
-    #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 4999)]
-    pub regular_price: i64,
-    /// The sale as it is stored. It is private unless it is in effect.
-    #[serde(skip)]
-    pub sale: Option<Sale>,
-    /// The sale that is in effect. Wherever callers with `catalog:write` get `private_attributes`, they also get a sale that has not
-    /// started, has ended, or is not below the regular price.
-    #[serde(default, rename = "sale", skip_serializing_if = "Option::is_none")]
-    pub current_sale: Option<Sale>,
-    /// The price that a shopper pays. It follows the start or end of a sale within about a second.
-    pub price: Price,
-    /// The shop's cost for one unit, in minor units. It is returned only to callers with `catalog:write`.
-    #[serde(default, skip_serializing_if = "always")]
-    #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 2150)]
-    pub cost: Option<i64>,
-    /// Further properties by name.
-    #[schema(value_type = Attributes)]
-    pub attributes: AttributesJson,
-    /// Status; only active products are public.
-    pub status: Status,
-    /// Whether stock is tracked. If not, the product is always available.
-    pub track_stock: bool,
-    /// Barcode: a GTIN with 8, 12, 13 or 14 digits.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "4006381333931")]
-    pub barcode: Option<String>,
-    /// Weight in grams.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(minimum = 1, maximum = 1_000_000_000, example = 2350)]
-    pub weight_grams: Option<i64>,
-    /// URL name. Products with the same slug are variants of each other.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(example = "two-person-tent")]
-    pub slug: Option<String>,
-    /// Names of the attributes that distinguish the variants.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub options: Vec<String>,
-    /// Position among the variants.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub position: Option<i64>,
-    /// Names of further categories.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub collections: Vec<String>,
-    /// Attributes that are returned only to callers with `catalog:write`.
-    #[serde(default, skip_serializing_if = "always")]
-    #[schema(value_type = Option<Attributes>)]
-    pub private_attributes: PrivateAttributes,
-    /// The contents of a bundle. They are returned only to callers with `catalog:write`, because a component can be a draft. `GET
-    /// /v1/availability` lists the public ones.
-    #[serde(default, skip_serializing_if = "always")]
-    pub components: Vec<Component>,
+    /// The fields that clients set.
+    pub fields: ProductFields,
+    /// Variants by position and id, at least one.
+    pub variants: Vec<Variant>,
     /// Images in order.
     pub images: Vec<Image>,
-    /// Number of views in the last 30 days with two significant digits. It is not part of the JSON document, because it changes without
-    /// a new version.
-    #[serde(skip)]
+    /// Number of views in the last 30 days with two significant digits. It changes without a new revision.
     pub popularity: i64,
-    /// Fields whose stored values cannot be read. They contain placeholders, so check this in products that come from a
-    /// [backend](crate::backend) before you show them.
-    #[serde(skip)]
+    /// Fields whose stored values cannot be read and have placeholders: `FIELD`, `variants/ID/FIELD` or `images/ID`.
     pub unreadable: Vec<String>,
-    /// Version; 1 for a new product, increased by each change, and also when a sale starts or ends.
-    pub version: i64,
-    /// The version that the last edit of the fields has made.
-    #[serde(skip)]
-    pub edited_version: i64,
+    /// The last change of anything: the fields, a variant, an image, or a price at the start or end of a sale.
+    pub revision: Revision,
+    /// The last edit of [`Product::fields`].
+    pub edited: Revision,
     /// Time of creation.
-    #[schema(value_type = String, format = DateTime)]
     pub created_at: Timestamp,
-    /// Time of the last change, not counting the start or end of a sale.
-    #[schema(value_type = String, format = DateTime)]
-    pub updated_at: Timestamp,
 }
 
-/// Skips a field but, unlike `skip_serializing`, keeps it in the OpenAPI document.
-fn always<T>(_: &T) -> bool {
-    true
+/// The fields that a product has once for all its variants.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ProductFields {
+    /// Name: 1 to 200 characters.
+    #[schema(min_length = 1, max_length = 200, example = "Two-person tent")]
+    pub name: String,
+    /// Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
+    /// empty, it is derived from the name. Earlier slugs keep working until another product takes them.
+    #[serde(default)]
+    #[schema(max_length = 200, example = "two-person-tent")]
+    pub slug: String,
+    /// Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`.
+    #[serde(default)]
+    #[schema(max_length = 50_000)]
+    pub description: String,
+    /// Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. An edit with
+    /// only `description` removes it, and an edit with only this field replaces `description`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(
+        max_length = 100_000,
+        example = "<p>Pitched in <b>five</b> minutes.</p>"
+    )]
+    pub description_html: Option<String>,
+    /// Title for search engines: 1 to 200 characters.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(min_length = 1, max_length = 200)]
+    pub seo_title: Option<String>,
+    /// Summary for search engines: 1 to 1,000 characters.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(min_length = 1, max_length = 1_000)]
+    pub seo_description: Option<String>,
+    /// Status; the default is `draft`.
+    #[serde(default)]
+    pub status: Status,
+    /// Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
+    /// and `Men/Tops` also creates its parent `Men`.
+    #[serde(default)]
+    #[schema(max_items = 32, example = json!(["camping"]))]
+    pub categories: Vec<String>,
+    /// The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 8)]
+    pub options: Vec<ProductOption>,
+    /// At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists.
+    #[serde(default)]
+    pub attributes: Attributes,
+    /// Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
+    #[serde(default, skip_serializing_if = "Private::is_default")]
+    #[schema(value_type = Attributes)]
+    pub private_attributes: Private<Attributes>,
+    /// The importer's notes.
+    #[serde(skip)]
+    pub origin: Origin,
+}
+
+/// The fields needed to name a product and link to it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ProductLink {
+    /// Id of the product.
+    pub id: Uuid,
+    /// Its slug.
+    pub slug: String,
+    /// Its name.
+    pub name: String,
+    /// Its status.
+    pub status: Status,
 }
 
 /// Status of a product.
@@ -128,147 +124,177 @@ pub enum Status {
     Archived,
 }
 
-/// One state of a product. It becomes the `ETag`.
+/// One change in the life of a product. Its variants use the same numbers: each has the revision that last edited it.
 ///
 /// It contains the time, because a version can occur twice with different content after an older backup is restored.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Revision {
-    /// Version of the product.
+    /// Version of the product, from 1.
     pub version: i64,
-    /// Time of the change to this version.
+    /// Time of the change, which rises with the version.
     pub updated_at: Timestamp,
 }
 
+impl Revision {
+    /// Whether this revision has the changes of `other`.
+    pub fn includes(self, other: Self) -> bool {
+        self.version >= other.version && self.updated_at >= other.updated_at
+    }
+}
+
 impl Product {
-    /// Revision of this product.
-    pub fn revision(&self) -> Revision {
-        Revision {
-            version: self.version,
-            updated_at: self.updated_at,
+    /// Whether shoppers can see the product: it is active, and has a variant that is enabled.
+    pub fn is_public(&self) -> bool {
+        let is_enabled = |variant: &Variant| variant.fields.enabled;
+        self.fields.status == Status::Active && self.variants.iter().any(is_enabled)
+    }
+
+    /// Whether an editor sees more of the product than a shopper would.
+    pub fn has_private_parts(&self) -> bool {
+        !self.fields.private_attributes.is_default()
+            || self.variants.iter().any(Variant::has_private_parts)
+    }
+
+    /// ISO 4217 code of the currency of its prices.
+    pub fn currency(&self) -> &str {
+        let first = self.variants.first();
+        first.map_or("", |variant| &variant.price.currency)
+    }
+
+    /// Finds a variant by its id.
+    pub fn variant(&self, id: Uuid) -> Option<&Variant> {
+        self.variants.iter().find(|variant| variant.id == id)
+    }
+
+    /// Finds a variant by its normalized SKU.
+    pub fn variant_with_sku(&self, sku: &str) -> Option<&Variant> {
+        let mut variants = self.variants.iter();
+        variants.find(|variant| variant.fields.sku == sku)
+    }
+
+    /// Iterates over the images that shoppers may see: all but those that show only disabled variants.
+    pub fn public_images(&self) -> impl Iterator<Item = &Image> {
+        let shown_by = |enabled: bool| -> HashSet<Uuid> {
+            let variants = self.variants.iter().map(|variant| &variant.fields);
+            variants
+                .filter(|fields| fields.enabled == enabled)
+                .flat_map(|fields| fields.image_ids.iter().copied())
+                .collect()
+        };
+        let mut hidden = shown_by(false);
+        if !hidden.is_empty() {
+            hidden = &hidden - &shown_by(true);
         }
+        let images = self.images.iter();
+        images.filter(move |image| !hidden.contains(&image.id))
     }
 
-    /// Whether an editor that has read this version knows the present fields. A sale that has started or ended since makes no difference.
-    pub fn is_unedited_since(&self, version: i64) -> bool {
-        (self.edited_version..=self.version).contains(&version)
+    /// Lists the public images that are ready. A listing starts from these, see [`Variant::pick_images`].
+    pub fn ready_images(&self) -> Vec<&Image> {
+        let images = self.public_images();
+        images
+            .filter(|image| image.state == ImageState::Ready)
+            .collect()
     }
 
-    /// Returns the price that a shopper pays at a time.
-    pub fn price_at(&self, now: Timestamp) -> Price {
-        let amount = amount_at(self.regular_price, self.sale, now);
-        Price::new(amount, self.regular_price, self.price.currency.clone())
-    }
-
-    /// Whether the product has private attributes, components, a cost, or a sale that is not in effect.
-    pub fn has_private_fields(&self) -> bool {
-        self.private_attributes.reveal().is_some()
-            || !self.components.is_empty()
-            || self.cost.is_some()
-            || self.sale != self.current_sale
-    }
-
-    /// Returns the product in a form whose JSON contains its [private fields](Product::has_private_fields). Only callers with
-    /// `catalog:write` may get it.
-    pub fn with_private_fields(&self) -> impl Serialize {
-        #[derive(Serialize)]
-        struct Revealed<'a> {
-            #[serde(flatten)]
-            product: &'a Product,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            private_attributes: Option<&'a AttributesJson>,
-            #[serde(skip_serializing_if = "<[_]>::is_empty")]
-            components: &'a [Component],
-            #[serde(skip_serializing_if = "Option::is_none")]
-            sale: Option<Sale>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            cost: Option<i64>,
-        }
-        Revealed {
-            product: self,
-            private_attributes: self.private_attributes.reveal(),
-            components: &self.components,
-            sale: self.sale.filter(|_| self.current_sale.is_none()),
-            cost: self.cost,
+    /// Returns the fields for a link to this product.
+    pub fn link(&self) -> ProductLink {
+        ProductLink {
+            id: self.id,
+            slug: self.fields.slug.clone(),
+            name: self.fields.name.clone(),
+            status: self.fields.status,
         }
     }
 
     /// Approximate size as JSON, in bytes.
-    pub(crate) fn json_bytes(&self) -> usize {
-        /// Size of a product without its strings and lists.
-        const PRODUCT: usize = 400;
-        const IMAGE: usize = 200;
+    pub fn json_bytes(&self) -> usize {
+        const IMAGE: usize = 300;
         const RENDITION: usize = 160;
-        let renditions = self.images.iter().map(|image| image.renditions.len());
-        PRODUCT
+        let image = |image: &Image| IMAGE + image.renditions.len() * RENDITION;
+        let variant = |variant: &Variant| variant.fields.json_bytes();
+        self.fields.json_bytes()
+            + self.variants.iter().map(variant).sum::<usize>()
+            + self.images.iter().map(image).sum::<usize>()
+    }
+}
+
+impl ProductFields {
+    /// Key of the main category.
+    pub fn main_category(&self) -> Option<&str> {
+        self.categories.first().map(String::as_str)
+    }
+
+    /// Approximate size as JSON, in bytes.
+    pub(crate) fn json_bytes(&self) -> usize {
+        const SHORT_FIELDS: usize = 400;
+        let optional = [&self.description_html, &self.seo_description];
+        let texts = optional.into_iter().flatten().chain(&self.categories);
+        SHORT_FIELDS
             + self.description.len()
-            + [
-                &self.description_html,
-                &self.seo_title,
-                &self.seo_description,
-            ]
-            .into_iter()
-            .flatten()
-            .map(String::len)
-            .sum::<usize>()
-            + self.attributes.bytes()
-            + self
-                .private_attributes
-                .reveal()
-                .map_or(0, AttributesJson::bytes)
-            + self.collections.iter().map(String::len).sum::<usize>()
-            + self
-                .components
-                .iter()
-                .map(|component| component.sku.len())
-                .sum::<usize>()
-            + self.images.len() * IMAGE
-            + renditions.sum::<usize>() * RENDITION
+            + texts.map(String::len).sum::<usize>()
+            + self.attributes.json_bytes()
+            + self.private_attributes.json_bytes()
     }
 
-    /// Fields that clients set, as in an import.
-    ///
-    /// # Errors
-    /// [`CatalogError::Store`] if the stored attributes are damaged.
-    pub fn to_input(&self) -> Result<ProductInput, CatalogError> {
-        let parse = |json: &AttributesJson| json.parse().map_err(|error| corrupt(&error));
-        let private = self.private_attributes.reveal().map(parse).transpose()?;
-        Ok(self.input_with(parse(&self.attributes)?, private))
+    /// Checks all fields, sanitizes HTML that is not the `stored` one, and derives a missing description from it.
+    pub(crate) fn check(&mut self, errors: &mut Vec<FieldError>, stored: Option<&Self>) {
+        check_line(errors, "/name", &self.name, MAX_NAME);
+        if !self.slug.is_empty() && !is_slug(&self.slug) {
+            let rule = "must have 1 to 200 letters and digits, optionally separated by `-`, `_`, `.` or `~`, and must not be a UUID";
+            reject(errors, "/slug", rule);
+        }
+        if stored.is_none_or(|stored| stored.description_html != self.description_html) {
+            self.sanitize(errors);
+        }
+        if let (Some(html), "") = (&self.description_html, &*self.description) {
+            let text = html::to_text(html, false);
+            self.description = text.chars().take(MAX_DESCRIPTION).collect();
+        }
+        check_text(errors, "/description", &self.description, MAX_DESCRIPTION);
+        if let Some(title) = &self.seo_title {
+            check_line(errors, "/seo_title", title, MAX_NAME);
+        }
+        if let Some(summary) = &self.seo_description {
+            check_line(errors, "/seo_description", summary, MAX_SEO_DESCRIPTION);
+        }
+        self.check_categories(errors);
+        if self.options.len() > MAX_OPTIONS {
+            self.options.clear();
+            reject(errors, "/options", "must have at most 8 items");
+        }
+        check_attributes(errors, "/attributes", &self.attributes);
+        check_attributes(errors, "/private_attributes", &self.private_attributes);
     }
 
-    /// Like [`Product::to_input`], but the attributes are not parsed.
-    pub(crate) fn input(&self) -> ProductInput<&AttributesJson> {
-        self.input_with(&self.attributes, self.private_attributes.reveal())
+    fn sanitize(&mut self, errors: &mut Vec<FieldError>) {
+        let Some(sent) = self.description_html.take() else {
+            return;
+        };
+        let fits = |html: &String| !longer_than(html, MAX_DESCRIPTION_HTML);
+        let clean = Some(sent)
+            .filter(fits)
+            .and_then(|text| html::sanitize(&text));
+        match clean.filter(fits) {
+            Some(clean) => self.description_html = Some(clean).filter(|html| !html.is_empty()),
+            None => reject(
+                errors,
+                "/description_html",
+                "must have at most 100,000 characters and 10,000 tags, also after sanitizing",
+            ),
+        }
     }
 
-    /// Fields that clients set, with attributes in any form.
-    pub(crate) fn input_with<A>(
-        &self,
-        attributes: A,
-        private_attributes: Option<A>,
-    ) -> ProductInput<A> {
-        ProductInput {
-            sku: self.sku.clone(),
-            name: self.name.clone(),
-            description: self.description.clone(),
-            description_html: self.description_html.clone(),
-            seo_title: self.seo_title.clone(),
-            seo_description: self.seo_description.clone(),
-            category: self.category.clone(),
-            regular_price: self.regular_price,
-            sale: self.sale,
-            cost: self.cost,
-            currency: Some(self.price.currency.clone()),
-            attributes,
-            status: self.status,
-            track_stock: self.track_stock,
-            barcode: self.barcode.clone(),
-            weight_grams: self.weight_grams,
-            slug: self.slug.clone(),
-            options: self.options.clone(),
-            position: self.position,
-            collections: self.collections.clone(),
-            private_attributes,
-            components: self.components.clone(),
+    fn check_categories(&self, errors: &mut Vec<FieldError>) {
+        let keys = &self.categories;
+        if keys.len() > MAX_PRODUCT_CATEGORIES {
+            return reject(errors, "/categories", "must have at most 32 items");
+        }
+        if (1..keys.len()).any(|at| keys[..at].contains(&keys[at])) {
+            reject(errors, "/categories", "must not contain a category twice");
+        }
+        for (at, key) in keys.iter().enumerate() {
+            check_identifier(errors, &format!("/categories/{at}"), key, MAX_CATEGORY);
         }
     }
 }

@@ -1,28 +1,35 @@
-//! The prices that shoppers have paid for a product.
+//! The prices that shoppers have paid for a variant.
 //!
 //! A trigger keeps the regular price and the sale whenever an edit replaces them. The changes of the paid price are derived from these
-//! periods. A sale that started and ended while no server was running thus appears with its exact times, and a new product costs no row.
+//! periods. A sale that started and ended while no server was running thus appears with its exact times, and a new variant costs no row.
 
 use std::time::Duration;
 
 use serde::Serialize;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
-use stanchion_store::query::{Query, Row};
+use stanchion_store::query::Row;
 use utoipa::ToSchema;
 
 use crate::model::price::amount_at;
+use crate::row::read_sale;
+use crate::sql::Sql;
 use crate::{Catalog, CatalogError, Money, Sale};
 
-pub(super) const FORMER: &str = include_str!("former.sql");
+static PRESENT: Sql = Sql::new(
+    "variant_prices",
+    "SELECT regular_price, sale_price, sale_starts_at, sale_ends_at, currency, created_at, updated_at, now() AS read_at
+    FROM stanchion_catalog.variants WHERE id = $1",
+);
+pub(crate) static FORMER: Sql = Sql::new("variant_former_prices", include_str!("former.sql"));
 /// Number of former periods that a page reads. Each has at most three changes.
 const PERIODS: u16 = 100;
 const TICK: Duration = Duration::from_micros(1);
 
-/// A page of a product's price history.
+/// A page of a variant's price history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct PriceHistory {
-    /// Up to 300 changes, newest first. The oldest one is the price with which the product was created.
+    /// Up to 300 changes, newest first. The oldest one is the price with which the variant was created.
     pub items: Vec<PriceChange>,
     /// `cursor` for the next page; `null` on the last page. Even an empty page can have a successor.
     pub next_cursor: Option<String>,
@@ -39,15 +46,23 @@ pub struct PriceChange {
     pub price: Money,
 }
 
-/// The time between two edits of a product's prices. It begins where the previous one ends.
+/// The time between two edits of a variant's prices. It begins where the previous one ends.
 struct Period {
     regular_price: i64,
     sale: Option<Sale>,
     until: Timestamp,
 }
 
+/// A variant's present prices.
+struct Present {
+    period: Period,
+    currency: String,
+    created_at: Timestamp,
+    updated_at: Timestamp,
+}
+
 impl Catalog {
-    /// Reads a page of the changes of a product's price.
+    /// Reads a page of the changes of a variant's price.
     ///
     /// # Errors
     /// [`CatalogError::NotFound`], [`CatalogError::InvalidCursor`], or [`CatalogError::Store`].
@@ -56,33 +71,27 @@ impl Catalog {
         id: Uuid,
         cursor: Option<&str>,
     ) -> Result<PriceHistory, CatalogError> {
-        let found = self.backend().products(&[id]).await?.pop();
-        let product = found.ok_or(CatalogError::NotFound)?;
-        let mut periods = Vec::new();
-        let until = if let Some(text) = cursor {
-            let until = self.cursors.read(id.as_bytes(), text);
-            until.ok_or(CatalogError::InvalidCursor)?
-        } else {
-            periods.push(Period {
-                regular_price: product.regular_price,
-                sale: product.sale,
-                until: self.database_time().await?.saturating_add(TICK),
-            });
-            // An edit may have followed since the product was read.
-            product.updated_at
+        let present = PRESENT.query(&self.store).bind(id);
+        let present = present.read(&self.store, Present::read).await?.pop();
+        let present = present.ok_or(CatalogError::NotFound)?;
+        let (mut periods, until) = match self.read_cursor::<Timestamp>(id.as_bytes(), cursor)? {
+            Some(until) => (Vec::new(), until),
+            // An edit may have followed since the variant was read.
+            None => (vec![present.period], present.updated_at),
         };
-        let former = Query::new("product_former_prices", FORMER)
-            .bind(id.to_string())
+        let former = FORMER
+            .query(&self.store)
+            .bind(id)
             .bind_duration(until.since(Timestamp::default()))
             .bind(i64::from(PERIODS));
         let former = former.read(&self.store, Period::read).await?;
         let next = former.get(usize::from(PERIODS) - 1);
         let next_cursor = next.map(|period| self.cursors.write(id.as_bytes(), &period.until));
         periods.extend(former);
-        let created_at = next_cursor.is_none().then_some(product.created_at);
+        let created_at = next_cursor.is_none().then_some(present.created_at);
         let change = |(changed_at, amount)| PriceChange {
             changed_at,
-            price: Money::new(amount, &product.price.currency),
+            price: Money::new(amount, &present.currency),
         };
         Ok(PriceHistory {
             items: changes(&periods, created_at)
@@ -94,18 +103,26 @@ impl Catalog {
     }
 }
 
+impl Present {
+    fn read(row: &Row<'_>) -> Result<Self, StoreError> {
+        Ok(Self {
+            period: Period {
+                regular_price: row.get("regular_price")?,
+                sale: read_sale(row)?,
+                until: row.time("read_at")?.saturating_add(TICK),
+            },
+            currency: row.get("currency")?,
+            created_at: row.time("created_at")?,
+            updated_at: row.time("updated_at")?,
+        })
+    }
+}
+
 impl Period {
     fn read(row: &Row<'_>) -> Result<Self, StoreError> {
-        let starts_at = row.optional_time("sale_starts_at")?;
-        let ends_at = row.optional_time("sale_ends_at")?;
-        let sale = |price| Sale {
-            price,
-            starts_at,
-            ends_at,
-        };
         Ok(Self {
             regular_price: row.get("regular_price")?,
-            sale: row.get::<Option<i64>>("sale_price")?.map(sale),
+            sale: read_sale(row)?,
             until: row.time("replaced_at")?,
         })
     }

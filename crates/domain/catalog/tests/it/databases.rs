@@ -1,11 +1,9 @@
-use stanchion_testkit::SqliteFile;
-use std::ops::Range;
-
+use serde_json::json;
 use stanchion_catalog::conformance::Subject;
-use stanchion_catalog::{Catalog, ImportOptions, ImportSummary};
+use stanchion_catalog::{Catalog, ProductInput};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::{Migrations, Store, StoreConfig};
-use stanchion_testkit::{Database, Postgres};
+use stanchion_testkit::{Database, Postgres, SqliteFile};
 
 pub(crate) const MIGRATIONS: [Migrations; 2] =
     [stanchion_store::MIGRATIONS, stanchion_catalog::MIGRATIONS];
@@ -51,12 +49,8 @@ async fn subject(store: Store) -> Subject {
     Subject { store, catalog }
 }
 
-/// Imports the products `S-0`, `S-1` and so on into a category.
-pub(crate) async fn import(catalog: &Catalog, skus: Range<u32>, category: &str) -> ImportSummary {
-    let rest = r#""name":"Lamp","regular_price":5,"currency":"EUR""#;
-    let line = |n| format!("{{\"sku\":\"S-{n}\",\"category\":\"{category}\",{rest}}}\n");
-    let input = std::io::Cursor::new(skus.map(line).collect::<String>());
-    let (events, _) = tokio::sync::mpsc::channel(1);
-    let import = catalog.import(input, None, ImportOptions::default(), events);
-    import.await.unwrap().summary
+/// An active product with one variant.
+pub(crate) fn lamp(sku: &str) -> ProductInput {
+    let lamp = json!({"sku": sku, "name": "Lamp", "categories": ["c"], "status": "active", "regular_price": 5, "currency": "EUR"});
+    ProductInput::from_json(lamp).unwrap()
 }

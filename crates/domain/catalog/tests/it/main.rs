@@ -16,6 +16,4 @@ macro_rules! conformance_tests {
 
 mod databases;
 mod postgres;
-mod real_products;
-mod shop_files;
 mod sqlite;

@@ -1,0 +1,261 @@
+//! The category tree in the database. Its rules are in [`Tree`]. Writes of products add their missing categories.
+
+use std::collections::HashSet;
+
+use rusqlite::Connection;
+use serde::{Deserialize as _, Serialize};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::feed::{Kind, append, append_sqlite};
+use stanchion_store::query::Row;
+use stanchion_store::{Store, StoreError, Tx};
+
+use crate::model::{Category, CategoryEdit, CategoryLink, FieldError, SavedCategory, reject};
+use crate::reads::visibility;
+use crate::row::read_category;
+use crate::sql::{Sql, json, texts};
+use crate::tree::{Tree, category_change, category_keys};
+use crate::{Catalog, CatalogError, MAX_FEATURED, Write};
+
+static ALL: Sql = Sql::new(
+    "category_list",
+    r#"SELECT key, name, slug, parent, position, description, seo_title, seo_description, in_menu, featured, old_slugs, created_at
+    FROM stanchion_catalog.categories ORDER BY key
+    COLLATE "C" --? postgres"#,
+);
+static KNOWN: Sql = Sql::new(
+    "category_known",
+    "SELECT key FROM stanchion_catalog.categories WHERE key {in texts $1}",
+);
+static DELETE: Sql = Sql::new(
+    "category_delete",
+    "DELETE FROM stanchion_catalog.categories WHERE key = $1 RETURNING key",
+);
+static PATH: Sql = Sql::new("category_path", include_str!("categories/path.sql"));
+static LOCK: Sql = Sql::new("category_lock", include_str!("categories/lock.sql"));
+static SAVE: Sql = Sql::new("category_put", include_str!("categories/save.sql"));
+pub(crate) static ACTIVE: Sql = Sql::new("category_active", include_str!("categories/active.sql"));
+pub(crate) static IN_USE: Sql = Sql::new("category_in_use", include_str!("categories/in_use.sql"));
+
+impl Catalog {
+    /// Lists all categories by key, at most [`MAX_CATEGORIES`](crate::MAX_CATEGORIES). Their `featured` is as stored, so it can contain
+    /// products that are deleted or not public; see [`Catalog::resolve_featured`].
+    pub async fn categories(&self) -> Result<Vec<Category>, CatalogError> {
+        let query = ALL.query(&self.store);
+        Ok(query.read(&self.store, read_category).await?)
+    }
+
+    /// Lists the categories by key. Without `any_status`, only public products are featured, and a category needs a public product, in it
+    /// or in a descendant.
+    pub async fn list_categories(&self, any_status: bool) -> Result<Vec<Category>, CatalogError> {
+        let mut all = self.categories().await?;
+        if !any_status {
+            let active = self.active_categories().await?;
+            let tree = Tree::new(all.clone(), self.store.clock().now());
+            let visible = active.iter().flat_map(|key| tree.lineage(key));
+            let visible: HashSet<&str> = visible.map(|category| category.key.as_str()).collect();
+            all.retain(|category| visible.contains(&*category.key));
+        }
+        self.resolve_featured(&mut all, any_status).await?;
+        Ok(all)
+    }
+
+    /// Removes the deleted products from `featured`, and without `any_status` also those that are not public.
+    pub async fn resolve_featured(
+        &self,
+        categories: &mut [Category],
+        any_status: bool,
+    ) -> Result<(), CatalogError> {
+        let mut ids = Vec::new();
+        for category in &*categories {
+            ids.extend_from_slice(&category.featured);
+        }
+        let found = visibility(&self.store, &ids).await?;
+        let is_shown = |id: &Uuid| {
+            found
+                .get(id)
+                .is_some_and(|is_public| *is_public || any_status)
+        };
+        for category in categories {
+            category.featured.retain(is_shown);
+        }
+        Ok(())
+    }
+
+    /// Lists the ancestors of a category, from the top level down to the category itself. The category is looked up by key, then by present
+    /// slug, then by old slug. The list is empty if there is no such category.
+    pub async fn category_path(
+        &self,
+        key_or_slug: &str,
+    ) -> Result<Vec<CategoryLink>, CatalogError> {
+        // PostgreSQL rejects this character, so no category has it.
+        if key_or_slug.contains('\0') {
+            return Ok(Vec::new());
+        }
+        let link = |row: &Row<'_>| {
+            Ok(CategoryLink {
+                key: row.lossy_text("key")?,
+                name: row.lossy_text("name")?,
+                slug: row.lossy_text("slug")?,
+            })
+        };
+        let query = PATH.query(&self.store).bind(key_or_slug.to_owned());
+        Ok(query.read(&self.store, link).await?)
+    }
+
+    /// Lists the keys of the categories of public products, in any order and without their ancestors.
+    pub async fn active_categories(&self) -> Result<Vec<String>, CatalogError> {
+        let query = ACTIVE.query(&self.store);
+        Ok(query.read(&self.store, |row| row.lossy_text("key")).await?)
+    }
+
+    /// Creates or changes a category. An edit without effect writes nothing.
+    ///
+    /// # Errors
+    /// [`CatalogError::Invalid`], also for a cycle and for a featured product that is unknown or repeated; [`CatalogError::InvalidPatch`],
+    /// [`CatalogError::TooManyCategories`], or [`CatalogError::NotFound`] for a patch.
+    pub async fn put_category(
+        &self,
+        key: &str,
+        edit: CategoryEdit,
+    ) -> Result<SavedCategory, CatalogError> {
+        self.check_featured(&edit).await?;
+        let mut tx = self.store.begin().await?;
+        let mut tree = lock_tree(&self.store, &mut tx).await?;
+        let mut saved = tree.put(key, &edit)?;
+        save(&self.store, &mut tx, tree).await?;
+        tx.commit().await?;
+        let category = std::slice::from_mut(&mut saved.category);
+        self.resolve_featured(category, true).await?;
+        Ok(saved)
+    }
+
+    /// Deletes a category without products and subcategories.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] or [`CatalogError::CategoryInUse`].
+    pub async fn delete_category(&self, key: &str) -> Result<(), CatalogError> {
+        let mut tx = self.store.begin().await?;
+        let now = lock(&self.store, &mut tx).await?;
+        self.check_unused(&mut tx, key).await?;
+        // The deletion waits for writers of products in this category, which can in turn wait for the tree.
+        tx.shorten_lock_timeout().await?;
+        let delete = DELETE.query(&self.store).bind(key.to_owned());
+        if delete.run_in(&mut tx, |_| Ok(())).await?.is_empty() {
+            return Err(CatalogError::NotFound);
+        }
+        self.check_unused(&mut tx, key).await?;
+        append(&mut tx, vec![category_change(key, Kind::Deleted, now)]).await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Creates the missing categories of writes in a transaction of their own, so that an import's batch does not lock the tree.
+    ///
+    /// # Errors
+    /// [`CatalogError::TooManyCategories`].
+    pub async fn add_categories(&self, writes: &[Write]) -> Result<(), CatalogError> {
+        let keys = category_keys(writes);
+        if keys.is_empty() {
+            return Ok(());
+        }
+        let known = KNOWN.query(&self.store).bind(texts(&keys));
+        if known.read(&self.store, |_| Ok(())).await?.len() == keys.len() {
+            return Ok(());
+        }
+        let mut tx = self.store.begin().await?;
+        add(&self.store, &mut tx, &keys).await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Checks that the products exist that an edit features. [`Tree::put`] rejects a malformed or overlong list.
+    async fn check_featured(&self, edit: &CategoryEdit) -> Result<(), CatalogError> {
+        let (CategoryEdit::Replace(fields) | CategoryEdit::Patch(fields)) = edit;
+        let ids = Vec::<Uuid>::deserialize(&fields["featured"]).unwrap_or_default();
+        if ids.len() > MAX_FEATURED {
+            return Ok(());
+        }
+        let found = visibility(&self.store, &ids).await?;
+        let mut errors = Vec::new();
+        for (at, id) in ids.iter().enumerate() {
+            let pointer = format!("/featured/{at}");
+            if !found.contains_key(id) {
+                reject(&mut errors, &pointer, "must be the id of a product");
+            } else if ids[..at].contains(id) {
+                reject(&mut errors, &pointer, "must not repeat an earlier product");
+            }
+        }
+        FieldError::none_in(errors)
+    }
+
+    async fn check_unused(&self, tx: &mut Tx, key: &str) -> Result<(), CatalogError> {
+        let query = IN_USE.query(&self.store).bind(key.to_owned());
+        let is_used = query.run_in(tx, |row| row.get::<bool>("is_used")).await?;
+        if is_used.contains(&true) {
+            return Err(CatalogError::CategoryInUse);
+        }
+        Ok(())
+    }
+}
+
+/// Creates those of these categories that are missing.
+pub(crate) async fn add(store: &Store, tx: &mut Tx, keys: &[&str]) -> Result<(), CatalogError> {
+    let mut tree = lock_tree(store, tx).await?;
+    for key in keys {
+        tree.add(key)?;
+    }
+    Ok(save(store, tx, tree).await?)
+}
+
+/// Like [`add`], on SQLite's writer thread. It reads the tree only if a category is missing.
+pub(crate) fn add_on_sqlite(
+    connection: &Connection,
+    now: Timestamp,
+    keys: &[&str],
+) -> Result<(), CatalogError> {
+    if keys.is_empty() || KNOWN.rows(connection, [texts(keys)], |_| Ok(()))?.len() == keys.len() {
+        return Ok(());
+    }
+    let mut tree = Tree::new(ALL.rows(connection, [], read_category)?, now);
+    for key in keys {
+        tree.add(key)?;
+    }
+    SAVE.execute(connection, (changed_rows(&tree), now.as_micros()))?;
+    Ok(append_sqlite(connection, now, &tree.changes)?)
+}
+
+/// Keeps others from changing the tree until the transaction ends, and returns the time.
+async fn lock(store: &Store, tx: &mut Tx) -> Result<Timestamp, StoreError> {
+    let lock = LOCK.query(store).run_in(tx, |row| row.time("locked_at"));
+    Ok(lock.await?.pop().unwrap_or_default())
+}
+
+async fn lock_tree(store: &Store, tx: &mut Tx) -> Result<Tree, StoreError> {
+    let now = lock(store, tx).await?;
+    let all = ALL.query(store).run_in(tx, read_category).await?;
+    Ok(Tree::new(all, now))
+}
+
+async fn save(store: &Store, tx: &mut Tx, tree: Tree) -> Result<(), StoreError> {
+    if tree.changed.is_empty() {
+        return Ok(());
+    }
+    let save = SAVE.query(store).bind(changed_rows(&tree));
+    let save = save.bind(tree.now.as_micros());
+    save.run_in(tx, |_| Ok(())).await?;
+    append(tx, tree.changes).await
+}
+
+/// Returns the changed categories as JSON for [`SAVE`], which also needs the old slugs that responses leave out.
+fn changed_rows(tree: &Tree) -> String {
+    #[derive(Serialize)]
+    struct CategoryRow<'a> {
+        #[serde(flatten)]
+        category: &'a Category,
+        #[serde(skip_serializing_if = "<[String]>::is_empty")]
+        old_slugs: &'a [String],
+    }
+    let rows = tree.changed.iter().map(|category| CategoryRow {
+        category,
+        old_slugs: &category.old_slugs,
+    });
+    json(&rows.collect::<Vec<_>>())
+}

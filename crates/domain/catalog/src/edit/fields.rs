@@ -1,0 +1,138 @@
+//! Applies the fields of a document to those of a product or a variant, and names every one that is missing, unknown or mistyped.
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use stanchion_kernel::json::{self, JsonError};
+
+use super::{EditKind, Object};
+use crate::model::check::{MAX_ERRORS, TOO_MANY_ATTRIBUTES};
+use crate::model::limits::MAX_ATTRIBUTES;
+use crate::model::{FieldError, ProductFields, VariantFields, reject};
+
+const AMOUNTS: [&str; 3] = ["/regular_price", "/sale/price", "/cost"];
+pub(super) const MINOR_UNITS: &str =
+    "must be an integer in minor units of the currency, such as 4950 for 49.50 EUR";
+
+pub(super) fn of_product(
+    stored: Option<&ProductFields>,
+    sent: &Object,
+    kind: EditKind,
+    errors: &mut Vec<FieldError>,
+) -> ProductFields {
+    let mut base = stored.cloned();
+    if let Some(base) = &mut base {
+        // The text and the HTML are two forms of one description, so writing one of them discards the other.
+        match (sent.get("description"), sent.get("description_html")) {
+            (Some(_), None) => base.description_html = None,
+            (None, Some(Value::String(html))) if !html.is_empty() => base.description.clear(),
+            _ => {}
+        }
+    }
+    let document = merged(base.as_ref(), sent, kind, &["slug", "options"]);
+    let placeholders = json!({"name": "-"});
+    let fields = read(document, &placeholders, errors);
+    ProductFields {
+        origin: base.map(|base| base.origin).unwrap_or_default(),
+        ..fields.unwrap_or_else(|| ProductFields {
+            name: "-".to_owned(),
+            ..ProductFields::default()
+        })
+    }
+}
+
+pub(super) fn of_variant(
+    stored: Option<&VariantFields>,
+    sent: &Object,
+    kind: EditKind,
+    errors: &mut Vec<FieldError>,
+) -> VariantFields {
+    let document = merged(stored, sent, kind, &["position", "image_ids"]);
+    let placeholders = json!({"sku": "-", "regular_price": 0, "sale": {"price": 0}});
+    let fields = read(document, &placeholders, errors);
+    VariantFields {
+        origin: stored.map(|old| old.origin.clone()).unwrap_or_default(),
+        ..fields.unwrap_or_else(|| VariantFields::new("-", 0))
+    }
+}
+
+/// Combines the stored fields with those that were sent. A complete line keeps only the stored fields in `lasting`.
+fn merged(
+    stored: Option<&impl Serialize>,
+    sent: &Object,
+    kind: EditKind,
+    lasting: &[&str],
+) -> Value {
+    let mut fields = match json!(stored) {
+        Value::Object(fields) => fields,
+        _ => Object::new(),
+    };
+    if kind == EditKind::CompleteLine {
+        fields.retain(|name, _| lasting.contains(&name.as_str()));
+    }
+    let merges = matches!(kind, EditKind::Patch | EditKind::Line);
+    for (name, value) in sent {
+        if value.is_null() {
+            fields.remove(name);
+        } else if merges {
+            json_patch::merge(fields.entry(name).or_insert(Value::Null), value);
+        } else {
+            fields.insert(name.clone(), value.clone());
+        }
+    }
+    Value::Object(fields)
+}
+
+/// Converts a document. The parser stops at the first error, so each invalid field is repaired and the parser runs again.
+fn read<T: DeserializeOwned>(
+    mut document: Value,
+    placeholders: &Value,
+    errors: &mut Vec<FieldError>,
+) -> Option<T> {
+    // The number of attributes bounds the time of each attempt.
+    for field in ["attributes", "private_attributes"] {
+        if let Some(Value::Object(attributes)) = document.get_mut(field)
+            && attributes.len() > MAX_ATTRIBUTES
+        {
+            attributes.clear();
+            reject(errors, &format!("/{field}"), TOO_MANY_ATTRIBUTES);
+        }
+    }
+    loop {
+        let mut error = match json::from_value(&document) {
+            Ok(fields) => return Some(fields),
+            Err(error) => to_error(error),
+        };
+        if AMOUNTS.contains(&&*error.pointer) && error.message.starts_with("must be") {
+            MINOR_UNITS.clone_into(&mut error.message);
+        }
+        let repaired = repair(&mut document, &error.pointer, placeholders);
+        errors.push(error);
+        repaired.filter(|()| errors.len() < MAX_ERRORS)?;
+    }
+}
+
+pub(super) fn to_error(error: JsonError) -> FieldError {
+    match error {
+        JsonError::Value { pointer, message } => FieldError { pointer, message },
+        JsonError::Syntax { message, .. } => FieldError::new("", message),
+    }
+}
+
+/// Gives a required field or an item of a list a valid value, and removes any other field.
+fn repair(document: &mut Value, pointer: &str, placeholders: &Value) -> Option<()> {
+    // Any error inside of these drops the whole field, because a placeholder would cause errors of its own.
+    for field in ["components", "options", "image_ids"] {
+        if pointer.starts_with(&format!("/{field}/")) {
+            return document.as_object_mut()?.remove(field).map(drop);
+        }
+    }
+    let (parent, name) = pointer.rsplit_once('/')?;
+    let name = name.replace("~1", "/").replace("~0", "~");
+    match (document.pointer_mut(parent)?, placeholders.pointer(pointer)) {
+        (Value::Object(fields), Some(value)) => drop(fields.insert(name, value.clone())),
+        (Value::Object(fields), None) => drop(fields.remove(&name)?),
+        (items, _) => *items.get_mut(name.parse::<usize>().ok()?)? = Value::from(name.as_str()),
+    }
+    Some(())
+}

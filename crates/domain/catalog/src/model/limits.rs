@@ -1,0 +1,40 @@
+//! Bounds of products and variants. Lengths are in characters.
+
+/// Largest number of variants of a product.
+pub const MAX_VARIANTS: usize = 2_048;
+/// Largest size of a product with all its variants, in bytes of JSON. The other bounds alone would allow gigabytes.
+pub const MAX_PRODUCT_BYTES: usize = 16 << 20;
+/// Largest length of a SKU.
+pub const MAX_SKU: usize = 64;
+/// Largest length of a name.
+pub const MAX_NAME: usize = 200;
+/// Largest length of a slug.
+pub const MAX_SLUG: usize = 200;
+/// Largest length of a description.
+pub const MAX_DESCRIPTION: usize = 50_000;
+/// Largest length of a formatted description.
+pub const MAX_DESCRIPTION_HTML: usize = 100_000;
+/// Largest length of a description for search engines.
+pub const MAX_SEO_DESCRIPTION: usize = 1_000;
+/// Largest length of a category's key.
+pub const MAX_CATEGORY: usize = 200;
+/// Largest number of categories of a product.
+pub const MAX_PRODUCT_CATEGORIES: usize = 32;
+/// Largest weight in grams: 1,000 tonnes.
+pub const MAX_WEIGHT: i64 = 1_000_000_000;
+/// Largest number of options of a product.
+pub const MAX_OPTIONS: usize = 8;
+/// Largest position of a variant.
+pub const MAX_POSITION: i64 = 1_000_000_000;
+/// Largest number of components of a bundle.
+pub const MAX_COMPONENTS: usize = 16;
+/// Largest number of units of a component.
+pub const MAX_COMPONENT_QUANTITY: i64 = 1_000_000_000;
+/// Largest number of attributes.
+pub const MAX_ATTRIBUTES: usize = 64;
+/// Largest length of the name of an attribute or an option.
+pub const MAX_ATTRIBUTE_NAME: usize = 64;
+/// Largest length of a string in an attribute, and of an option's value.
+pub const MAX_ATTRIBUTE_TEXT: usize = 1_000;
+/// Largest number of values in an attribute.
+pub const MAX_LIST: usize = 64;

@@ -1,0 +1,83 @@
+//! Revisions that write no fields: the deletion of a product, and a change of its images or of the price that is paid.
+
+use stanchion_kernel::Uuid;
+use stanchion_store::feed::{Change, Kind, append};
+use stanchion_store::query::Row;
+use stanchion_store::{StoreError, Tx};
+
+use crate::row::read_revision;
+use crate::sql::{Sql, json};
+use crate::{Catalog, CatalogError, IMAGE_TOPIC, Product, ProductState, Revision};
+
+pub(crate) static TOUCH: Sql = Sql::new("product_touch", include_str!("revisions/touch.sql"));
+pub(crate) static LEAVE_CATEGORIES: Sql = Sql::new(
+    "product_leave_categories",
+    include_str!("revisions/leave_categories.sql"),
+);
+pub(crate) static DELETE_VARIANTS: Sql = Sql::new(
+    "product_delete",
+    "DELETE FROM stanchion_catalog.variants WHERE product_id = $1",
+);
+static ORPHAN_IMAGES: Sql = Sql::new(
+    "image_orphan",
+    "UPDATE stanchion_catalog.images SET state = 'orphaned' WHERE product_id = $1",
+);
+
+impl Catalog {
+    /// Deletes a product that the transaction has [locked](Catalog::lock_product). Its slug and its SKUs can be used again.
+    ///
+    /// The records of its images remain as orphans, so that their files can be deleted first.
+    pub async fn delete(&self, tx: &mut Tx, product: &Product) -> Result<(), CatalogError> {
+        let ids = json(&[product.id]);
+        let touch = TOUCH.query_with(&self.store, &["delete"]).bind(ids.clone());
+        let revision = touch.run_in(tx, read_revision).await?.pop();
+        let version = revision.ok_or(CatalogError::NotFound)?.version;
+        for query in [
+            DELETE_VARIANTS.query(&self.store).bind(product.id),
+            LEAVE_CATEGORIES.query(&self.store).bind(ids),
+            ORPHAN_IMAGES.query(&self.store).bind(product.id),
+        ] {
+            query.run_in(tx, |_| Ok(())).await?;
+        }
+        let state = ProductState::deleted(product);
+        let mut changes = vec![state.to_change(product.id, version, Kind::Deleted)];
+        changes.extend(product.images.iter().map(|image| Change {
+            topic: IMAGE_TOPIC.into(),
+            key: image.id.to_string(),
+            version,
+            kind: Kind::Deleted,
+            state: None,
+        }));
+        Ok(append(tx, changes).await?)
+    }
+
+    /// Gives a locked product its next revision, and appends its entry to the change feed.
+    pub(crate) async fn touch(
+        &self,
+        tx: &mut Tx,
+        product: &Product,
+    ) -> Result<Revision, CatalogError> {
+        let revision = self.touch_all(tx, &[product.id]).await?.pop();
+        revision.ok_or(CatalogError::NotFound)
+    }
+
+    /// Like [`Catalog::touch`], for several products. Returns one revision for each, in any order.
+    pub(crate) async fn touch_all(
+        &self,
+        tx: &mut Tx,
+        ids: &[Uuid],
+    ) -> Result<Vec<Revision>, CatalogError> {
+        let touch = TOUCH.query(&self.store).bind(json(ids));
+        let touched = touch.run_in(tx, read_touched).await?;
+        let (revisions, changes): (Vec<Revision>, Vec<Change>) = touched.into_iter().unzip();
+        append(tx, changes).await?;
+        Ok(revisions)
+    }
+}
+
+fn read_touched(row: &Row<'_>) -> Result<(Revision, Change), StoreError> {
+    let revision = read_revision(row)?;
+    let state = ProductState::kept(row.lossy_text("slug")?, row.get("is_public")?);
+    let change = state.to_change(row.get("id")?, revision.version, Kind::Updated);
+    Ok((revision, change))
+}

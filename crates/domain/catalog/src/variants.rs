@@ -1,0 +1,223 @@
+//! Reads of single variants, as carts, stock lists and ERPs need them. Their cost does not depend on the size of the product.
+
+use std::collections::HashMap;
+
+use rusqlite::Connection;
+use stanchion_kernel::Uuid;
+use stanchion_store::query::{Query, Row};
+use stanchion_store::{Backend, Reserved, Store, StoreError, Tx};
+
+use crate::query::{check_count, check_limit, fingerprint, normalized};
+use crate::row::{read_found_variant, read_id, read_status};
+use crate::sql::{Sql, texts};
+use crate::{Catalog, CatalogError, FoundVariant, MAX_PAGE_BYTES, Page, Status, VariantQuery};
+
+/// Query for the SKUs of variants that do not track their stock, as a subquery on SQLite.
+pub const UNTRACKED_SQLITE: &str =
+    "SELECT sku FROM stanchion_catalog_variants WHERE NOT track_stock";
+/// [`UNTRACKED_SQLITE`] for PostgreSQL.
+pub const UNTRACKED_POSTGRES: &str =
+    "SELECT sku FROM stanchion_catalog.variants WHERE NOT track_stock";
+
+pub(crate) static FIND: Sql = Sql::new("variant_get", include_str!("variants/find.sql"));
+pub(crate) static LOCK: Sql = Sql::new("product_lock_sku", include_str!("variants/lock.sql"));
+pub(crate) static STATUSES: Sql =
+    Sql::new("product_statuses", include_str!("variants/statuses.sql"));
+pub(crate) static PRODUCT_ID: Sql = Sql::new(
+    "variant_product",
+    "SELECT product_id AS id FROM stanchion_catalog.variants WHERE id = $1",
+);
+/// Finds the SKU at which the search for a page of public variants ends, so that a catalog of drafts is not read all at once.
+pub(crate) static SEARCH_END: Sql = Sql::new(
+    "variant_search_end",
+    "SELECT sku FROM stanchion_catalog.variants WHERE sku > $1 ORDER BY sku LIMIT 1 OFFSET 2000",
+);
+
+/// Values for the parameters of [`FIND`].
+#[derive(Default)]
+struct Find {
+    features: Vec<&'static str>,
+    id: Option<Uuid>,
+    skus: String,
+    barcodes: String,
+    after: String,
+    limit: u32,
+    with_images: bool,
+    end: String,
+}
+
+impl Find {
+    fn into_query(mut self, store: &Store) -> Query {
+        // With a parameter, PostgreSQL would plan each execution again, to leave the image out.
+        self.features.extend(self.with_images.then_some("image"));
+        let query = FIND.query_with(store, &self.features);
+        let query = match self.id {
+            Some(id) => query.bind(id),
+            None => query.bind(self.skus),
+        };
+        query
+            .bind(self.barcodes)
+            .bind(self.after)
+            .bind(i64::from(self.limit))
+            .bind(self.end)
+    }
+}
+
+impl Catalog {
+    /// Reads a variant with its image, even if it is [unreadable](FoundVariant::is_unreadable).
+    pub async fn variant(&self, id: Uuid) -> Result<Option<FoundVariant>, CatalogError> {
+        let find = Find {
+            features: vec!["id"],
+            id: Some(id),
+            with_images: true,
+            ..Find::default()
+        };
+        Ok(self.find_variants(find).await?.pop())
+    }
+
+    /// Finds the id of a variant's product.
+    pub async fn product_of_variant(&self, id: Uuid) -> Result<Option<Uuid>, CatalogError> {
+        let find = PRODUCT_ID.query(&self.store).bind(id);
+        Ok(find.read(&self.store, read_id).await?.pop())
+    }
+
+    /// Reads the variant with each SKU, in the order of `skus`, even if it is [unreadable](FoundVariant::is_unreadable).
+    pub async fn variants_by_sku(
+        &self,
+        skus: &[&str],
+        with_images: bool,
+    ) -> Result<Vec<Option<FoundVariant>>, CatalogError> {
+        if skus.is_empty() {
+            return Ok(Vec::new());
+        }
+        let find = Find {
+            features: vec!["skus"],
+            skus: texts(skus),
+            with_images,
+            ..Find::default()
+        };
+        let found = self.find_variants(find).await?;
+        let by_sku: HashMap<&str, &FoundVariant> = found
+            .iter()
+            .map(|found| (found.variant.fields.sku.as_str(), found))
+            .collect();
+        let found = skus.iter().map(|sku| by_sku.get(sku).copied().cloned());
+        Ok(found.collect())
+    }
+
+    /// Lists a page of variants by SKU, with their images. It ends early after [`MAX_PAGE_BYTES`]. Unreadable variants are left out, and
+    /// a public list passes over a limited number of hidden ones, so even an empty page can have a successor.
+    ///
+    /// # Errors
+    /// [`CatalogError::InvalidQuery`] or [`CatalogError::InvalidCursor`].
+    pub async fn list_variants(
+        &self,
+        query: &VariantQuery,
+    ) -> Result<Page<FoundVariant>, CatalogError> {
+        let limit = check_limit(query.limit)?;
+        check_count("sku", query.skus.len())?;
+        check_count("barcode", query.barcodes.len())?;
+        let fingerprint = fingerprint(&(&query.skus, &query.barcodes, query.public_only));
+        let after: Option<String> = self.read_cursor(&fingerprint, query.cursor.as_deref())?;
+        let mut features = vec!["page"];
+        features.extend((!query.skus.is_empty()).then_some("skus"));
+        features.extend((!query.barcodes.is_empty()).then_some("barcodes"));
+        features.extend(query.public_only.then_some("public"));
+        let mut end = None;
+        if query.public_only && query.skus.is_empty() && query.barcodes.is_empty() {
+            let start = after.clone().unwrap_or_default();
+            let find = SEARCH_END.query(&self.store).bind(start);
+            let found = find.read(&self.store, |row| row.lossy_text("sku")).await?;
+            end = found.into_iter().next();
+        }
+        features.extend(end.is_some().then_some("bounded"));
+        let find = Find {
+            features,
+            end: end.clone().unwrap_or_default(),
+            id: None,
+            skus: texts(&normalized(&query.skus)),
+            barcodes: texts(&query.barcodes),
+            after: after.clone().unwrap_or_default(),
+            // One more row shows whether there is another page, and one may be dropped below.
+            limit: limit + 2,
+            with_images: true,
+        };
+        let mut items = self.find_variants(find).await?;
+        // A SKU that is not UTF-8 can sort after its own replacement, and would then start every further page.
+        items.retain(|found| Some(&found.variant.fields.sku) != after.as_ref());
+        let mut bytes = 0;
+        let fitting = items.iter().take(limit as usize).take_while(|found| {
+            let has_room = bytes < MAX_PAGE_BYTES;
+            bytes += found.variant.fields.json_bytes();
+            has_room
+        });
+        let count = fitting.count();
+        let has_more = items.len() > count;
+        items.truncate(count);
+        let last = items.last().filter(|_| has_more);
+        let last = last.map(|last| &last.variant.fields.sku).or(end.as_ref());
+        let next_cursor = last.map(|sku| self.cursors.write(&fingerprint, sku));
+        items.retain(|found| !found.is_unreadable);
+        Ok(Page { items, next_cursor })
+    }
+
+    /// Reads the status that decides whether each SKU can be sold, in the order of `skus`; `None` if there is no such variant. Concurrent
+    /// calls share a query.
+    ///
+    /// A disabled variant of an active product counts as a draft, and a bundle counts as archived while one of its components is.
+    pub async fn statuses(&self, skus: &[&str]) -> Result<Vec<Option<Status>>, CatalogError> {
+        let skus = skus.iter().map(|sku| (*sku).to_owned()).collect();
+        Ok(self.reads.statuses.read(skus).await?)
+    }
+
+    /// Prevents changes of the variants with these SKUs until the transaction ends, without locking their products. Returns the SKUs that
+    /// have a variant. Without `wait`, variants that another transaction has locked are left out.
+    pub async fn lock_skus(
+        &self,
+        tx: &mut Tx,
+        skus: &[&str],
+        wait: bool,
+    ) -> Result<Vec<String>, CatalogError> {
+        let features: &[&str] = if wait { &[] } else { &["skip"] };
+        let lock = LOCK.query_with(&self.store, features).bind(texts(skus));
+        Ok(lock.run_in(tx, |row| row.get("sku")).await?)
+    }
+
+    async fn find_variants(&self, find: Find) -> Result<Vec<FoundVariant>, CatalogError> {
+        let query = find.into_query(&self.store);
+        let mut found = query.read(&self.store, read_found_variant).await?;
+        for image in found.iter_mut().filter_map(|found| found.image.as_mut()) {
+            self.publish(image);
+        }
+        Ok(found)
+    }
+}
+
+/// Runs the query of [`Catalog::statuses`], on the connection that is reserved for sales.
+pub(crate) async fn statuses(
+    store: Store,
+    skus: Vec<String>,
+) -> Result<Vec<Option<Status>>, StoreError> {
+    match store.backend().reserved(Reserved::Sales) {
+        Backend::Sqlite(sqlite) => {
+            let read = move |connection: &Connection| {
+                let status = |sku: &String| -> Result<Option<Status>, StoreError> {
+                    let found = STATUSES.rows(connection, [sku], |row| read_status(row, "status"));
+                    Ok(found?.pop())
+                };
+                skus.iter().map(status).collect::<Result<Vec<_>, _>>()
+            };
+            sqlite.look_up("product_statuses", read).await
+        }
+        Backend::Postgres(postgres) => {
+            let find = sqlx::query(STATUSES.postgres()).bind(&skus);
+            let find = find.fetch_all(postgres.pool());
+            let mut found: HashMap<String, Status> = HashMap::new();
+            for row in postgres.timed("product_statuses", find).await? {
+                let row = Row::Postgres(&row);
+                found.insert(row.get("sku")?, read_status(&row, "status")?);
+            }
+            Ok(skus.iter().map(|sku| found.get(sku).copied()).collect())
+        }
+    }
+}

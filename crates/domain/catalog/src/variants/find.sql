@@ -1,0 +1,40 @@
+-- Reads variants without the other variants of their products.
+SELECT {variant}, p.slug AS product_slug, p.name AS product_name, p.status AS product_status,
+    CASE WHEN v.image_ids IS NOT NULL THEN (
+        SELECT json_agg(i.id)::text --? postgres
+        SELECT json_group_array(lower(hex(i.id))) --? !postgres
+        FROM stanchion_catalog.images AS i WHERE i.product_id = v.product_id
+    ) END AS product_image_ids,
+    -- The rules of `Variant::pick_images` and `Product::public_images`. Ids are matched as text, so that an unreadable list fails nothing.
+    ( --? image
+        SELECT CAST({image} AS text) FROM stanchion_catalog.images AS i WHERE i.id = coalesce( --? image
+            (SELECT own.id FROM stanchion_catalog.images AS own --? image
+             WHERE own.product_id = v.product_id AND own.state = 'ready' --? image
+                 AND strpos(v.image_ids::text, own.id::text) > 0 --? postgres image
+                 AND instr(replace(v.image_ids, '-', ''), lower(hex(own.id))) > 0 --? !postgres image
+             ORDER BY own.position, own.id LIMIT 1), --? image
+            (SELECT other.id FROM stanchion_catalog.images AS other --? image
+             WHERE other.product_id = v.product_id AND other.state = 'ready' AND ( --? image
+                 NOT EXISTS ( --? image
+                     SELECT 1 FROM stanchion_catalog.variants AS o WHERE o.product_id = v.product_id AND o.enabled = false --? image
+                         AND strpos(o.image_ids::text, other.id::text) > 0) --? postgres image
+                         AND instr(replace(o.image_ids, '-', ''), lower(hex(other.id))) > 0) --? !postgres image
+                 OR EXISTS ( --? image
+                     SELECT 1 FROM stanchion_catalog.variants AS o WHERE o.product_id = v.product_id AND o.enabled = true --? image
+                         AND strpos(o.image_ids::text, other.id::text) > 0)) --? postgres image
+                         AND instr(replace(o.image_ids, '-', ''), lower(hex(other.id))) > 0)) --? !postgres image
+             ORDER BY other.position, other.id LIMIT 1)) --? image
+    ) AS image --? image
+    CAST(NULL AS text) AS image --? !image
+FROM stanchion_catalog.variants AS v
+CROSS JOIN LATERAL (SELECT slug, name, status FROM stanchion_catalog.products WHERE id = v.product_id OFFSET 0) AS p --? postgres
+CROSS JOIN stanchion_catalog.products AS p ON p.id = v.product_id --? !postgres
+WHERE true
+    AND v.id = $1 --? id
+    AND v.sku {in texts $1} --? skus
+    AND v.barcode {in texts $2} --? barcodes
+    AND v.enabled AND p.status = 'active' --? public
+    AND v.sku <= $5 --? bounded
+    AND v.sku > $3 ORDER BY v.sku LIMIT $4 --? page !barcodes
+    -- An expression has no index, so the few variants with these barcodes are not searched among all SKUs.
+    AND v.sku || '' > $3 ORDER BY v.sku || '' LIMIT $4 --? page barcodes

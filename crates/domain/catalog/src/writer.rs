@@ -1,0 +1,166 @@
+//! Stores prepared [`Write`]s. Both databases take the same steps:
+//!
+//! 1. Lock the products, and skip those that have changed since they were read.
+//! 2. Check the currency, and create missing categories.
+//! 3. Check that the new slugs and SKUs are free, and choose the missing slugs.
+//! 4. Write the rows that change, and one entry of the change feed for each product.
+//!
+//! PostgreSQL needs a round trip for each statement, so it writes all products with one. SQLite is fastest with a statement for each row.
+
+mod claims;
+pub(crate) mod postgres;
+pub(crate) mod sqlite;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::feed::{Change, Kind};
+use stanchion_store::{Backend, StoreError, Tx};
+
+use crate::model::currency;
+use crate::{Catalog, CatalogError, Revision, Saved, Status, Write};
+
+/// An import also fills the feed. Without statistics, each poll of each server reads the whole feed.
+const ANALYZE: &str = "ANALYZE stanchion_catalog.products, stanchion_catalog.variants, stanchion_catalog.memberships, stanchion_store.feed";
+const TICK: Duration = Duration::from_micros(1);
+
+impl Catalog {
+    /// Stores writes of different products, in `tx` if it is given. Returns `None` for each product that has changed since its write was
+    /// prepared, and skips it. If the shop has no currency, the first one that a new product states sets it.
+    ///
+    /// It changes no stock, so a write that [reaches the stock](Write::reaches_stock) needs a transaction that does. Several writes give up
+    /// soon at a locked row, because other writers wait for the locks that they already have.
+    ///
+    /// # Errors
+    /// [`CatalogError::SkuTaken`], [`CatalogError::SlugTaken`], [`CatalogError::TooManyCategories`], or [`CatalogError::Invalid`] for the
+    /// currency. An error fails all writes, and the caller must roll `tx` back. If a concurrent transaction takes a slug or a SKU first,
+    /// a write in `tx` fails with [`StoreError::Conflict`], and one without it is retried.
+    pub async fn write(
+        &self,
+        tx: Option<&mut Tx>,
+        writes: Arc<[Write]>,
+    ) -> Result<Vec<Option<Saved>>, CatalogError> {
+        if writes.is_empty() {
+            return Ok(Vec::new());
+        }
+        match self.store.backend() {
+            Backend::Sqlite(file) => sqlite::write(&self.store, file, tx, writes).await,
+            Backend::Postgres(server) => postgres::write(&self.store, server, tx, &writes).await,
+        }
+    }
+
+    /// Number of concurrent batches of writes that makes an import fastest.
+    ///
+    /// SQLite has a single writer. On PostgreSQL one transaction keeps a core busy, and more than two wait for each other's index pages.
+    pub fn parallel_writes(&self) -> usize {
+        match self.store.backend() {
+            Backend::Sqlite(_) => 1,
+            Backend::Postgres(_) => 2,
+        }
+    }
+
+    /// Updates the statistics of the query planner after a large import. SQLite's plans do not depend on statistics.
+    pub async fn refresh_statistics(&self) -> Result<(), CatalogError> {
+        if let Backend::Postgres(postgres) = self.store.backend() {
+            let analyze = sqlx::query(ANALYZE).execute(postgres.pool());
+            postgres.timed("product_analyze", analyze).await?;
+        }
+        Ok(())
+    }
+}
+
+/// A write whose product still has the version that it was prepared for.
+struct Accepted<'a> {
+    /// Position among all writes.
+    index: usize,
+    write: &'a Write,
+    /// Its slug is empty until [`claims`] has chosen one.
+    saved: Saved,
+}
+
+impl Accepted<'_> {
+    /// Returns the column `listing`.
+    fn listing(&self) -> &'static str {
+        match self.write.fields.status {
+            Status::Active if !self.write.state.is_public => "disabled",
+            status => status.as_str(),
+        }
+    }
+
+    /// Whether the product's row and its memberships must be written. Otherwise it gets only its next revision, which changes no index.
+    fn rewrites_product(&self) -> bool {
+        let write = self.write;
+        write.changes_fields || write.state.is_public != write.state.was_public
+    }
+
+    fn to_change(&self) -> Change {
+        let write = self.write;
+        let mut state = write.state.clone();
+        state.slug.clone_from(&self.saved.slug);
+        state
+            .former_slug
+            .take_if(|former| *former == self.saved.slug);
+        let kind = if write.is_new() {
+            Kind::Created
+        } else {
+            Kind::Updated
+        };
+        state.to_change(write.id, write.version, kind)
+    }
+}
+
+/// Selects the writes that follow the `stored` revisions of their products, and checks the currency of new products against the shop's.
+fn accept<'a>(
+    writes: &'a [Write],
+    stored: &HashMap<Uuid, Revision>,
+    shop_currency: Option<&str>,
+    now: Timestamp,
+) -> Result<Vec<Accepted<'a>>, CatalogError> {
+    let mut accepted = Vec::with_capacity(writes.len());
+    for (index, write) in writes.iter().enumerate() {
+        let previous = stored.get(&write.id).copied().unwrap_or_default();
+        if previous.version + 1 != write.version {
+            continue;
+        }
+        if write.is_new() {
+            currency::check(shop_currency, write.currency.as_deref())?;
+        }
+        let saved = Saved {
+            slug: write.fields.slug.clone(),
+            currency: shop_currency.unwrap_or_default().to_owned(),
+            updated_at: now.max(previous.updated_at.saturating_add(TICK)),
+        };
+        accepted.push(Accepted {
+            index,
+            write,
+            saved,
+        });
+    }
+    Ok(accepted)
+}
+
+/// Returns the currency that a shop without one gets from these writes.
+fn first_currency(writes: &[Write]) -> Option<&str> {
+    let mut new = writes.iter().filter(|write| write.is_new());
+    new.find_map(|write| write.currency.as_deref())
+}
+
+/// Returns a result for each of `count` writes.
+fn results(count: usize, accepted: Vec<Accepted<'_>>) -> Vec<Option<Saved>> {
+    let mut results = vec![None; count];
+    for Accepted { index, saved, .. } in accepted {
+        results[index] = Some(saved);
+    }
+    results
+}
+
+/// Turns the violation of a unique index into a conflict. The slugs and SKUs were free a moment ago, so another transaction was faster,
+/// and the next attempt will either name it or choose another slug.
+fn lost_race(error: StoreError) -> StoreError {
+    match error {
+        StoreError::Duplicate(reason) => StoreError::Conflict(reason),
+        other => other,
+    }
+}
