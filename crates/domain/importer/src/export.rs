@@ -1,0 +1,157 @@
+//! The export as NDJSON.
+
+use bytes::Bytes;
+use futures_util::stream::try_unfold;
+use futures_util::{Stream, TryStreamExt as _};
+use serde::Serialize;
+use stanchion_catalog::{
+    Audience, Catalog, CatalogError, Origin, Private, Product, ProductFields, Status, VariantFields,
+};
+use stanchion_kernel::Uuid;
+
+/// Approximate size of a page of selected products, in bytes.
+const PAGE_BYTES: usize = 1 << 20;
+
+/// Contents of the lines of an export.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ExportOptions {
+    /// Whether the lines are products as the API returns them, with their ids, versions and images.
+    pub complete: bool,
+    /// The reader. The public gets neither private fields nor anything that is not for sale.
+    pub audience: Audience,
+}
+
+/// The fields of a product that an import can write.
+#[derive(Serialize)]
+struct WritableProduct {
+    #[serde(flatten)]
+    fields: ProductFields,
+    currency: String,
+    variants: Vec<VariantFields>,
+}
+
+impl WritableProduct {
+    /// Starts from the views, which decide what an audience may see.
+    ///
+    /// It names every field, so that the compiler asks for a new one. An import with `--replace` would clear a field that the export lacks.
+    fn new(product: &Product, audience: Audience) -> Self {
+        let details = product.details(audience);
+        let summary = details.summary;
+        let views = product
+            .variants_for(audience)
+            .map(|variant| variant.view(audience));
+        let variants = views.map(|view| VariantFields {
+            sku: view.sku,
+            options: view.options,
+            position: Some(view.position),
+            enabled: view.enabled,
+            description: view.description.unwrap_or_default(),
+            regular_price: view.regular_price,
+            sale: view.sale,
+            cost: Private(view.cost),
+            barcode: view.barcode,
+            weight_grams: view.weight_grams,
+            track_stock: view.track_stock,
+            components: view.components.unwrap_or_default(),
+            // The export has no images.
+            image_ids: Vec::new(),
+            attributes: view.attributes,
+            private_attributes: Private(view.private_attributes.unwrap_or_default()),
+            origin: Origin::new(),
+        });
+        Self {
+            fields: ProductFields {
+                name: summary.name,
+                slug: summary.slug,
+                description: details.description,
+                description_html: details.description_html,
+                seo_title: details.seo_title,
+                seo_description: details.seo_description,
+                status: summary.status,
+                categories: summary.categories,
+                options: summary.options,
+                attributes: summary.attributes,
+                private_attributes: Private(summary.private_attributes.unwrap_or_default()),
+                origin: Origin::new(),
+            },
+            currency: product.currency().to_owned(),
+            variants: variants.collect(),
+        }
+    }
+}
+
+/// Exports the catalog with one product on each line, by id, in chunks of whole lines.
+///
+/// An import that [replaces](crate::ImportOptions::replace) fields restores all that an editor has exported. Changes during the export may
+/// be missing. An unreadable product ends it with [`CatalogError::Unreadable`].
+pub fn export(
+    catalog: &Catalog,
+    ExportOptions { complete, audience }: ExportOptions,
+) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + use<> {
+    export_pages(catalog, audience, &[]).map_ok(move |products| {
+        let mut lines = Vec::new();
+        for product in &products {
+            let _memory_takes_everything = if complete {
+                serde_json::to_writer(&mut lines, &product.view(audience))
+            } else {
+                serde_json::to_writer(&mut lines, &WritableProduct::new(product, audience))
+            };
+            lines.push(b'\n');
+        }
+        Bytes::from(lines)
+    })
+}
+
+/// Reads the products that an audience may export, in pages of bounded size. There is at least one page, and any can be empty.
+///
+/// Unless `ids` is empty, it reads only those products, and skips the ids that none has.
+pub fn export_pages(
+    catalog: &Catalog,
+    audience: Audience,
+    ids: &[Uuid],
+) -> impl Stream<Item = Result<Vec<Product>, CatalogError>> + Send + use<> {
+    let statuses: &[Status] = match audience {
+        Audience::Public => &[Status::Active],
+        Audience::Editor => &[],
+    };
+    let catalog = catalog.clone();
+    let mut ids = ids.to_vec();
+    ids.sort_unstable();
+    ids.dedup();
+    try_unfold(Some(None), move |after| {
+        let catalog = catalog.clone();
+        let ids = ids.clone();
+        async move {
+            let Some(after) = after else {
+                return Ok::<_, CatalogError>(None);
+            };
+            let (mut products, next) = if ids.is_empty() {
+                let mut page = catalog.scan(after, statuses).await?;
+                if let Some(unreadable) = page.unreadable.pop() {
+                    return Err(unreadable.into());
+                }
+                (page.products, page.next)
+            } else {
+                read_selected(&catalog, &ids, after).await?
+            };
+            products.retain(|product| audience == Audience::Editor || product.is_public());
+            Ok(Some((products, next.map(Some))))
+        }
+    })
+}
+
+/// Reads the page of the sorted `ids` that follows `after`. Also returns its last id if more follow.
+async fn read_selected(
+    catalog: &Catalog,
+    ids: &[Uuid],
+    after: Option<Uuid>,
+) -> Result<(Vec<Product>, Option<Uuid>), CatalogError> {
+    let rest = &ids[ids.partition_point(|id| Some(*id) <= after)..];
+    let found = catalog.stored_products(rest, PAGE_BYTES).await?;
+    let next = (found.len() < rest.len()).then(|| rest[found.len() - 1]);
+    let products: Vec<Product> = found.into_iter().flatten().collect();
+    for product in &products {
+        product.check_readable()?;
+    }
+    Ok((products, next))
+}

@@ -1,0 +1,139 @@
+//! Changes that are valid, but more often a mistake in the file than intended.
+
+use std::collections::{HashMap, HashSet};
+
+use stanchion_catalog::{Product, Sale, Status, VariantFields, Write, currency};
+use stanchion_kernel::Timestamp;
+
+use crate::plan::Row;
+use crate::shop_file::has_ended;
+
+/// Factor by which a price can change without a warning.
+const MAX_PRICE_FACTOR: i64 = 10;
+
+/// A variant with the status of its product.
+#[derive(Clone, Copy)]
+struct Offer<'a> {
+    fields: &'a VariantFields,
+    status: Status,
+}
+
+/// Returns the SKU that stands for a product in a report: the `stated` one, or else any.
+pub(super) fn first_sku<'a>(
+    current: Option<&'a Product>,
+    write: &'a Write,
+    stated: Option<&'a str>,
+) -> &'a str {
+    let stored = current.and_then(|product| product.variants.first());
+    let written = write.variants.first().map(|new| &new.fields);
+    let any = stored.map(|old| &old.fields).or(written);
+    stated
+        .or(any.map(|fields| &*fields.sku))
+        .unwrap_or_default()
+}
+
+/// Compares a write with the stored product. Returns each finding with its line, its kind and an example.
+pub(super) fn find(
+    current: Option<&Product>,
+    write: &Write,
+    rows: &[Row],
+    now: Timestamp,
+) -> Vec<(u64, &'static str, String)> {
+    let first_line = rows.first().map_or(0, |row| row.line);
+    let status = write.fields.status;
+    let old_status = current.map_or(status, |product| product.fields.status);
+    let mut found = Vec::new();
+    let written = write.variants.iter();
+    let mut variants: Vec<_> = written
+        .map(|new| (new.before.as_ref(), &new.fields))
+        .collect();
+    if let Some(current) = current {
+        let stated = rows.iter().find_map(|row| row.sku.as_deref());
+        let sku = first_sku(Some(current), write, stated);
+        for (kind, old, new) in [
+            ("new_slug", &*current.fields.slug, &*write.fields.slug),
+            ("new_status", old_status.as_str(), status.as_str()),
+        ] {
+            if old != new {
+                found.push((first_line, kind, format!("{sku}: {old} to {new}")));
+            }
+        }
+        // Publishing a product also publishes the prices that stay.
+        if old_status != status {
+            let removed = write.removed.iter().map(|old| old.id);
+            let gone: HashSet<_> = write
+                .variants
+                .iter()
+                .map(|new| new.id)
+                .chain(removed)
+                .collect();
+            let kept = current
+                .variants
+                .iter()
+                .filter(|old| !gone.contains(&old.id));
+            variants.extend(kept.map(|old| (Some(&old.fields), &old.fields)));
+        }
+    }
+    let lines = rows.iter().map(|row| (row.sku.as_deref(), row.line));
+    let lines: HashMap<_, _> = lines.collect();
+    let code = current.map_or("", Product::currency);
+    for (before, fields) in variants {
+        let old = before.map(|fields| Offer {
+            fields,
+            status: old_status,
+        });
+        let line = lines.get(&Some(&*fields.sku)).copied();
+        for (kind, example) in compare(old, Offer { fields, status }, code, now) {
+            found.push((line.unwrap_or(first_line), kind, example));
+        }
+    }
+    found
+}
+
+fn compare(
+    old: Option<Offer<'_>>,
+    new: Offer<'_>,
+    code: &str,
+    now: Timestamp,
+) -> Vec<(&'static str, String)> {
+    let mut found = Vec::new();
+    let sku = &new.fields.sku;
+    let is_open = |sale: &Sale| !has_ended(sale, now);
+    // A scheduled sale counts, because nobody reads a report when it starts.
+    let lowest = |offer: Offer<'_>| {
+        let regular = offer.fields.regular_price;
+        let sale = offer.fields.sale.filter(is_open);
+        sale.map_or(regular, |sale| sale.price.min(regular))
+    };
+    let is_free = |offer: Offer<'_>, amount: i64| {
+        offer.status == Status::Active && offer.fields.enabled && amount == 0
+    };
+    if is_free(new, lowest(new)) && !old.is_some_and(|old| is_free(old, lowest(old))) {
+        found.push(("zero_price", sku.clone()));
+    }
+    let Some(old) = old else {
+        return found;
+    };
+    let is_planned = |sale: Sale| sale.has_dates() && is_open(&sale);
+    if old.fields.sale.is_some_and(is_planned) && !new.fields.sale.is_some_and(is_planned) {
+        found.push(("removed_sale", sku.clone()));
+    }
+    match (old.fields.enabled, new.fields.enabled) {
+        (true, false) => found.push(("new_status", format!("{sku}: enabled to disabled"))),
+        (false, true) => found.push(("new_status", format!("{sku}: disabled to enabled"))),
+        _ => {}
+    }
+    let changes = [
+        [lowest(old), lowest(new)],
+        [old.fields.regular_price, new.fields.regular_price],
+    ];
+    let is_jump = |&[before, after]: &[i64; 2]| {
+        let limit = before.min(after).saturating_mul(MAX_PRICE_FACTOR);
+        before.max(after) > limit && before > 0 && !is_free(new, after)
+    };
+    if let Some(amounts) = changes.into_iter().find(is_jump) {
+        let [before, after] = amounts.map(|amount| currency::decimal(amount, code));
+        found.push(("price_jump", format!("{sku}: {before} to {after}")));
+    }
+    found
+}

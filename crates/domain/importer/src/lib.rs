@@ -1,0 +1,14 @@
+#![doc = include_str!("../README.md")]
+
+mod export;
+mod import;
+mod plan;
+pub mod shop_file;
+
+pub use export::{ExportOptions, export, export_pages};
+pub use import::{
+    BACKORDER_LIMIT, BadLine, EarlierLine, FieldChange, ImportError, ImportEvent, ImportFailure,
+    ImportOptions, ImportReport, ImportSummary, ImportTarget, ImportedStock, Importer, Line, Lines,
+    Preview, ProductChange, Reason, StatedQuantity, StatedStock, parse_line,
+};
+pub use plan::{Gallery, ImageColumns, ImageLink, Plan, Row};

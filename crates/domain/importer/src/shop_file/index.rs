@@ -1,0 +1,252 @@
+//! The first pass over a file: which rows belong together, and which SKUs are shared.
+
+use std::collections::{HashMap, HashSet, VecDeque};
+use std::io::{Read, Seek};
+
+use stanchion_catalog::{normalize_sku, slugify};
+
+use super::table::{Place, Row, Table};
+use super::values::{last_mark, one_line};
+use super::{ShopFileError, Warnings};
+use crate::{BadLine, Reason};
+
+/// Largest number of rows of a file.
+pub(super) const MAX_ROWS: u32 = 2_000_000;
+
+#[derive(Clone, Copy)]
+pub(super) struct Entry {
+    pub place: Place,
+    /// Number of a row that stands for the product; 0 until the product with `key` is found.
+    pub first_row: u32,
+    key: u64,
+    position: i32,
+    /// Whether the row has the fields of the product.
+    pub is_head: bool,
+    pub is_variant: bool,
+    pub has_quantity: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Index {
+    /// Rows that were not imported yet, product by product.
+    pub entries: VecDeque<Entry>,
+    /// Rows whose cells do not match the header, or for which their product has no room.
+    pub damaged: VecDeque<(u32, &'static str)>,
+    /// Hashes of handles and parents, each with the first row of its product.
+    pub first_rows: HashMap<u64, u32>,
+    /// Hashes of SKUs, each with its first row and whether further rows have it.
+    pub skus: HashMap<u64, (u32, bool)>,
+    /// Hashes of the variants of Shopify, without their images.
+    variants: HashSet<u64>,
+    /// Decimal marks that the prices of the file use.
+    pub marks: String,
+    /// Columns that have a value.
+    pub filled: Vec<bool>,
+    pub rows: u64,
+}
+
+pub(super) fn hash(text: impl AsRef<[u8]>) -> u64 {
+    let hash = blake3::hash(text.as_ref());
+    u64::from_be_bytes(std::array::from_fn(|at| hash.as_bytes()[at]))
+}
+
+pub(super) fn sku(row: &Row) -> String {
+    normalize_sku(one_line(row.text("sku").trim_start_matches('\'')))
+}
+
+/// Returns the text from which the slug is made.
+pub(super) fn handle(row: &Row) -> String {
+    match row.text("handle") {
+        "" => slugify(&html_escape::decode_html_entities(row.text("name"))),
+        handle => handle.to_owned(),
+    }
+}
+
+/// Whether a file of Shopify says which rows belong together. Otherwise each row stands alone.
+pub(super) fn has_handles(row: &Row) -> bool {
+    row.columns.has(&["handle"])
+}
+
+/// Whether a row of Shopify has a cell that only the first row of a product has.
+fn is_first_row(row: &Row) -> bool {
+    let images = row.columns.fields.get(&("images", 0));
+    let mut columns = row.columns.product_fields().filter(|at| Some(at) != images);
+    columns.any(|at| !row.cell(at).is_empty()) || row.options().any(|[name, ..]| !name.is_empty())
+}
+
+/// Explains why the cells of a row cannot be assigned to the columns.
+fn damage(row: &Row, delimiter: u8) -> Option<&'static str> {
+    let width = row.columns.headers.len();
+    let delimiter = char::from(delimiter);
+    // A quote that is not closed swallows the next rows, with their empty cells.
+    let has_rows = |cell: &str| {
+        cell.contains('\n')
+            && cell.contains(&[delimiter; 4].into_iter().collect::<String>())
+            && cell.matches(delimiter).count() >= width - 1
+    };
+    if row.cells.iter().any(has_rows) {
+        Some("a quote is not closed, so this row runs into the following rows")
+    } else if row
+        .cells
+        .iter()
+        .skip(width)
+        .any(|cell| !cell.trim().is_empty())
+    {
+        Some(
+            "it has more cells than the header; put quotes around values that contain the delimiter",
+        )
+    } else {
+        let price = row.columns.fields.get(&("price", 0));
+        price
+            .filter(|at| **at >= row.cells.len())
+            .map(|_| "it ends before the price; check its quotes, and that the file is complete")
+    }
+}
+
+impl Index {
+    pub(super) fn read<R: Read + Seek>(
+        table: &mut Table<R>,
+        warnings: &mut Warnings,
+    ) -> Result<Self, ShopFileError> {
+        let filled = vec![false; table.columns.headers.len()];
+        let mut index = Self {
+            filled,
+            ..Self::default()
+        };
+        let mut seen = HashSet::new();
+        // Shopify omits empty cells at the end of a row, so only a last row that is shorter than all others points to damage.
+        let mut fewest_cells = index.filled.len();
+        let mut short_row = None;
+        while let Some(row) = table.next_row()? {
+            index.rows += 1;
+            if table.row > MAX_ROWS {
+                let reason = "the file has more than 2,000,000 rows: export the products in parts";
+                return Err(ShopFileError::Invalid(reason.to_owned()));
+            }
+            if row.cells.as_slice().trim().is_empty() {
+                continue;
+            }
+            short_row = None;
+            if let Some(reason) = damage(&row, table.delimiter) {
+                index.damaged.push_back((table.row, reason));
+                continue;
+            }
+            let cells = row
+                .cells
+                .iter()
+                .take(index.filled.len())
+                .collect::<Vec<_>>()
+                .join("\0");
+            // A row without a handle and a name continues the product above it, so it can equal a row of another product.
+            let continues = row.is_shopify() && has_handles(&row) && handle(&row).is_empty();
+            if !continues && !seen.insert(hash(cells)) {
+                warnings.add(&row, "repeated_row", row.text("name"));
+                continue;
+            }
+            if !row.is_utf8 {
+                warnings.add(&row, "encoding", row.text("name"));
+            }
+            index.add(&row);
+            if row.cells.len() < fewest_cells {
+                fewest_cells = row.cells.len();
+                short_row = Some(row);
+            }
+        }
+        if let Some(row) = short_row {
+            warnings.add(&row, "short_row", row.text("name"));
+        }
+        for entry in index
+            .entries
+            .iter_mut()
+            .filter(|entry| entry.first_row == 0)
+        {
+            entry.first_row = *index.first_rows.entry(entry.key).or_insert(entry.place.0);
+        }
+        let entries = index.entries.make_contiguous();
+        entries.sort_unstable_by_key(|entry| (entry.first_row, entry.position, entry.place.0));
+        Ok(index)
+    }
+
+    /// Assigns a row of Shopify to its product.
+    fn place_in_shopify(&mut self, row: &Row, sku: &str, entry: &mut Entry) {
+        let handle = handle(row);
+        let above = self
+            .entries
+            .back()
+            .filter(|_| handle.is_empty() && row.text("name").is_empty());
+        entry.key = above.map_or(hash(&handle), |above| above.key);
+        entry.first_row = 0;
+        let others = ["quantity", "compare_at", "cost", "barcode", "weight"];
+        // A variant has a price, if the file has that column.
+        let is_filled = |field| !row.text(field).is_empty();
+        entry.is_variant = !sku.is_empty()
+            || row.options().any(|[_, value, _]| !value.is_empty())
+            || match row.get("price") {
+                Some(price) => !price.is_empty(),
+                None => others.into_iter().any(is_filled),
+            };
+        // Some tools repeat the whole variant in the row of each further image.
+        let mut cells = vec![sku, row.text("price"), row.text("quantity")];
+        cells.extend(row.options().map(|[_, value, _]| value));
+        let identity = entry.key ^ hash(cells.join("\0"));
+        entry.is_variant = entry.is_variant && self.variants.insert(identity);
+        entry.is_head = match row.get("name") {
+            Some(name) => !name.is_empty(),
+            None => is_first_row(row),
+        };
+    }
+
+    fn add(&mut self, row: &Row) {
+        for (filled, cell) in self.filled.iter_mut().zip(&row.cells) {
+            *filled |= !cell.is_empty();
+        }
+        if let Some((mark, false)) = last_mark(row.text("price"))
+            && !self.marks.contains(mark)
+        {
+            self.marks.push(mark);
+        }
+        let sku = sku(row);
+        let parent = row.text("parent");
+        let mut entry = Entry {
+            place: row.place,
+            first_row: row.place.0,
+            key: 0,
+            position: 0,
+            is_head: true,
+            is_variant: true,
+            has_quantity: !matches!(row.text("quantity"), "" | "parent"),
+        };
+        // The prefix keeps these keys apart from slugs.
+        let key = |name: &str| hash(format!("/{}", normalize_sku(one_line(name))));
+        if row.is_shopify() {
+            if has_handles(row) {
+                self.place_in_shopify(row, &sku, &mut entry);
+            }
+        } else if row.is("variation") || (row.text("type").is_empty() && !parent.is_empty()) {
+            entry.key = key(parent);
+            entry.is_head = false;
+            entry.position = row.text("position").parse().unwrap_or(0);
+            if !parent.is_empty() {
+                entry.first_row = self.first_rows.get(&entry.key).copied().unwrap_or(0);
+            }
+        } else if row.is("variable") {
+            entry.is_variant = false;
+            let keys = [key(&sku), key(&format!("id:{}", row.text("id")))];
+            self.first_rows
+                .extend(keys.map(|key| (key, entry.first_row)));
+        }
+        if entry.is_variant {
+            let known = self.skus.entry(hash(&sku));
+            let known = known.and_modify(|(_, is_shared)| *is_shared = true);
+            known.or_insert((row.place.0, false));
+        }
+        self.entries.push_back(entry);
+    }
+}
+
+pub(super) fn bad_row(number: u32, reason: &str) -> BadLine {
+    BadLine {
+        line: number.into(),
+        reason: Reason::NotAProduct(reason.to_owned()),
+    }
+}

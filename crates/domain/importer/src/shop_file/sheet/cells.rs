@@ -1,0 +1,205 @@
+//! Cells that survive a spreadsheet.
+//!
+//! A spreadsheet runs `=1+1` as a formula, and saves `00123` as `123` and `1/2` as a date. An apostrophe in front keeps such a cell a text.
+//! This is also the defense against CSV injection that OWASP recommends.
+
+use encoding_rs::WINDOWS_1252;
+use serde_json::Value;
+use stanchion_catalog::currency;
+
+/// Separator of the items of a list. Keys of categories often contain a comma.
+pub(super) const SEPARATOR: &str = " | ";
+/// End of an attribute that is a list of one item, which would otherwise look like a text.
+pub(super) const LIST_END: &str = " |";
+/// Largest number of digits of an integer that Excel does not save as `1.2E+11`.
+const MAX_DIGITS: usize = 11;
+/// Number of characters after which Excel cuts a cell, less a margin.
+const MAX_CELL: usize = 32_000;
+/// The words that a number, a date or a time can contain.
+const NUMERIC_WORDS: &str = "e t z a p am pm jan january feb february mar march apr april may jun june jul july aug august sep sept \
+    september oct october nov november dec december";
+
+/// Writes a single value.
+pub(super) fn text(value: &Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    }
+}
+
+/// Writes an attribute or a list. A `|` within a value is doubled, so that it cannot be taken for a separator.
+pub(super) fn list(value: &Value) -> String {
+    let items = value
+        .as_array()
+        .map_or(std::slice::from_ref(value), Vec::as_slice);
+    let items = items.iter().map(|item| text(item).replace('|', "||"));
+    items.collect::<Vec<_>>().join(SEPARATOR)
+}
+
+/// Reverses [`list`].
+pub(super) fn items(cell: &str) -> Vec<String> {
+    let mut items = Vec::new();
+    let mut item = String::new();
+    let mut characters = cell.chars().chain([' ', '|']).peekable();
+    while let Some(character) = characters.next() {
+        if character != '|' || characters.next_if_eq(&'|').is_some() {
+            item.push(character);
+        } else {
+            items.push(std::mem::take(&mut item).trim().to_owned());
+        }
+    }
+    items.retain(|item| !item.is_empty());
+    items
+}
+
+/// Whether a spreadsheet would take a cell for something else than a text, without the apostrophes at its start.
+fn is_special(cell: &str) -> bool {
+    let cell = cell.trim_start_matches(|c: char| c == '\'' || c.is_whitespace());
+    let is_numeric_word = |word: &str| {
+        word.is_empty()
+            || NUMERIC_WORDS
+                .split(' ')
+                .any(|known| known.eq_ignore_ascii_case(word))
+    };
+    cell.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠'])
+        || ["true", "false"]
+            .iter()
+            .any(|word| word.eq_ignore_ascii_case(cell.trim_end()))
+        || (cell
+            .split(|c: char| !c.is_alphabetic())
+            .all(is_numeric_word)
+            && cell.contains(char::is_numeric))
+}
+
+pub(super) fn protect(cell: String) -> String {
+    let is_integer = cell.len() <= MAX_DIGITS
+        && cell
+            .parse::<u64>()
+            .is_ok_and(|number| number.to_string() == cell);
+    if !is_integer && is_special(&cell) {
+        format!("'{cell}")
+    } else {
+        cell
+    }
+}
+
+/// Reverses [`protect`], and removes the white space around a cell.
+pub(super) fn read(cell: &str) -> String {
+    let cell = cell.trim();
+    cell.strip_prefix('\'')
+        .filter(|rest| is_special(rest))
+        .unwrap_or(cell)
+        .trim()
+        .to_owned()
+}
+
+/// Whether a cell has a stored text, except for the line breaks and tabs that spreadsheets replace.
+pub(super) fn is_same(cell: &str, stored: &str) -> bool {
+    let plain = |text: &str| {
+        text.trim()
+            .replace("\r\n", "\n")
+            .replace("\n\r", "\n")
+            .replace('\r', "\n")
+            .replace('\t', " ")
+    };
+    cell == stored || plain(cell) == plain(stored)
+}
+
+/// Describes how a spreadsheet has damaged a stored text, if a cell that differs from it looks like that.
+pub(super) fn damage(cell: &str, stored: &str) -> Option<&'static str> {
+    let ascii =
+        |text: &str| text.replace(|c: char| !c.is_ascii() || c == '?' || c.is_whitespace(), "");
+    let losses = |text: &str| text.matches(['?', '\u{FFFD}']).count();
+    let new = ascii(cell);
+    let old = ascii(stored);
+    if cell.chars().count() > MAX_CELL && new.len() < old.len() && old.starts_with(&new) {
+        return Some("looks cut off by the spreadsheet: remove this column");
+    }
+    let misread = WINDOWS_1252
+        .decode_without_bom_handling(stored.as_bytes())
+        .0;
+    let is_garbled = (losses(cell) > losses(stored) && new == old) || is_same(cell, &misread);
+    (is_garbled && !stored.is_ascii())
+        .then_some("has garbled letters: open and save the file as UTF-8")
+}
+
+/// Writes minor units as a decimal number. Three decimals are protected, because in many countries `1.299` is more than a thousand.
+pub(super) fn write_amount(amount: i64, code: &str) -> String {
+    let text = currency::decimal(amount, code);
+    match currency::decimals(code) {
+        0 => protect(text),
+        2 if text.len() <= MAX_DIGITS + ".".len() => text,
+        _ => format!("'{text}"),
+    }
+}
+
+/// Reads a decimal number with a point or a comma into minor units. `1,299` is no amount in EUR, so it cannot be misread.
+pub(super) fn read_amount(cell: &str, decimals: u32) -> Option<i64> {
+    let (whole, fraction) = cell.split_once(['.', ',']).unwrap_or((cell, ""));
+    let width = decimals as usize;
+    // A spreadsheet may show every price with two decimals.
+    let fraction = if fraction == "00" || fraction == "0" {
+        ""
+    } else {
+        fraction
+    };
+    let digits = format!("{whole}{fraction:0<width$}");
+    let is_valid = fraction.len() <= width
+        && !whole.is_empty()
+        && digits.bytes().all(|byte| byte.is_ascii_digit());
+    digits.parse().ok().filter(|_| is_valid)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_cells_that_a_spreadsheet_would_change_are_protected() {
+        let special = "=1+1|-5|@a|+49|00123|1/2|1.50|5%|1e5|May 5|3 pm|TRUE|4006381333931|'42|'=a";
+        for (cells, prefix) in [(special, "'"), ("42|0|500 ml|Model 3|'Tis|May|a=b|", "")] {
+            for cell in cells.split('|') {
+                assert_eq!(protect(cell.to_owned()), format!("{prefix}{cell}"));
+                assert_eq!(read(&protect(cell.to_owned())), cell);
+            }
+        }
+    }
+
+    #[test]
+    fn an_item_can_contain_the_separator() {
+        let values = ["Medium | 500mm", "|", "a||b", "c"];
+        assert_eq!(items(&list(&serde_json::json!(values))), values);
+        assert_eq!(items("a|b | | c"), ["a", "b", "c"]);
+    }
+
+    #[test]
+    fn an_amount_has_one_reading() {
+        for (cell, code, amount) in [
+            ("19.9", "EUR", 1990),
+            ("19,90", "EUR", 1990),
+            ("7", "EUR", 700),
+            ("500.00", "JPY", 500),
+            ("1.299", "KWD", 1299),
+        ] {
+            let decimals = currency::decimals(code);
+            assert_eq!(read_amount(cell, decimals), Some(amount), "{cell}");
+            assert_eq!(
+                read_amount(&read(&write_amount(amount, code)), decimals),
+                Some(amount)
+            );
+        }
+        for (cell, decimals) in [
+            ("1,299", 2),
+            ("1,000", 0),
+            ("1,299.00", 2),
+            ("-1", 2),
+            ("1E+3", 2),
+            ("01.10.26", 2),
+            (".", 2),
+            ("9.5", 0),
+        ] {
+            assert_eq!(read_amount(cell, decimals), None, "{cell}");
+        }
+    }
+}

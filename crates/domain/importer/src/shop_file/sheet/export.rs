@@ -1,0 +1,161 @@
+//! Writes the rows of our CSV.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde_json::{Value, json};
+use stanchion_catalog::{Attributes, Audience, Product, Variant};
+use stanchion_kernel::Timestamp;
+
+use super::cells;
+use super::columns::{FIXED, Field, Part};
+
+/// The columns that only editors get. Other exports leave out sales that are not in effect, and without the date columns, an import does
+/// not take that for their removal.
+const PRIVATE: [&str; 3] = ["sale_starts_at", "sale_ends_at", "cost"];
+/// Largest number of options and attributes that get a column.
+const MAX_NAMED_COLUMNS: usize = 500;
+/// Largest number of their names that an export counts.
+const MAX_NAMES: usize = 100_000;
+/// Size after which a chunk ends. Each row repeats its product's description, so the rows of one product can be hundreds of megabytes.
+const CHUNK_BYTES: usize = 256 << 10;
+
+/// The columns of an export.
+#[derive(Clone, Debug)]
+pub struct SheetColumns {
+    audience: Audience,
+    columns: Vec<String>,
+    /// Number of products with each option and attribute, by its column.
+    counts: BTreeMap<String, usize>,
+}
+
+impl SheetColumns {
+    /// Creates the fixed columns.
+    pub fn new(audience: Audience, has_quantity: bool) -> Self {
+        let fixed = FIXED
+            .into_iter()
+            .map(|(name, _)| name)
+            .filter(|name| has_quantity || !name.ends_with("quantity"))
+            .filter(|name| audience == Audience::Editor || !PRIVATE.contains(name));
+        Self {
+            audience,
+            columns: fixed.map(str::to_owned).collect(),
+            counts: BTreeMap::new(),
+        }
+    }
+
+    /// Adds columns for the options and attributes of a product.
+    pub fn add(&mut self, product: &Product) {
+        let audience = self.audience;
+        let mut columns = BTreeSet::new();
+        let mut add = |prefix: &str, public: &Attributes, private: &Attributes| {
+            for (name, _) in public.iter() {
+                columns.insert(format!("{prefix}attribute:{name}"));
+            }
+            for (name, _) in private.iter().filter(|_| audience == Audience::Editor) {
+                columns.insert(format!("{prefix}private:{name}"));
+            }
+        };
+        add(
+            "",
+            &product.fields.attributes,
+            &product.fields.private_attributes,
+        );
+        let mut options = BTreeSet::new();
+        for Variant { fields, .. } in product.variants_for(audience) {
+            add("variant_", &fields.attributes, &fields.private_attributes);
+            options.extend(fields.options.keys());
+        }
+        columns.extend(options.into_iter().map(|name| format!("option:{name}")));
+        for column in columns {
+            if self.counts.len() < MAX_NAMES || self.counts.contains_key(&column) {
+                *self.counts.entry(column).or_default() += 1;
+            }
+        }
+    }
+
+    /// Keeps 500 columns, for the options and the most common attributes, and returns the line with the headers.
+    pub fn finish(&mut self) -> Vec<u8> {
+        let is_attribute = |column: &str| !column.starts_with("option:");
+        let mut named: Vec<_> = std::mem::take(&mut self.counts).into_iter().collect();
+        named.sort_by_key(|(column, count)| (is_attribute(column), std::cmp::Reverse(*count)));
+        named.truncate(MAX_NAMED_COLUMNS);
+        named.sort_by_cached_key(|(column, _)| (is_attribute(column), column.clone()));
+        self.columns
+            .extend(named.into_iter().map(|(column, _)| column));
+        line(self.columns.iter())
+    }
+
+    /// Returns the rows of some products in chunks. `on_hand` has the units of each SKU whose stock one number can describe.
+    pub fn rows(
+        self: Arc<Self>,
+        products: Vec<Product>,
+        on_hand: HashMap<String, i64>,
+    ) -> impl Iterator<Item = Bytes> + Send {
+        let audience = self.audience;
+        let variants = products.into_iter().flat_map(move |product| {
+            let details = Arc::new(json!(product.details(audience)));
+            let variants = product.variants.into_iter();
+            variants
+                .filter(move |variant| audience == Audience::Editor || variant.fields.enabled)
+                .map(move |variant| (Arc::clone(&details), variant))
+        });
+        let mut rows = variants.map(move |(product, variant)| {
+            self.row(
+                &product,
+                &variant,
+                on_hand.get(&variant.fields.sku).copied(),
+            )
+        });
+        std::iter::from_fn(move || {
+            let mut chunk = rows.next()?;
+            while chunk.len() < CHUNK_BYTES
+                && let Some(row) = rows.next()
+            {
+                chunk.extend(row);
+            }
+            Some(Bytes::from(chunk))
+        })
+    }
+
+    /// The column `quantity` stays empty, so that an import sets only the quantities that the merchant has entered.
+    fn row(&self, product: &Value, variant: &Variant, on_hand: Option<i64>) -> Vec<u8> {
+        let view = variant.view(self.audience);
+        let document = json!(view);
+        let currency = &view.price.currency;
+        let amount = |amount: Option<i64>| amount.map(|units| cells::write_amount(units, currency));
+        let time = |time: Option<Timestamp>| {
+            time.map(|time| cells::protect(cells::text(&json!(time)).replace(".000000Z", "Z")))
+        };
+        let cell = |column: &str| match column {
+            "id" => Some(view.id.to_string()),
+            "version" => Some(product["version"].to_string()),
+            "sku" => Some(cells::protect(view.sku.clone())),
+            "regular_price" => amount(Some(view.regular_price)),
+            "sale_price" => amount(view.sale.map(|sale| sale.price)),
+            "sale_starts_at" => time(view.sale.and_then(|sale| sale.starts_at)),
+            "sale_ends_at" => time(view.sale.and_then(|sale| sale.ends_at)),
+            "cost" => amount(view.cost),
+            "currency" => Some(currency.clone()),
+            "exported_quantity" => on_hand.map(|units| units.to_string()),
+            _ => Field::of(column).map(|field| match field.part {
+                Part::Product => cells::protect(field.text(product)),
+                Part::Variant => cells::protect(field.text(&document)),
+            }),
+        };
+        line(
+            self.columns
+                .iter()
+                .map(|column| cell(column).unwrap_or_default()),
+        )
+    }
+}
+
+fn line(cells: impl Iterator<Item = impl AsRef<[u8]>>) -> Vec<u8> {
+    let mut writer = csv::WriterBuilder::new()
+        .terminator(csv::Terminator::CRLF)
+        .from_writer(Vec::new());
+    let _memory_takes_everything = writer.write_record(cells);
+    writer.into_inner().unwrap_or_default()
+}

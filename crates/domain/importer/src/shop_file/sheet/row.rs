@@ -1,0 +1,380 @@
+//! Compares a row with its stored variant and product.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+use stanchion_catalog::{
+    CatalogError, FieldError, Product, Variant, VariantFields, currency, normalize_sku, pointer_to,
+};
+use stanchion_kernel::{Timestamp, Uuid};
+
+use super::cells;
+use super::columns::{Field, PRICE, Part};
+use crate::StatedQuantity;
+use crate::plan::Context;
+use crate::shop_file::prices::{Cell, SaleCells, has_ended};
+use crate::shop_file::table::Row;
+
+/// The columns in which an empty cell changes nothing, because their fields cannot be empty.
+const REQUIRED: [&str; 5] = ["name", "slug", "status", "enabled", "track_stock"];
+
+pub(super) struct SheetRow {
+    pub line: u64,
+    /// Normalized SKU.
+    pub sku: Option<String>,
+    /// Approximate memory.
+    pub bytes: usize,
+    columns: Arc<[String]>,
+    /// `None` stands for an empty cell.
+    cells: Vec<Option<Arc<str>>>,
+}
+
+/// What the rows of a product are compared with.
+pub(super) struct Base<'a> {
+    pub product: Option<&'a Product>,
+    /// Its own fields as JSON.
+    pub fields: Value,
+    pub set_stock: bool,
+    pub context: &'a Context,
+}
+
+/// The cells of a row that differ from the stored values.
+pub(super) struct RowChange<'a> {
+    pub row: &'a SheetRow,
+    pub variant: Option<&'a Variant>,
+    pub sku: &'a str,
+    /// The new values of the product, by column.
+    pub product_cells: BTreeMap<&'a str, Value>,
+    /// JSON Merge Patch of the variant.
+    pub patch: Value,
+    /// The currency of a new product.
+    pub currency: Option<String>,
+    pub quantity: Option<StatedQuantity>,
+    pub sets_stock: bool,
+    /// Kind of the warning, if shoppers will not pay what the row says.
+    pub warning: Option<&'static str>,
+    pub errors: Vec<FieldError>,
+}
+
+impl RowChange<'_> {
+    /// Whether the row has the stored value of a product's column, and would restore it in a later import, because it has no version.
+    pub(super) fn insists_on(&self, column: &str) -> bool {
+        let can_clear = self.variant.is_some() && !REQUIRED.contains(&column);
+        self.row.get("version").is_none()
+            && (can_clear || self.row.filled(column).is_some())
+            && !self.product_cells.contains_key(column)
+    }
+
+    pub(super) fn changes_catalog(&self) -> bool {
+        self.variant.is_none() || !self.product_cells.is_empty() || self.patch != json!({})
+    }
+}
+
+/// An error of a column.
+pub(super) fn error(column: &str, message: impl Into<String>) -> FieldError {
+    FieldError::new(pointer_to("", column), message)
+}
+
+impl SheetRow {
+    /// Reads the cells of our columns. Those that equal the `previous` row's share its memory, because each row repeats its product.
+    pub(super) fn new(columns: &Arc<[String]>, row: &Row, previous: Option<&Self>) -> Self {
+        let mut bytes = columns.len() * size_of::<Arc<str>>();
+        let read = |(at, (column, cell)): (usize, (&String, &str))| {
+            let text = (!column.is_empty()).then(|| cells::read(cell));
+            let text = text.filter(|text| !text.is_empty())?;
+            let above = previous.and_then(|previous| previous.cells.get(at)?.clone());
+            above.filter(|above| **above == *text).or_else(|| {
+                bytes += text.len();
+                Some(Arc::from(text))
+            })
+        };
+        let cells = columns
+            .iter()
+            .zip(&row.cells)
+            .enumerate()
+            .map(read)
+            .collect();
+        let mut row = Self {
+            line: row.place.0.into(),
+            sku: None,
+            bytes,
+            columns: Arc::clone(columns),
+            cells,
+        };
+        row.sku = row.filled("sku").map(|sku| normalize_sku(sku.to_owned()));
+        row
+    }
+
+    /// Returns a cell; `None` if the file has no such column.
+    fn get(&self, name: &str) -> Option<&str> {
+        let at = self.columns.iter().position(|column| column == name)?;
+        Some(self.cells.get(at)?.as_deref().unwrap_or_default())
+    }
+
+    /// Returns a cell that exists and is not empty.
+    pub(super) fn filled(&self, column: &str) -> Option<&str> {
+        self.get(column).filter(|cell| !cell.is_empty())
+    }
+
+    pub(super) fn id(&self) -> Option<Uuid> {
+        self.filled("id")?.parse().ok()
+    }
+
+    /// Compares the row with the variant that has its SKU, or else its id.
+    pub(super) fn compare<'a>(
+        &'a self,
+        variant: Option<&'a Variant>,
+        base: &Base<'_>,
+    ) -> RowChange<'a> {
+        let stored_sku = variant.map(|variant| &*variant.fields.sku);
+        let mut change = RowChange {
+            row: self,
+            variant,
+            sku: self.sku.as_deref().or(stored_sku).unwrap_or_default(),
+            product_cells: BTreeMap::new(),
+            patch: json!({}),
+            currency: None,
+            quantity: None,
+            sets_stock: false,
+            warning: None,
+            errors: Vec::new(),
+        };
+        let code = match self.check_id(variant).and_then(|()| self.currency(base)) {
+            Ok(code) => code,
+            Err(errors) => return RowChange { errors, ..change },
+        };
+        self.compare_fields(&mut change, base);
+        let errors = &mut change.errors;
+        let fields = variant.map(|variant| &variant.fields);
+        change.warning =
+            self.set_prices(&mut change.patch, errors, fields, &code, base.context.now);
+        change.quantity = self.quantity(errors, variant.is_none());
+        change.sets_stock = base.set_stock && change.quantity.is_some();
+        change.currency = base.product.is_none().then_some(code);
+        change
+    }
+
+    fn check_id(&self, variant: Option<&Variant>) -> Result<(), Vec<FieldError>> {
+        if self
+            .id()
+            .is_none_or(|id| variant.is_some_and(|variant| variant.id == id))
+        {
+            Ok(())
+        } else if self.sku.is_none() {
+            Err(vec![error("id", "is not the id of a variant")])
+        } else {
+            let message = "is not the SKU of the variant with this `id`: restore the SKU, or clear `id` and `version` to create a new variant";
+            Err(vec![error("sku", message)])
+        }
+    }
+
+    fn currency(&self, base: &Base<'_>) -> Result<String, Vec<FieldError>> {
+        let known = base.context.currency.as_deref();
+        let stated = self.filled("currency").map(str::to_uppercase);
+        match currency::check(known, stated.as_deref()) {
+            Err(CatalogError::Invalid(errors)) => Err(errors),
+            _ => Ok(known.map(str::to_owned).or(stated).unwrap_or_default()),
+        }
+    }
+
+    /// Returns the quantity to set. One that equals the exported quantity is not an edit, unless the variant `is_new`.
+    fn quantity(&self, errors: &mut Vec<FieldError>, is_new: bool) -> Option<StatedQuantity> {
+        let integer = |cell: &str| {
+            cell.parse::<i64>()
+                .map_err(|_| "must be an integer".to_owned())
+        };
+        let units = self.cell(errors, "quantity", integer).or(None)?;
+        let exported = self.cell(errors, "exported_quantity", integer).or(None);
+        let exported = exported.filter(|_| !is_new);
+        (exported != Some(units)).then_some(StatedQuantity::OnHand { units, exported })
+    }
+
+    fn compare_fields<'a>(&'a self, change: &mut RowChange<'a>, base: &Base<'_>) {
+        let variant = json!(change.variant.map(|variant| &variant.fields));
+        for (column, cell) in self.columns.iter().zip(&self.cells) {
+            let Some(field) = Field::of(column) else {
+                continue;
+            };
+            // The row of a new variant need not repeat its product.
+            if cell.is_none() && (change.variant.is_none() || REQUIRED.contains(&&**column)) {
+                continue;
+            }
+            let stored = match field.part {
+                Part::Product => &base.fields,
+                Part::Variant => &variant,
+            };
+            match (
+                new_value(field, cell.as_deref().unwrap_or_default(), stored),
+                field.part,
+            ) {
+                (Ok(None), _) => {}
+                (Ok(Some(new)), Part::Product) => drop(change.product_cells.insert(column, new)),
+                (Ok(Some(new)), Part::Variant) => field.set(&mut change.patch, new),
+                (Err(message), _) => change.errors.push(error(column, message)),
+            }
+        }
+        // A new text removes the HTML, which must not happen while the row still has that.
+        let changed = &mut change.product_cells;
+        if self.filled("description_html").is_some() && !changed.contains_key("description_html") {
+            match changed.get("description") {
+                None => {}
+                Some(Value::Null) => drop(changed.remove("description")),
+                Some(_) => {
+                    let message =
+                        "differs from `description_html`: edit that cell instead, or clear it";
+                    change.errors.push(error("description", message));
+                }
+            }
+        }
+    }
+
+    /// Parses a cell. `parse` returns what it must be instead.
+    fn cell<T>(
+        &self,
+        errors: &mut Vec<FieldError>,
+        column: &str,
+        parse: impl Fn(&str) -> Result<T, String>,
+    ) -> Cell<T> {
+        match self.get(column) {
+            None => Cell::Unknown,
+            Some("") => Cell::Empty,
+            Some(cell) => parse(cell).map_or_else(
+                |message| {
+                    errors.push(error(column, message));
+                    Cell::Unknown
+                },
+                Cell::Filled,
+            ),
+        }
+    }
+
+    /// Adds the amounts and the sale that differ from the stored ones. Returns the kind of a warning.
+    fn set_prices(
+        &self,
+        patch: &mut Value,
+        errors: &mut Vec<FieldError>,
+        current: Option<&VariantFields>,
+        currency: &str,
+        now: Timestamp,
+    ) -> Option<&'static str> {
+        let decimals = currency::decimals(currency);
+        let amount = |cell: &str| {
+            cells::read_amount(cell, decimals).ok_or_else(|| {
+                format!("must be an amount in {currency} with at most {decimals} decimals, without thousands separators")
+            })
+        };
+        let time = |cell: &str| {
+            let message = "must be a time with its offset from UTC, such as 2030-01-31T23:00:00Z";
+            cell.parse::<Timestamp>().map_err(|_| message.to_owned())
+        };
+        let price = self.cell(errors, PRICE, amount).or(None);
+        let regular = self
+            .cell(errors, "regular_price", amount)
+            .or(None)
+            .or(price);
+        if regular.is_some() && regular != current.map(|old| old.regular_price) {
+            patch["regular_price"] = json!(regular);
+        }
+        let old_cost = current.and_then(|old| *old.cost);
+        let cost = self.cell(errors, "cost", amount).or(old_cost);
+        if cost != old_cost {
+            patch["cost"] = json!(cost);
+        }
+        let mut sale_cells = SaleCells {
+            price: self.cell(errors, "sale_price", amount),
+            starts_at: self.cell(errors, "sale_starts_at", time),
+            ends_at: self.cell(errors, "sale_ends_at", time),
+        };
+        let old_sale = current.and_then(|old| old.sale);
+        // A public export has no date columns and omits a sale that is not below the regular price, so its empty cell is not an edit.
+        let is_omitted = current.is_some_and(|old| {
+            let highest = old.regular_price.max(regular.unwrap_or(0));
+            old_sale.is_some_and(|sale| !sale.has_dates() && sale.price >= highest)
+        });
+        if is_omitted && sale_cells.price == Cell::Empty && sale_cells.starts_at == Cell::Unknown {
+            sale_cells.price = Cell::Unknown;
+        }
+        let sale = sale_cells.apply(old_sale, now);
+        let date = sale_cells
+            .starts_at
+            .or(None)
+            .or(sale_cells.ends_at.or(None));
+        if date.is_some() && old_sale.is_none() && self.get("sale_price").is_none() {
+            errors.push(error("sale_price", "is required for a sale with dates"));
+        }
+        if sale != old_sale {
+            patch["sale"] = json!(sale);
+        }
+        if sale_cells.is_overruled(old_sale, now) {
+            return Some("kept_sale");
+        }
+        let sale = sale?;
+        let regular = regular.or(current.map(|old| old.regular_price))?;
+        let has_new_price = old_sale.is_none_or(|old| old.price != sale.price);
+        if has_new_price && sale.price > regular {
+            Some("high_sale_price")
+        } else if has_new_price && old_sale.is_some() && has_ended(&sale, now) {
+            Some("ended_sale")
+        } else {
+            let is_hidden = price.is_some() && sale.is_in_effect(regular, now);
+            (is_hidden && sale_cells.price == Cell::Unknown).then_some("hidden_price")
+        }
+    }
+}
+
+/// Returns the value of a cell, unless the field has it already in the stored `document`.
+fn new_value(
+    field: Field<'_>,
+    cell: &str,
+    document: &Value,
+) -> Result<Option<Value>, &'static str> {
+    let old = field.text(document);
+    if cells::is_same(cell, &old) {
+        return Ok(None);
+    }
+    cells::damage(cell, &old).map_or(Ok(()), Err)?;
+    let stored = field.get(document);
+    let items = || cells::items(cell).into_iter();
+    let new = match (field.name, field.part) {
+        _ if cell.is_empty() => Value::Null,
+        ("categories", _) => items().collect(),
+        ("options", Part::Product) => items().map(|name| option(stored, &name)).collect(),
+        ("status", _) => cell.to_lowercase().into(),
+        ("position" | "weight_grams", _) => cell
+            .parse::<i64>()
+            .map_err(|_| "must be an integer")?
+            .into(),
+        ("enabled" | "track_stock", _) => match &*cell.to_lowercase() {
+            "yes" | "true" | "1" => true.into(),
+            "no" | "false" | "0" => false.into(),
+            _ => return Err("must be `yes` or `no`"),
+        },
+        ("attributes" | "private_attributes", _) => {
+            let is_list = cell.contains(cells::SEPARATOR) || cell.ends_with(cells::LIST_END);
+            if stored.is_array() || is_list {
+                items().map(|item| like(&stored[0], &item)).collect()
+            } else {
+                like(stored, &cell.replace("||", "|"))
+            }
+        }
+        _ => cell.into(),
+    };
+    Ok((new != *stored).then_some(new))
+}
+
+/// Returns the option with a name. The cell only orders the names, so the values keep their stored order.
+fn option(stored: &Value, name: &str) -> Value {
+    let mut options = stored.as_array().into_iter().flatten();
+    let known = options.find(|option| option["name"] == name).cloned();
+    known.unwrap_or_else(|| json!({"name": name, "values": []}))
+}
+
+/// Reads the value of an attribute. It stays a number or a boolean if it can, and is otherwise a text.
+fn like(stored: &Value, cell: &str) -> Value {
+    match (stored, cell.to_lowercase().parse()) {
+        (Value::Number(_), Ok(new @ Value::Number(_)))
+        | (Value::Bool(_), Ok(new @ Value::Bool(_))) => new,
+        _ => cell.into(),
+    }
+}

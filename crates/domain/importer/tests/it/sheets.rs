@@ -1,0 +1,106 @@
+//! Our own CSV for products with several variants.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use serde_json::json;
+use stanchion_catalog::Audience;
+use stanchion_importer::shop_file::SheetColumns;
+
+use crate::subject::Subject;
+
+on_both_databases! {
+    a_product_cell_that_is_changed_in_one_row_changes_the_product
+    a_stale_row_changes_only_what_nobody_has_edited_since
+    a_bad_row_does_not_reject_the_other_variants
+}
+
+const SHIRTS: &str = "slug,name,sku,option:Size,price,currency
+shirt,Shirt,S,S,1,EUR
+mug,Mug,MUG,,1,EUR
+shirt,,M,M,1,EUR";
+
+/// Imports a file, and returns the numbers of its created, updated, unchanged and failed rows.
+async fn counts(subject: &Subject, file: &str) -> [u64; 4] {
+    let (summary, _) = subject.import_sheet(file).await;
+    [
+        summary.created,
+        summary.updated,
+        summary.unchanged,
+        summary.failed,
+    ]
+}
+
+async fn export(subject: &Subject) -> String {
+    let products = subject.products().await;
+    let mut columns = SheetColumns::new(Audience::Editor, false);
+    for product in &products {
+        columns.add(product);
+    }
+    let mut file = columns.finish();
+    file.extend(Arc::new(columns).rows(products, HashMap::new()).flatten());
+    String::from_utf8(file).unwrap()
+}
+
+async fn a_product_cell_that_is_changed_in_one_row_changes_the_product(subject: Subject) {
+    assert_eq!(counts(&subject, SHIRTS).await, [3, 0, 0, 0]);
+    let renamed = "sku,version,name\nS,1,Top\nMUG,1,Mug\nM,1,Shirt";
+    assert_eq!(counts(&subject, renamed).await, [0, 2, 1, 0]);
+    // The row with the old name is stale now.
+    assert_eq!(counts(&subject, renamed).await, [0, 0, 2, 1]);
+    let (_, bad) = subject
+        .import_sheet("sku,name\nS,Tee\nMUG,Cup\nM,Polo")
+        .await;
+    assert_eq!((bad.len(), bad[0].0, bad[1].0), (2, 2, 4));
+    assert!(bad[0].1.to_string().contains("rows 2 and 4"), "{bad:?}");
+    assert_eq!(subject.stored("M").await.fields.name, "Top");
+}
+
+async fn a_stale_row_changes_only_what_nobody_has_edited_since(subject: Subject) {
+    subject.import_sheet(SHIRTS).await;
+    let id = subject.stored("S").await.id;
+    subject
+        .patch(id, json!({"sku": "S", "regular_price": 500}))
+        .await;
+    let prices = "sku,version,name,price\nS,1,Shirt,1\nM,1,Shirt,2";
+    assert_eq!(counts(&subject, prices).await, [0, 1, 0, 1]);
+    subject.patch(id, json!({"name": "Top"})).await;
+    let names = "sku,version,name\nS,3,Shirt\nM,3,Shirt";
+    assert_eq!(counts(&subject, names).await, [0, 0, 0, 2]);
+    let product = subject.stored("S").await;
+    let amounts: Vec<_> = product
+        .variants
+        .iter()
+        .map(|variant| variant.price.amount)
+        .collect();
+    assert_eq!(
+        (&*product.fields.name, &amounts[..]),
+        ("Top", &[500, 200][..])
+    );
+}
+
+async fn a_bad_row_does_not_reject_the_other_variants(subject: Subject) {
+    subject.import_sheet(SHIRTS).await;
+    let (summary, bad) = subject
+        .import_sheet("sku,barcode\nS,4006381333931\nM,123")
+        .await;
+    assert_eq!((summary.updated, summary.failed, bad[0].0), (1, 1, 3));
+    assert!(bad[0].1.to_string().starts_with("/barcode"), "{bad:?}");
+}
+
+#[tokio::test]
+async fn an_export_changes_nothing_in_its_shop_and_recreates_it_in_an_empty_one() {
+    let (subject, _file) = Subject::sqlite().await;
+    let variant = |size: &str| {
+        json!({"sku": size, "options": {"Size": size, "Color": "007"}, "regular_price": 5, "enabled": size != "=1", "description": "Wide",
+            "attributes": {"fit": size, "care": ["a|b", size], "tags": [size]}, "private_attributes": {"shelf": size}})
+    };
+    let product = json!({"name": "Pipe", "currency": "EUR", "categories": ["In | Out", "Sale"], "description_html": "<p>Long</p>",
+        "options": [{"name": "Size", "values": []}], "variants": (["Medium | 500mm", "1/2", "=1"].map(variant))});
+    assert_eq!(subject.import(product.to_string()).await.1, []);
+    let file = export(&subject).await;
+    assert_eq!(counts(&subject, &file).await, [0, 0, 3, 0]);
+    let (empty, _other_file) = Subject::sqlite().await;
+    assert_eq!(counts(&empty, &file).await, [3, 0, 0, 0]);
+    assert_eq!(empty.export(false).await, subject.export(false).await);
+}

@@ -1,0 +1,236 @@
+//! Each `NAME.CURRENCY.csv` in `shop_files` has its result in a `.txt` file, which `STANCHION_BLESS=1` writes.
+
+mod checked;
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::iter::repeat;
+
+use serde_json::{Value, json};
+use stanchion_catalog::Product;
+use stanchion_importer::shop_file::{Inventory, ShopProduct, detect};
+use stanchion_importer::{Plan, StatedQuantity};
+
+use self::checked::{read, save};
+
+const SHOPIFY: &str = include_str!("shop_files/shopify.EUR.csv");
+const WOOCOMMERCE: &str = include_str!("shop_files/woocommerce.USD.csv");
+const GUIDE: &str = include_str!("../../../../../docs/moving.md");
+
+/// Imports drafts into a catalog, and returns each plan with the product that it has written.
+fn import(catalog: &mut Vec<Product>, drafts: &[ShopProduct]) -> Vec<(Plan, Option<Product>)> {
+    let mut results = Vec::new();
+    for draft in drafts {
+        let mut plan = draft.plan_for(catalog);
+        let current = catalog
+            .iter()
+            .find(|product| Some(product.id) == plan.product);
+        let written = plan.input.take().and_then(|input| save(current, &input));
+        if let Some(new) = &written {
+            catalog.retain(|product| product.id != new.id);
+            catalog.push(new.clone());
+        }
+        results.push((plan, written));
+    }
+    results
+}
+
+/// Imports a file into an empty catalog.
+fn created(file: &str) -> Vec<Product> {
+    let mut catalog = Vec::new();
+    import(&mut catalog, &read(file.as_bytes(), "EUR").unwrap().0);
+    catalog
+}
+
+/// Describes a new product in one line, and then each of its variants, rejected rows and warnings.
+fn describe(plan: &Plan, product: Option<&Product>) -> Vec<Value> {
+    let mut lines = Vec::new();
+    if let Some(product) = product {
+        let links = plan.gallery.iter().flat_map(|gallery| &gallery.images);
+        let images: Vec<_> = links
+            .map(|image| json!([image.url, image.alt, image.skus]))
+            .collect();
+        lines.push(
+            json!({"product": product.fields, "origin": product.fields.origin, "images": images}),
+        );
+    }
+    for variant in product.iter().flat_map(|product| &product.variants) {
+        let fields = &variant.fields;
+        let row = plan
+            .rows
+            .iter()
+            .find(|row| row.sku.as_ref() == Some(&fields.sku));
+        let line = row.map(|row| row.line);
+        let mut described =
+            json!({"line": line, "variant": fields, "origin": fields.origin, "quantity": null});
+        if let Some((_, stock)) = plan
+            .stocks
+            .iter()
+            .find(|(_, stock)| stock.sku == fields.sku)
+        {
+            if let Some(StatedQuantity::Available(units)) = stock.quantity {
+                described["quantity"] = units.into();
+            }
+            if stock.backorders == Some(true) {
+                described["backorders"] = true.into();
+            }
+        }
+        lines.push(described);
+    }
+    lines.extend(plan.rejected.iter().map(|row| json!(row)));
+    lines.extend(plan.warnings.iter().map(|warning| json!(warning)));
+    lines
+}
+
+#[test]
+fn each_file_has_the_expected_result() {
+    let mut all = String::new();
+    for entry in fs::read_dir("tests/it/shop_files").unwrap() {
+        let path = entry.unwrap().path();
+        let Some(stem) = path.to_str().unwrap().strip_suffix(".csv") else {
+            continue;
+        };
+        let file = fs::read(&path).unwrap();
+        let mut lines = vec![format!("{:?}", detect(&file))];
+        if let Ok((products, mut report)) = read(&file, &stem[stem.len() - 3..]) {
+            let mut catalog = Vec::new();
+            for (plan, product) in import(&mut catalog, &products) {
+                lines.extend(
+                    describe(&plan, product.as_ref())
+                        .iter()
+                        .map(Value::to_string),
+                );
+            }
+            for (_, written) in import(&mut catalog, &products) {
+                assert_eq!(written, None, "the second import of {stem} writes");
+            }
+            lines.extend(
+                report
+                    .warnings
+                    .drain(..)
+                    .map(|warning| json!(warning).to_string()),
+            );
+            lines.push(json!(report).to_string());
+        }
+        let result = lines.join("\n") + "\n";
+        let path = path.with_extension("txt");
+        if std::env::var_os("STANCHION_BLESS").is_some() {
+            fs::write(&path, &result).unwrap();
+        }
+        assert_eq!(result, fs::read_to_string(path).unwrap(), "{stem}");
+        all += &result;
+    }
+    for line in include_str!("../../src/shop_file/warnings.txt").lines() {
+        let (kind, message) = line.split_once(": ").unwrap();
+        assert!(all.contains(message), "no file has the warning {kind}");
+        assert!(GUIDE.contains(&format!("`{kind}`")), "{kind}");
+    }
+    for line in include_str!("../../src/import/warnings.txt").lines() {
+        let (kind, _) = line.split_once(": ").unwrap();
+        assert!(GUIDE.contains(&format!("`{kind}`")), "{kind}");
+    }
+}
+
+#[test]
+fn each_layout_of_an_inventory_export_states_only_what_it_knows() {
+    // The available, committed and unavailable units, and whether the first ones may include the others.
+    for (columns, cells, expected) in [
+        ("Shop", "7", (7, None, None, false)),
+        ("Location,On hand", "Shop,10", (10, None, None, true)),
+        ("Location,Available", "Shop,-2", (-2, None, None, false)),
+        (
+            "Location,Available,On hand",
+            "Shop,7,10",
+            (7, None, None, false),
+        ),
+        (
+            "Location,Committed,Available,On hand",
+            "Shop,2,7,10",
+            (7, Some(2), Some(1), false),
+        ),
+        (
+            "Location,Unavailable,Available,On hand",
+            "Shop,1,7,10",
+            (7, Some(2), Some(1), false),
+        ),
+        (
+            "Location,Unavailable,Committed,Available,On hand (current),On hand (new)",
+            "Shop,1,2,7,10,20",
+            (17, Some(2), Some(1), false),
+        ),
+    ] {
+        let file = format!("Handle,Title,SKU,HS Code,COO,{columns}\nmug,Mug,,,,{cells}");
+        let mut rows = Inventory::open(std::io::Cursor::new(file)).unwrap();
+        let row = rows.next().unwrap().unwrap().unwrap();
+        let level = row.levels[0].1.unwrap();
+        let found = (
+            level.units,
+            level.committed,
+            level.unavailable,
+            level.is_on_hand,
+        );
+        assert_eq!(found, expected, "{columns}");
+    }
+}
+
+#[test]
+fn slugs_and_derived_skus_do_not_depend_on_the_order_of_rows() {
+    let rows = "tee,Tee,A+,,1 tee,,A*,,2 cap,Cap,,,3 cap™,Cap,,,4";
+    let mut rows: Vec<_> = rows.split(' ').collect();
+    let results = [(); 2].map(|()| {
+        rows.reverse();
+        let file = format!("Handle,Title,Option1 Value,SKU,Price\n{}", rows.join("\n"));
+        let mut found = BTreeSet::new();
+        for Product {
+            fields, variants, ..
+        } in created(&file)
+        {
+            for variant in variants {
+                found.insert((
+                    fields.slug.clone(),
+                    variant.fields.sku,
+                    variant.fields.regular_price,
+                ));
+            }
+        }
+        assert_eq!(found.len(), rows.len());
+        found
+    });
+    assert_eq!(results[0], results[1]);
+}
+
+#[test]
+fn products_and_rows_are_bounded() {
+    let rows: String = (0..2_049).map(|n| format!("tee,Tee,{n},1\n")).collect();
+    let file = format!("Handle,Title,Option1 Value,Price\n{rows}");
+    let (drafts, report) = read(file.as_bytes(), "EUR").unwrap();
+    assert_eq!((report.products, report.variants), (1, 2_048));
+    assert_eq!(drafts[0].plan_for(&[]).rows.len(), 2_048);
+    assert_eq!(drafts[1].plan_for(&[]).rejected[0].line, 2_050);
+    let file = format!("Handle,Price\n\"{}", "x".repeat(17 << 20));
+    let error = read(file.as_bytes(), "EUR").unwrap_err().to_string();
+    assert!(error.starts_with("row 2 is longer than 16 MiB"), "{error}");
+}
+
+#[test]
+fn no_value_in_any_cell_makes_an_invalid_product() {
+    let words = |end: &str| (0..70).map(|n| format!("{n}{end}")).collect();
+    let mut values = vec!["İ".repeat(10_001), words(","), words("a >"), "9".repeat(12)];
+    let short = include_str!("shop_files/values.txt");
+    values.extend(short.lines().map(str::to_owned));
+    for file in [SHOPIFY, WOOCOMMERCE] {
+        let mut reader = csv::Reader::from_reader(file.as_bytes());
+        let header = reader.headers().unwrap().clone();
+        let rows: Vec<_> = reader.records().flatten().take(3).collect();
+        for (column, value) in (0..header.len()).flat_map(|at| repeat(at).zip(&values)) {
+            let mut writer = csv::Writer::from_writer(Vec::new());
+            writer.write_record(&header).unwrap();
+            for row in &rows {
+                let mut cells: Vec<_> = row.into_iter().collect();
+                cells[column] = value;
+                writer.write_record(cells).unwrap();
+            }
+            read(&writer.into_inner().unwrap(), "KWD").unwrap();
+        }
+    }
+}

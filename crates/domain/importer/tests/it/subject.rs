@@ -1,0 +1,178 @@
+//! A catalog with its importer, and without stock and images.
+
+use std::io::{self, Cursor};
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use futures_util::TryStreamExt as _;
+use serde_json::Value;
+use stanchion_catalog::{
+    Audience, Catalog, CatalogError, EditKind, Precondition, Product, ProductEdit, Write,
+};
+use stanchion_importer::shop_file::Sheet;
+use stanchion_importer::{
+    ExportOptions, Gallery, ImportEvent, ImportOptions, ImportSummary, ImportTarget, Importer,
+    Preview, Reason, StatedStock,
+};
+use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
+use stanchion_store::{Migrations, Store, StoreConfig, Tx};
+use stanchion_testkit::{Database, Postgres, SqliteFile};
+use tokio::sync::mpsc;
+
+const MIGRATIONS: [Migrations; 2] = [stanchion_store::MIGRATIONS, stanchion_catalog::MIGRATIONS];
+
+/// The counts of an import, and the lines with errors by number.
+pub(crate) type Imported = (ImportSummary, Vec<(u64, Reason)>);
+
+pub(crate) struct Subject {
+    pub store: Store,
+    pub catalog: Catalog,
+    importer: Importer,
+}
+
+async fn migrate(url: String) {
+    let store = Store::connect(StoreConfig::new(url)).await.unwrap();
+    store.migrate(&MIGRATIONS).await.unwrap();
+    store.close().await;
+}
+
+impl Subject {
+    pub(crate) async fn sqlite() -> (Self, SqliteFile) {
+        let file = SqliteFile::temporary();
+        let store = Store::connect(StoreConfig::new(file.url())).await.unwrap();
+        store.migrate(&MIGRATIONS).await.unwrap();
+        (Self::new(store).await, file)
+    }
+
+    pub(crate) async fn postgres() -> (Self, Database) {
+        let database = Postgres::shared().await.database("catalog", migrate).await;
+        let config = StoreConfig {
+            max_connections: 4,
+            ..StoreConfig::new(database.url())
+        };
+        (Self::open(config).await, database)
+    }
+
+    pub(crate) async fn open(config: StoreConfig) -> Self {
+        Self::new(Store::connect(config).await.unwrap()).await
+    }
+
+    async fn new(store: Store) -> Self {
+        store.ready().await.unwrap();
+        let ids = Ids::new(Clock::system(), Entropy::system());
+        let catalog = Catalog::new(&store, ids.clone());
+        Self {
+            importer: Importer::new(&store, catalog.clone(), ids),
+            store,
+            catalog,
+        }
+    }
+
+    pub(crate) async fn import(&self, text: impl Into<Vec<u8>>) -> Imported {
+        self.import_with(text, ImportOptions::default()).await
+    }
+
+    pub(crate) async fn import_with(
+        &self,
+        text: impl Into<Vec<u8>>,
+        options: ImportOptions,
+    ) -> Imported {
+        let (events, received) = mpsc::channel(16);
+        let import = self
+            .importer
+            .import(Cursor::new(text.into()), self.target(), options, events);
+        let (report, bad) = tokio::join!(import, bad_lines(received));
+        (report.unwrap().summary, bad)
+    }
+
+    pub(crate) async fn import_sheet(&self, text: &str) -> Imported {
+        let (events, received) = mpsc::channel(16);
+        let sheet = Sheet::open(Cursor::new(text.to_owned())).unwrap();
+        let import =
+            self.importer
+                .import_sheet(sheet, self.target(), ImportOptions::default(), events);
+        let (report, bad) = tokio::join!(import, bad_lines(received));
+        (report.unwrap().summary, bad)
+    }
+
+    fn target(&self) -> Arc<dyn ImportTarget> {
+        Arc::new(CatalogOnly(self.catalog.clone(), Preview::default()))
+    }
+
+    pub(crate) async fn export(&self, complete: bool) -> String {
+        let audience = Audience::Editor;
+        let chunks =
+            stanchion_importer::export(&self.catalog, ExportOptions { complete, audience });
+        String::from_utf8(chunks.try_collect::<Vec<_>>().await.unwrap().concat()).unwrap()
+    }
+
+    pub(crate) async fn products(&self) -> Vec<Product> {
+        let pages = stanchion_importer::export_pages(&self.catalog, Audience::Editor, &[]);
+        pages.try_concat().await.unwrap()
+    }
+
+    /// Reads the product that has a SKU.
+    pub(crate) async fn stored(&self, sku: &str) -> Product {
+        let id = self.catalog.ids_of_skus(&[sku]).await.unwrap()[sku];
+        self.catalog.product(id).await.unwrap().unwrap()
+    }
+
+    /// Patches a product under its lock.
+    pub(crate) async fn patch(&self, id: Uuid, patch: Value) {
+        let mut tx = self.store.begin().await.unwrap();
+        let product = self.catalog.lock_product(&mut tx, id).await.unwrap();
+        let edit = ProductEdit::parse(patch, EditKind::Patch).unwrap();
+        let input = edit.apply(Some(&product), &Precondition::Any).unwrap();
+        let write = self
+            .catalog
+            .prepare(Some(&product), input)
+            .unwrap()
+            .unwrap();
+        let saved = self.catalog.write(Some(&mut tx), Arc::from([write])).await;
+        assert!(saved.unwrap()[0].is_some());
+        tx.commit().await.unwrap();
+    }
+}
+
+async fn bad_lines(mut events: mpsc::Receiver<ImportEvent>) -> Vec<(u64, Reason)> {
+    let mut bad = Vec::new();
+    while let Some(event) = events.recv().await {
+        if let ImportEvent::BadLine(line) = event {
+            bad.push((line.line, line.reason));
+        }
+    }
+    bad.sort_by_key(|(line, _)| *line);
+    bad
+}
+
+struct CatalogOnly(Catalog, Preview);
+
+#[async_trait]
+impl ImportTarget for CatalogOnly {
+    fn check(&self) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn preview(&self) -> &Preview {
+        &self.1
+    }
+
+    async fn store(&self, write: Arc<[Write]>, _: &[&StatedStock]) -> Result<bool, CatalogError> {
+        Ok(self.0.write(None, write).await?[0].is_some())
+    }
+
+    async fn first_stock(&self, _: &mut Tx, _: &[&StatedStock]) -> Result<(), CatalogError> {
+        Ok(())
+    }
+
+    async fn later_stock(
+        &self,
+        stocks: &[StatedStock],
+    ) -> Result<Vec<Result<bool, CatalogError>>, CatalogError> {
+        Ok(stocks.iter().map(|_| Ok(false)).collect())
+    }
+
+    async fn link_images(&self, _: &[(u64, Uuid, &Gallery)]) -> Result<(), CatalogError> {
+        Ok(())
+    }
+}
