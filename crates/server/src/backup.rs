@@ -60,26 +60,11 @@ pub struct Schema {
     /// Tables that are not part of a backup, with their names in SQLite, and columns `TABLE.COLUMN` that exist in one of the databases
     /// only.
     pub excluded: &'static [&'static str],
-    /// References that have another type in each database.
-    pub references: &'static [Reference],
     /// Query for the keys of objects that a client can request and that are missing in the table `archived_objects`.
     pub missing_objects: &'static str,
     /// Query for `key` and `bytes` of the rows of `archived_objects` whose `hash` contradicts their key. These objects were damaged before
     /// the backup. They are treated as missing, so that a restore never replaces an intact copy with them.
     pub damaged_objects: &'static str,
-}
-
-/// A reference to a row by its `number` in SQLite, and by its `id` in PostgreSQL.
-#[derive(Clone, Copy, Debug)]
-pub struct Reference {
-    /// Table of the reference, with its name in SQLite.
-    pub table: &'static str,
-    /// Column in SQLite.
-    pub number: &'static str,
-    /// Column in PostgreSQL.
-    pub id: &'static str,
-    /// Table with the columns `number` and `id`.
-    pub target: &'static str,
 }
 
 /// Progress of a backup or a restore.

@@ -12,114 +12,125 @@ use stanchion_kernel::Entropy;
 pub use product::{Attribute, Attributes, Product, Sale, Status, Variant};
 use vocabulary::{Category, Extra, Noun, VOCABULARY};
 
-/// Number of generated demo products. The demo adds a bundle to them.
-pub const PRODUCTS: usize = 2_400;
+/// Number of generated demo variants. The demo adds a bundle to them.
+pub const VARIANTS: usize = 2_400;
 /// Seed of the demo products.
 pub const SEED: u64 = 20_261_124;
 /// Currency of the demo products.
 const CURRENCY: &str = "EUR";
-/// Collection of the products with a reduced price.
+/// Further category of the products with a reduced price.
 pub(crate) const SALE: &str = "sale";
-/// Number of sizes of a product with variants. Each comes in two colors.
+/// Number of sizes of a product with options. Each comes in two colors.
 const SIZES: usize = 3;
-const VARIANTS: usize = 2 * SIZES;
+const COMBINATIONS: usize = 2 * SIZES;
+/// Names of the options.
+const COLOR: &str = "Color";
+const SIZE: &str = "Size";
 
-/// Generates `count` products, evenly distributed over the categories.
-pub fn products(seed: u64, count: usize) -> impl Iterator<Item = Product> {
+/// Generates products with `variants` variants in total, which are evenly distributed over the categories.
+pub fn products(seed: u64, variants: usize) -> impl Iterator<Item = Product> {
     let dice = Random(Entropy::seeded(seed));
     let categories = VOCABULARY.categories.as_slice();
-    let mut groups: Vec<Option<Product>> = vec![None; categories.len()];
-    (0..count).map(move |index| {
+    // The product of each category that still lacks variants.
+    let mut unfinished: Vec<Option<Product>> = vec![None; categories.len()];
+    (0..variants).filter_map(move |index| {
         let at = index % categories.len();
         let number = index / categories.len();
-        let mut product = compose(&dice, &categories[at], number + 1);
+        let mut drawn = compose(&dice, &categories[at], number + 1);
         if index.is_multiple_of(7) {
-            // The drawn price has the usual ending, so it is the one that shoppers pay.
-            let price = product.regular_price;
-            product.regular_price = (price / 80 + 1) * 100;
-            product.sale = Some(Sale { price });
-            product.collections.push(SALE);
+            put_on_sale(&mut drawn);
         }
         if !categories[at].has_variants {
-            product.variant = Some(Variant {
-                slug: slug(&product),
-                options: &[],
-                position: 0,
-            });
-            return product;
+            return Some(drawn);
         }
-        if number.is_multiple_of(VARIANTS) {
-            groups[at] = None;
-        }
-        let first = groups[at].get_or_insert_with(|| product.clone());
-        Product {
-            sku: product.sku,
-            status: product.status,
-            ..variant(first, &categories[at], number)
-        }
+        let product = unfinished[at].get_or_insert_with(|| without_variants(&drawn));
+        add_variant(product, drawn, &categories[at], number);
+        let is_last = index + categories.len() >= variants;
+        unfinished[at].take_if(|product| is_last || product.variants.len() == COMBINATIONS)
     })
+}
+
+fn put_on_sale(product: &mut Product) {
+    for variant in &mut product.variants {
+        // The drawn price has the usual ending, so it is the one that shoppers pay.
+        let price = variant.regular_price;
+        variant.regular_price = (price / 80 + 1) * 100;
+        variant.sale = Some(Sale { price });
+    }
+    product.categories.push(SALE);
+}
+
+/// Returns an active copy of a product, whose color and size will be options.
+fn without_variants(drawn: &Product) -> Product {
+    let mut product = Product {
+        status: Status::Active,
+        variants: Vec::new(),
+        ..drawn.clone()
+    };
+    let attributes = &mut product.attributes.0;
+    attributes.retain(|(name, _)| !matches!(*name, "color" | "size"));
+    product
+}
+
+/// Adds the variant of a drawn product, which has this number in its category. All variants get the price of the first one.
+fn add_variant(
+    product: &mut Product,
+    mut drawn: Product,
+    words: &'static Category<'static>,
+    number: usize,
+) {
+    let earlier = number / COMBINATIONS;
+    let position = number % COMBINATIONS;
+    let color = words.colors[(earlier + position / SIZES) % words.colors.len()];
+    let size = words.sizes[earlier % (words.sizes.len() - SIZES + 1) + position % SIZES];
+    let own = drawn.variants.remove(0);
+    let first = product.variants.first().unwrap_or(&own);
+    let variant = Variant {
+        sku: own.sku.clone(),
+        options: [(COLOR, color), (SIZE, size)].into(),
+        enabled: drawn.status == Status::Active,
+        ..first.clone()
+    };
+    product.variants.push(variant);
 }
 
 /// Returns the demo's bundle, which is not among the [`products`], and the SKUs of its components.
 pub(crate) fn bundle() -> (Product, Vec<String>) {
-    let pans = products(SEED, PRODUCTS)
-        .filter(|product| product.category == "kitchen" && product.status == Status::Active);
+    const SKU: &str = "KIT-SET";
+    const NAME: &str = "Set of two pans";
+    let pans = products(SEED, VARIANTS)
+        .filter(|product| product.category() == "kitchen" && product.status == Status::Active);
     let pans: Vec<_> = pans.take(2).collect();
-    let amount = pans.iter().map(Product::price).sum::<i64>();
+    let parts = || pans.iter().flat_map(|pan| &pan.variants);
+    let amount = parts().map(Variant::price).sum::<i64>();
+    let price = amount / 1_000 * 900;
     let mut set = Product {
-        sku: "KIT-SET".to_owned(),
-        name: "Set of two pans".to_owned(),
+        name: NAME.to_owned(),
+        slug: slug(NAME, SKU),
         description: format!(
             "The set contains one {} and one {}.",
             pans[0].name, pans[1].name
         ),
-        regular_price: amount,
-        sale: Some(Sale {
-            price: amount / 1_000 * 900,
-        }),
-        collections: vec![SALE],
+        categories: vec![pans[0].category(), SALE],
+        variants: vec![Variant {
+            sale: Some(Sale { price }),
+            ..Variant::new(SKU.to_owned(), amount)
+        }],
         ..pans[0].clone()
     };
     set.attributes.0.retain(|(name, _)| *name == "color");
-    set.variant = Some(Variant {
-        slug: slug(&set),
-        options: &[],
-        position: 0,
-    });
-    (set, pans.into_iter().map(|pan| pan.sku).collect())
+    let skus = parts().map(|part| part.sku.clone()).collect();
+    (set, skus)
 }
 
 /// Returns all products of the demo, the oldest first.
 pub(crate) fn catalog() -> impl Iterator<Item = Product> {
-    products(SEED, PRODUCTS).chain([bundle().0])
+    products(SEED, VARIANTS).chain([bundle().0])
 }
 
-/// Derives the product with this number in its category from the first one of its group.
-fn variant(first: &Product, words: &'static Category<'static>, number: usize) -> Product {
-    // The first position is written last, because a search shows a group with the age of this variant.
-    let group = number / VARIANTS;
-    let position = VARIANTS - 1 - number % VARIANTS;
-    let color = words.colors[(group + position / SIZES) % words.colors.len()];
-    let size = words.sizes[group % (words.sizes.len() - SIZES + 1) + position % SIZES];
-    let mut product = first.clone();
-    for (name, value) in &mut product.attributes.0 {
-        match *name {
-            "color" => *value = Attribute::Text(color),
-            "size" => *value = Attribute::Text(size),
-            _ => {}
-        }
-    }
-    product.variant = Some(Variant {
-        slug: slug(first),
-        options: &["color", "size"],
-        position,
-    });
-    product
-}
-
-/// Returns a URL name. Products without variants have one too, so that `GET /v1/groups/{slug}` serves every product page.
-fn slug(product: &Product) -> String {
-    let text = format!("{} {}", product.name, product.sku).to_lowercase();
+/// Returns a name for URLs. It includes a SKU, because generated names can repeat.
+fn slug(name: &str, sku: &str) -> String {
+    let text = format!("{name} {sku}").to_lowercase();
     let words = text.split(|c: char| !c.is_alphanumeric());
     words
         .filter(|word| !word.is_empty())
@@ -127,14 +138,15 @@ fn slug(product: &Product) -> String {
         .join("-")
 }
 
-/// Returns the name of the drawing of a product, and its red, green and blue.
-pub fn look(product: &Product) -> Option<(&'static str, [u8; 3])> {
+/// Returns the name of the drawing of a variant, and its red, green and blue.
+pub fn look(product: &Product, variant: &Variant) -> Option<(&'static str, [u8; 3])> {
     let words = VOCABULARY
         .categories
         .iter()
-        .find(|category| category.name == product.category)?;
-    let Attribute::Text(color) = product.attributes.get("color")? else {
-        return None;
+        .find(|category| category.name == product.category())?;
+    let color = match product.attributes.get("color") {
+        Some(Attribute::Text(color)) => color,
+        _ => variant.options.get(COLOR)?,
     };
     Some((words.drawing, *VOCABULARY.palette.get(color)?))
 }
@@ -169,18 +181,17 @@ fn compose(dice: &Random, words: &'static Category<'static>, serial: usize) -> P
         color: words.colors[(serial - 1) % words.colors.len()],
         size: dice.word(&words.sizes),
     };
+    let sku = format!("{}-{serial:06}", words.prefix);
+    let name = name(dice, words, noun, &properties);
     Product {
-        sku: format!("{}-{serial:06}", words.prefix),
-        name: name(dice, words, noun, &properties),
+        slug: slug(&name, &sku),
+        name,
         description: description(dice, words, noun, &properties),
-        category: words.name,
-        regular_price: price(dice, noun),
-        sale: None,
+        categories: vec![words.name],
+        variants: vec![Variant::new(sku, price(dice, noun))],
         currency: CURRENCY,
         attributes: attributes(dice, words, noun, &properties),
         status: status(dice),
-        variant: None,
-        collections: Vec::new(),
     }
 }
 

@@ -29,6 +29,13 @@ const COMPRESS_ABOVE: u64 = 1024;
 #[derive(Clone, Debug, Default)]
 pub struct CompressOnce(Arc<OnceCell<Bytes>>);
 
+impl CompressOnce {
+    /// Whether a body is large enough to be compressed, so that its entity tag must be weak.
+    pub fn applies_to(body: &[u8]) -> bool {
+        body.len() as u64 >= COMPRESS_ABOVE
+    }
+}
+
 /// Threads that compress responses. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Threads(Arc<Semaphore>);

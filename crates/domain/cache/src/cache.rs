@@ -244,17 +244,18 @@ where
         });
     }
 
+    /// Like [`Cache::forget_all_after`], but no entry remains to be returned as [`Source::Stale`].
+    pub fn remove_all_after(&self, transaction: u64) {
+        self.forget_all_after(transaction);
+        self.0.table.clear();
+        self.0.observed.size(self.0.table.size());
+    }
+
     /// Removes an entry and detaches its load, after a change that the feed has not delivered yet. The transaction of the change is
     /// unknown, so no value in Redis is used until the feed was read again.
     pub fn evict(&self, key: &K) {
         self.distrust_shared();
         self.0.table.forget(key);
-    }
-
-    /// Like [`Cache::evict`] for the selected entries. It visits all entries, and detaches all loads.
-    pub fn evict_where(&self, is_selected: impl Fn(&K, &V) -> bool) {
-        self.distrust_shared();
-        self.0.table.forget_where(is_selected);
     }
 
     /// Outdates all entries without a grace period, after a change that the feed has not delivered yet. From now on they are returned

@@ -1,4 +1,5 @@
 use std::convert::Infallible;
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -67,12 +68,32 @@ impl Invalidator {
         &self,
         apply: impl Fn(Changes<'_>) + Send,
     ) -> Result<Infallible, StoreError> {
+        self.follow_with(apply, |_: &[Entry]| ready(Ok(()))).await
+    }
+
+    /// Like [`Invalidator::follow`], for entries that do not name the keys that they outdate. After `apply` has seen a page of entries,
+    /// `look_up` can query the database and forget further keys.
+    ///
+    /// The page counts as read only when `look_up` has succeeded. After an error, both functions get the same entries again. Meanwhile
+    /// [`Invalidator::catch_up`] fails, and the caches become stale as if the feed could not be read.
+    ///
+    /// # Errors
+    /// Errors of the database at the start.
+    pub async fn follow_with<R>(
+        &self,
+        apply: impl Fn(Changes<'_>) + Send,
+        look_up: impl Fn(&[Entry]) -> R + Send,
+    ) -> Result<Infallible, StoreError>
+    where
+        R: Future<Output = Result<(), StoreError>> + Send,
+    {
         let tail = self.store.tail("cache", self.first).await?;
         self.age.start_at(tail.transactions());
         apply(Changes::Any);
         let mut caches = Caches {
             age: &self.age,
             apply,
+            look_up,
         };
         Err(self.follower.follow(tail, &mut caches).await)
     }
@@ -101,12 +122,18 @@ impl Invalidator {
     }
 }
 
-struct Caches<'a, F> {
+struct Caches<'a, F, L> {
     age: &'a FeedAge,
     apply: F,
+    look_up: L,
 }
 
-impl<F: Fn(Changes<'_>) + Send> Consumer for Caches<'_, F> {
+impl<F, L, R> Consumer for Caches<'_, F, L>
+where
+    F: Fn(Changes<'_>) + Send,
+    L: Fn(&[Entry]) -> R + Send,
+    R: Future<Output = Result<(), StoreError>> + Send,
+{
     type Error = StoreError;
 
     async fn apply(&mut self, page: &Page) -> Result<(), StoreError> {
@@ -120,6 +147,8 @@ impl<F: Fn(Changes<'_>) + Send> Consumer for Caches<'_, F> {
         for entry in &page.entries {
             (self.apply)(Changes::One(entry));
         }
+        let lookup = (self.look_up)(&page.entries);
+        lookup.await?;
         if let Some(time) = page.fresh_as_of {
             self.age.confirm(time);
         }
@@ -128,7 +157,7 @@ impl<F: Fn(Changes<'_>) + Send> Consumer for Caches<'_, F> {
 }
 
 /// Makes the caches unusable when the feed is not followed any more.
-impl<F> Drop for Caches<'_, F> {
+impl<F, L> Drop for Caches<'_, F, L> {
     fn drop(&mut self) {
         self.age.reset();
     }

@@ -217,13 +217,6 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         self.entries.remove(key);
     }
 
-    /// Removes the selected entries. Detaches all loads, because their values are not known yet.
-    pub(crate) fn forget_where(&self, is_selected: impl Fn(&K, &V) -> bool) {
-        self.loads().by_key.clear();
-        self.entries
-            .retain(|key, entry| !is_selected(key, &entry.value));
-    }
-
     /// Outdates all entries and all loads in progress, because of a change at this time.
     pub(crate) fn forget_all(&self, at: Duration) {
         let _loads = self.loads();

@@ -1,4 +1,4 @@
-//! Exact counts of the groups with each value of an attribute.
+//! Exact counts of the products with each value of an attribute.
 
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
@@ -16,30 +16,30 @@ const CATEGORY: &str = "category";
 /// Name that stands for the most common attributes, and their number.
 const COMMON: (&str, usize) = ("*", 8);
 
-/// The groups by folded name and folded value.
+/// The products by folded name and folded value.
 type Counts<'a> = BTreeMap<&'a str, HashMap<&'a str, Tally<'a>>>;
 
 #[derive(Default)]
 struct Tally<'a> {
-    groups: usize,
-    /// The first `name:value` that was found, and any other spellings, each with its number of groups.
+    products: usize,
+    /// The first `name:value` that was found, and any other spellings, each with its number of products.
     first: (&'a str, usize),
     others: Vec<(&'a str, usize)>,
 }
 
 impl<'a> Tally<'a> {
-    fn add(&mut self, spelling: &'a str, groups: usize) {
+    fn add(&mut self, spelling: &'a str, products: usize) {
         let mut known = std::iter::once(&mut self.first).chain(&mut self.others);
         match known.find(|(text, count)| *count == 0 || *text == spelling) {
-            Some(known) => *known = (spelling, known.1 + groups),
-            None => self.others.push((spelling, groups)),
+            Some(known) => *known = (spelling, known.1 + products),
+            None => self.others.push((spelling, products)),
         }
     }
 
     /// Returns the most common spelling of the name and the value.
     fn spelling(&self) -> (&'a str, &'a str) {
         let all = self.others.iter().chain([&self.first]);
-        let best = all.min_by_key(|(text, groups)| (Reverse(*groups), *text));
+        let best = all.min_by_key(|(text, products)| (Reverse(*products), *text));
         best.and_then(|(text, _)| text.split_once(':'))
             .unwrap_or_default()
     }
@@ -83,11 +83,11 @@ fn names<'a>(query: &'a Query, counts: &Counts<'a>, total: usize) -> Vec<&'a str
                 .filter(|(name, _)| !["", CATEGORY].contains(name));
             let mut common: Vec<_> = attributes
                 .filter_map(|(_, values)| {
-                    let groups = values.values().map(|tally| tally.groups).sum();
+                    let products = values.values().map(|tally| tally.products).sum();
                     let names = values
                         .values()
-                        .map(|tally| (Reverse(tally.groups), tally.spelling().0));
-                    Some((Reverse(total.min(groups)), values.len(), names.min()?.1))
+                        .map(|tally| (Reverse(tally.products), tally.spelling().0));
+                    Some((Reverse(total.min(products)), values.len(), names.min()?.1))
                 })
                 .collect();
             common.sort_unstable();
@@ -120,7 +120,7 @@ fn facet(
         .iter()
         .filter(|(attribute, _)| fold_value(attribute) == fold_value(name));
     let selected: BTreeMap<String, &str> = match name {
-        // A category without visible products is left out, because even its name may be private.
+        // A category without visible products is left out, because even its key may be private.
         CATEGORY => query
             .categories
             .iter()
@@ -138,7 +138,7 @@ fn facet(
     };
     let counted = counts.iter().map(|(key, tally)| {
         (
-            Reverse(tally.groups),
+            Reverse(tally.products),
             tally.spelling().1,
             selected.contains_key(*key),
         )
@@ -186,7 +186,7 @@ fn in_natural_order(values: Vec<FacetValue>) -> Vec<FacetValue> {
     keyed.into_iter().map(|(_, value)| value).collect()
 }
 
-/// Counts all values in one pass. The variants of a group are adjacent, so it is enough to remember the last group of each value.
+/// Counts all values in one pass. The variants of a product are adjacent, so it is enough to remember the last product of each value.
 fn count<'a>(index: &'a Snapshot, docs: &Docs) -> Counts<'a> {
     let mut counts = Counts::new();
     for segment in index.segments.iter() {
@@ -194,23 +194,23 @@ fn count<'a>(index: &'a Snapshot, docs: &Docs) -> Counts<'a> {
         if blocks.peek().is_none() {
             continue;
         }
-        // The number of groups, and the last one, counted from 1.
+        // The number of products, and the last one, counted from 1.
         let mut tallies = vec![(0_u32, 0_u32); segment.columns.values.len()];
         blocks.flat_map(|(_, rows)| rows).for_each(|row| {
-            let (group, values) = segment.columns.facets_of(row);
+            let (first, values) = segment.columns.facets_of(row);
             for value in values {
-                let (groups, last) = &mut tallies[*value as usize];
-                *groups += u32::from(*last != group + 1);
-                *last = group + 1;
+                let (products, last) = &mut tallies[*value as usize];
+                *products += u32::from(*last != first + 1);
+                *last = first + 1;
             }
         });
         let values = segment.columns.values.iter().zip(tallies);
-        for (value, (groups, _)) in values.filter(|(_, (groups, _))| *groups > 0) {
+        for (value, (products, _)) in values.filter(|(_, (products, _))| *products > 0) {
             let (name, key) = value.key.split_once(':').unwrap_or_default();
             let tally = counts.entry(name).or_default().entry(key).or_default();
-            tally.groups += usize::from(value.is_whole) * groups as usize;
+            tally.products += usize::from(value.is_whole) * products as usize;
             if let Some(spelling) = &value.spelling {
-                tally.add(spelling, groups as usize);
+                tally.add(spelling, products as usize);
             }
         }
     }

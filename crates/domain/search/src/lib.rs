@@ -14,7 +14,7 @@ mod writer;
 pub use directory::Location;
 pub use model::{
     Attribute, Cursor, Facet, FacetValue, Featured, FilterValue, Hit, MAX_FACET_VALUES, MAX_FACETS,
-    MAX_FILTERS, Mode, PriceRange, Query, Results, SearchError, Sort, Variant,
+    MAX_FILTERS, PriceRange, Product, Query, Results, SearchError, Sort, Variant,
 };
 pub use snapshot::Snapshot;
 pub use terms::{Analyzer, Language};

@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::{Mode, Plan, Query, SearchError};
+use crate::model::{Plan, Query, SearchError};
 use crate::schema::{FIELDS, Tag};
 use crate::snapshot::{Doc, Docs, Snapshot};
 use crate::terms::{Text, Wanted};
@@ -38,16 +38,12 @@ impl Word {
     fn find(
         index: &Snapshot,
         wanted: Wanted,
-        (mode, is_last): (Mode, bool),
+        is_last: bool,
         visible: &Docs,
     ) -> Result<Self, SearchError> {
         let name = FIELDS.name;
         let body = FIELDS.body;
-        let is_shopper = mode == Mode::Storefront;
-        let prefix = wanted
-            .prefix
-            .as_ref()
-            .filter(|_| !(is_shopper && wanted.is_number));
+        let prefix = wanted.prefix.as_ref().filter(|_| !wanted.is_number);
         let prefixed = |field| match prefix {
             Some(prefix) => index.with_prefix(field, prefix),
             None => Ok(index.none()),
@@ -63,7 +59,7 @@ impl Word {
             tiers[1].union_with(&index.with_prefix(name, ending)?);
             tiers[3].union_with(&index.with_prefix(body, ending)?);
         }
-        if is_shopper && !is_last {
+        if !is_last {
             let in_name = std::mem::replace(&mut tiers[2], index.none());
             tiers[4].union_with(&in_name);
         }
@@ -150,9 +146,8 @@ impl Matches {
         let code = &tagged(Tag::Code)? & visible;
         let count = words.len();
         let words = words.into_iter().zip(1..);
-        let words = words.map(|(wanted, number)| {
-            Word::find(index, wanted, (query.mode, number == count), visible)
-        });
+        let words =
+            words.map(|(wanted, number)| Word::find(index, wanted, number == count, visible));
         let neighbors = neighbors
             .iter()
             .map(|terms| index.with_any(FIELDS.name, terms));
@@ -163,7 +158,7 @@ impl Matches {
             whole: &(&tagged(Tag::Name)? & visible) | &code,
             neighbors: neighbors.collect::<Result<_, _>>()?,
             // A SKU or a barcode names one product, so similar ones would only be in the way.
-            is_tolerant: query.mode == Mode::Storefront && code.is_clear(),
+            is_tolerant: code.is_clear(),
         };
         matches.neighbors.retain(|docs| !docs.is_clear());
         matches.docs = matches.with_kept_words(index, visible);
@@ -232,12 +227,12 @@ impl Matches {
         best.map_or(0, |(_, dropped, _)| *dropped)
     }
 
-    /// Returns a weight for each word that is higher if fewer visible groups contain it: its inverse document frequency.
+    /// Returns a weight for each word that is higher if fewer visible products contain it: its inverse document frequency.
     fn rarities(&self, index: &Snapshot) -> Vec<u32> {
-        let rarity = |groups: usize| (16.0 * (1e9 / groups.max(1) as f64).log2()) as u32;
+        let rarity = |products: usize| (16.0 * (1e9 / products.max(1) as f64).log2()) as u32;
         self.words
             .iter()
-            .map(|word| rarity(index.groups(word.docs())))
+            .map(|word| rarity(index.count_products(word.docs())))
             .collect()
     }
 
@@ -329,9 +324,9 @@ impl Matches {
         Ok(corrected)
     }
 
-    /// Returns a part of `docs` that has at least `groups` groups and is more relevant than all the rest, so that only it must be ranked.
+    /// Returns a part of `docs` that has at least `count` products and is more relevant than all the rest, so that only it must be ranked.
     /// For example, if enough products have all words in their name, those that have one only in the description cannot be on the page.
-    pub(crate) fn leaders(&self, index: &Snapshot, docs: &Docs, groups: usize) -> Option<Docs> {
+    pub(crate) fn leaders(&self, index: &Snapshot, docs: &Docs, count: usize) -> Option<Docs> {
         let whole = &self.whole & docs;
         let with_all_words = |tier: usize| {
             let mut leaders = docs.clone();
@@ -343,7 +338,7 @@ impl Matches {
         // The last tier has all of `docs`.
         (0..TIERS - 1)
             .map(with_all_words)
-            .find(|leaders| index.groups(leaders) >= groups)
+            .find(|leaders| index.count_products(leaders) >= count)
     }
 
     /// Returns a number that is higher for a better match, and 0 without a text.

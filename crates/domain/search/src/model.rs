@@ -7,8 +7,6 @@ use foldhash::HashMap;
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
 
-use crate::schema::{Tag, hash};
-
 /// Largest number of attributes that a query filters by.
 pub const MAX_FILTERS: usize = 8;
 /// Largest number of facets of a query.
@@ -16,24 +14,41 @@ pub const MAX_FACETS: usize = 16;
 /// Largest number of values of a facet, not counting selected ones.
 pub const MAX_FACET_VALUES: usize = 100;
 
-/// A product with one SKU, as the index needs it.
+/// A product, as the index needs it. Each of its variants becomes a document.
 #[derive(Clone, Debug, Default)]
-pub struct Variant {
+pub struct Product {
     /// Id. Of two equal matches, the one with the higher id comes first.
     pub id: Uuid,
-    /// Stock keeping unit.
-    pub sku: String,
-    /// Barcode.
-    pub barcode: Option<String>,
+    /// Name for URLs.
+    pub slug: String,
     /// Name.
     pub name: String,
     /// Key for [`Sort::Name`].
     pub name_key: String,
     /// Description, as plain text or HTML.
     pub description: String,
-    /// Names of its categories, without their ancestors.
+    /// Keys of its categories, without their ancestors.
     pub categories: Vec<String>,
-    /// Values of its attributes. A name can occur several times.
+    /// Values of the attributes that all variants have. A name can occur several times.
+    pub attributes: Vec<Attribute>,
+    /// Whether a listing has an image for it.
+    pub has_image: bool,
+    /// Text that starts [`Hit::item`]. It is stored once, however many variants there are.
+    pub item: String,
+    /// Variants in order. Of several that match equally well, the first one represents the product.
+    pub variants: Vec<Variant>,
+}
+
+/// A variant of a [`Product`].
+#[derive(Clone, Debug, Default)]
+pub struct Variant {
+    /// Stock keeping unit.
+    pub sku: String,
+    /// Barcode.
+    pub barcode: Option<String>,
+    /// Text that adds to the product's description.
+    pub description: String,
+    /// Values that add to the product's attributes.
     pub attributes: Vec<Attribute>,
     /// Price in minor units.
     pub price: i64,
@@ -41,11 +56,7 @@ pub struct Variant {
     pub status: String,
     /// Whether its availability is always [`u8::MAX`], whatever is set for its SKU.
     pub is_always_available: bool,
-    /// Whether a listing has an image for it.
-    pub has_image: bool,
-    /// Position in its group. The first of several equal variants represents the group.
-    pub position: i64,
-    /// Text that is returned as [`Hit::item`].
+    /// Text that ends [`Hit::item`].
     pub item: String,
 }
 
@@ -60,16 +71,6 @@ pub struct Attribute {
     pub is_text: bool,
 }
 
-/// Kind of a search.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub enum Mode {
-    /// One hit for each group. Typos are corrected, and words are dropped if no product contains all of them.
-    #[default]
-    Storefront,
-    /// One hit for each variant that contains all words.
-    Exact,
-}
-
 /// Order of the hits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub enum Sort {
@@ -80,11 +81,11 @@ pub enum Sort {
     Newest,
     /// Highest popularity first.
     Popular,
-    /// The groups of [`Query::featured`], and then like `Newest`.
+    /// The products of [`Query::featured`], and then like `Newest`.
     Featured,
-    /// By [`Variant::name_key`].
+    /// By [`Product::name_key`].
     Name,
-    /// By [`Variant::name_key`], descending.
+    /// By [`Product::name_key`], descending.
     NameDescending,
     /// Lowest price first.
     Price,
@@ -95,11 +96,9 @@ pub enum Sort {
 /// A search. One variant must meet all its filters.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Query {
-    /// Kind of the search.
-    pub mode: Mode,
     /// Any text. A blank one matches all products.
     pub text: String,
-    /// Statuses of the products that the caller may see. Other products have no effect on the results.
+    /// Statuses of the variants that the caller may see. Other variants have no effect on the results.
     pub statuses: Vec<String>,
     /// Accepted SKUs; empty for all.
     pub skus: BTreeSet<String>,
@@ -115,11 +114,11 @@ pub struct Query {
     pub price_max: Option<i64>,
     /// Whether the availability must be above 0, or must be 0.
     pub in_stock: Option<bool>,
-    /// Required value of [`Variant::has_image`].
+    /// Required value of [`Product::has_image`].
     pub has_image: Option<bool>,
     /// Order of the hits.
     pub sort: Sort,
-    /// The groups that [`Sort::Featured`] puts first.
+    /// The products that [`Sort::Featured`] puts first.
     #[serde(skip)]
     pub featured: Featured,
     /// Up to [`MAX_FACETS`] names of attributes. `category` counts categories, and `*` adds the most common attributes of the matches.
@@ -136,20 +135,20 @@ pub struct Query {
     pub limit: usize,
 }
 
-/// An order of groups. It is not stored in the index, so a new one takes effect at once. Cheap to clone.
+/// An order of products. It is not stored in the index, so a new one takes effect at once. Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub struct Featured(Arc<HashMap<u64, i64>>);
+pub struct Featured(Arc<HashMap<u128, i64>>);
 
 impl Featured {
-    /// Creates the order of these slugs.
-    pub fn new(slugs: &[String]) -> Self {
-        let hashes = slugs.iter().rev().map(|slug| hash(&Tag::Slug.text(slug)));
-        Self(Arc::new(hashes.zip(1..).collect()))
+    /// Creates the order of these products.
+    pub fn new(ids: &[Uuid]) -> Self {
+        let last_first = ids.iter().rev().map(Uuid::as_u128);
+        Self(Arc::new(last_first.zip(1..).collect()))
     }
 
-    /// Returns a number that is highest for the first group, and 0 for those that are not listed.
-    pub(crate) fn rank(&self, group: u64) -> i64 {
-        self.0.get(&group).copied().unwrap_or(0)
+    /// Returns a number that is highest for the first product, and 0 for those that are not listed.
+    pub(crate) fn rank(&self, id: u128) -> i64 {
+        self.0.get(&id).copied().unwrap_or(0)
     }
 }
 
@@ -193,7 +192,7 @@ pub struct Results {
     pub hits: Vec<Hit>,
     /// Number of hits on all pages.
     pub total: usize,
-    /// Groups that meet the filters but lack a word, best first. They fill the remaining places of a storefront's first page, and count
+    /// Products that meet the filters but lack a word, best first. They fill the remaining places of the first page, and count
     /// neither in the total nor in the facets.
     pub similar: Vec<Hit>,
     /// The values of filters that no visible product has, whatever the text and the other filters.
@@ -223,16 +222,16 @@ pub enum FilterValue {
     Attribute(String, String),
 }
 
-/// The best matching variant of a group.
+/// A product with its best matching variant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hit {
-    /// Id of the variant.
+    /// Id of the product.
     pub id: Uuid,
-    /// [`Variant::item`].
+    /// [`Product::item`], followed by the [`Variant::item`] of the best match.
     pub item: String,
-    /// Prices of the matching variants of the group.
+    /// Prices of the matching variants.
     pub prices: PriceRange,
-    /// Highest availability among the matching variants of the group.
+    /// Highest availability among the matching variants.
     pub availability: u8,
 }
 

@@ -9,22 +9,24 @@ use tantivy::schema::{
 use tantivy::{TantivyDocument, Term};
 use unicode_normalization::UnicodeNormalization as _;
 
-use crate::model::Variant;
+use crate::model::{Attribute, Product, Variant};
 use crate::terms::{Analyzer, whole};
 
 /// Version of the schema and of the terms. Increase it with each change of either, so that servers build a new index.
-pub(crate) const FORMAT: u32 = 5;
+pub(crate) const FORMAT: u32 = 6;
+/// Largest size of the terms that the documents of one product repeat, in bytes. Without it, a few megabytes of attributes and 2,048
+/// variants would need gigabytes.
+const MAX_REPEATED_BYTES: usize = 128 << 20;
 
 pub(crate) static FIELDS: LazyLock<Fields> = LazyLock::new(Fields::new);
 
 /// Names of the numeric columns, in the order of [`numbers`].
-pub(crate) const NUMBERS: [&str; 7] = [
+pub(crate) const NUMBERS: [&str; 6] = [
     "id_high",
     "id_low",
-    "group",
     "sku",
     "price",
-    "position",
+    "is_first",
     "name_length",
 ];
 /// Value of the column `sku` for a variant whose availability is not looked up. A column of its own would enlarge every row.
@@ -40,9 +42,11 @@ pub(crate) struct Fields {
     pub(crate) body: Field,
     /// Each [`Tag`].
     pub(crate) tags: Field,
-    /// `name:value` for each attribute value, and `:name` for each category.
+    /// `name:value` for each attribute value, and `:key` for each category.
     values: Field,
-    pub(crate) item: Field,
+    /// [`Product::item`], which only the first document of a product has.
+    pub(crate) product_item: Field,
+    pub(crate) variant_item: Field,
     name_key: Field,
     numbers: [Field; NUMBERS.len()],
 }
@@ -64,7 +68,8 @@ impl Fields {
             tags: builder.add_text_field("tags", indexed("raw")),
             values: builder.add_text_field(VALUES, FAST),
             // Text is read at once, while tantivy reads a field of bytes one byte at a time.
-            item: builder.add_text_field("item", STORED),
+            product_item: builder.add_text_field("product_item", STORED),
+            variant_item: builder.add_text_field("variant_item", STORED),
             name_key: builder.add_text_field(NAME_KEY, FAST),
             numbers: NUMBERS.map(|name| builder.add_u64_field(name, FAST)),
             schema: builder.build(),
@@ -75,6 +80,7 @@ impl Fields {
 /// A property of a variant that is looked up as a whole. The number is the first byte of its term.
 #[derive(Clone, Copy)]
 pub(crate) enum Tag {
+    /// The id of its product.
     Id = b'i' as isize,
     Slug = b'g' as isize,
     Sku = b'k' as isize,
@@ -111,7 +117,7 @@ pub(crate) fn fold_value(text: &str) -> String {
     }
 }
 
-/// Returns the folded `name:value` of an attribute, or `:name` of a category. Categories that differ in case are different ones.
+/// Returns the folded `name:value` of an attribute, or `:key` of a category. Categories that differ in case are different ones.
 pub(crate) fn value_key(name: &str, value: &str) -> String {
     match name {
         "" => format!(":{value}"),
@@ -119,7 +125,7 @@ pub(crate) fn value_key(name: &str, value: &str) -> String {
     }
 }
 
-/// Hashes a SKU or a slug. The result is stored, so the function must not change.
+/// Hashes a SKU. The result is stored, so the function must not change.
 pub(crate) fn hash(text: &str) -> u64 {
     let hash = blake3::hash(text.as_bytes());
     u64::from_le_bytes(std::array::from_fn(|at| hash.as_bytes()[at]))
@@ -129,76 +135,101 @@ pub(crate) fn id_text(id: Uuid) -> String {
     id.simple().to_string()
 }
 
-/// Creates the documents of the variants of a slug, or of one product without a slug.
-pub(crate) fn documents(
-    analyzer: &Analyzer,
-    slug: Option<&str>,
-    variants: &[Variant],
-) -> Vec<TantivyDocument> {
-    let mut documents = Vec::with_capacity(variants.len());
-    // Variants usually share their longest text, so it is analyzed once.
-    for similar in variants.chunk_by(|one, other| one.description == other.description) {
-        let description = analyzer.body_terms(&similar[0].description);
-        for variant in similar {
-            let mut document = document(analyzer, slug, variant);
-            document.add_text(FIELDS.body, &description);
-            documents.push(document);
+/// Texts of a document, each with its field.
+type Texts = Vec<(Field, String)>;
+
+/// Creates a document for each variant of a product.
+pub(crate) fn documents(analyzer: &Analyzer, product: &Product) -> Vec<TantivyDocument> {
+    let mut common = product_texts(analyzer, product);
+    let mut room = MAX_REPEATED_BYTES / product.variants.len().max(1);
+    common.retain(|(_, text)| {
+        let fits = text.len() <= room;
+        if fits {
+            room -= text.len();
         }
-    }
-    documents
+        fits
+    });
+    let document = |(position, variant): (usize, &Variant)| {
+        let mut document = TantivyDocument::new();
+        for (field, text) in common.iter().chain(&variant_texts(analyzer, variant)) {
+            document.add_text(*field, text);
+        }
+        let is_first = position == 0;
+        if is_first {
+            document.add_text(FIELDS.product_item, &product.item);
+        }
+        document.add_text(FIELDS.variant_item, &variant.item);
+        let numbers = numbers(product, variant, is_first);
+        for (field, number) in FIELDS.numbers.into_iter().zip(numbers) {
+            document.add_u64(field, number);
+        }
+        document
+    };
+    product.variants.iter().enumerate().map(document).collect()
 }
 
-fn document(analyzer: &Analyzer, slug: Option<&str>, variant: &Variant) -> TantivyDocument {
+/// Analyzes the fields that all variants have in common. The most important ones come first.
+fn product_texts(analyzer: &Analyzer, product: &Product) -> Texts {
     let fields = &*FIELDS;
-    let id = id_text(variant.id);
-    let mut document = TantivyDocument::new();
-    let mut tag = |tag: Tag, value: &str| document.add_text(fields.tags, tag.text(value));
-    let codes = || variant.barcode.iter().chain([&variant.sku]);
-    tag(Tag::Id, &id);
-    tag(Tag::Sku, &variant.sku);
-    tag(Tag::Status, &variant.status);
-    tag(Tag::HasImage, &variant.has_image.to_string());
-    tag(Tag::Name, &whole(&variant.name));
-    codes().for_each(|code| tag(Tag::Code, &whole(code)));
-    slug.into_iter().for_each(|slug| tag(Tag::Slug, slug));
-    let [name, weak] = analyzer.name_terms(&variant.name, codes());
-    document.add_text(fields.name, name);
-    document.add_text(fields.body, weak);
-    for category in &variant.categories {
-        document.add_text(fields.body, analyzer.body_terms(category));
-        document.add_text(fields.values, format!(":{category}"));
-        document.add_text(fields.tags, Tag::value("", category));
+    let has_image = product.has_image.to_string();
+    let [name, weak] = analyzer.name_terms(&product.name);
+    let mut texts = vec![
+        (fields.tags, Tag::Id.text(&id_text(product.id))),
+        (fields.tags, Tag::Slug.text(&product.slug)),
+        (fields.tags, Tag::HasImage.text(&has_image)),
+        (fields.tags, Tag::Name.text(&whole(&product.name))),
+        (fields.name_key, product.name_key.clone()),
+        (fields.name, name),
+        (fields.body, weak),
+    ];
+    for category in &product.categories {
+        texts.push((fields.values, format!(":{category}")));
+        texts.push((fields.tags, Tag::value("", category)));
+        texts.push((fields.body, analyzer.body_terms(category)));
     }
-    for attribute in &variant.attributes {
-        if attribute.is_text {
-            document.add_text(fields.body, analyzer.body_terms(&attribute.value));
-        }
-        let value = format!("{}:{}", attribute.name, attribute.value);
-        document.add_text(fields.values, value);
-        document.add_text(fields.tags, Tag::value(&attribute.name, &attribute.value));
-    }
-    document.add_text(fields.name_key, &variant.name_key);
-    document.add_text(fields.item, &variant.item);
-    let group = hash(&slug.map_or_else(|| Tag::Id.text(&id), |slug| Tag::Slug.text(slug)));
-    for (field, number) in fields.numbers.into_iter().zip(numbers(variant, group)) {
-        document.add_u64(field, number);
-    }
-    document
+    add_attributes(&mut texts, analyzer, &product.attributes);
+    texts.push((fields.body, analyzer.body_terms(&product.description)));
+    texts
 }
 
-fn numbers(variant: &Variant, group: u64) -> [u64; NUMBERS.len()] {
-    let (id_high, id_low) = variant.id.as_u64_pair();
+fn variant_texts(analyzer: &Analyzer, variant: &Variant) -> Texts {
+    let fields = &*FIELDS;
+    let mut texts = vec![
+        (fields.tags, Tag::Sku.text(&variant.sku)),
+        (fields.tags, Tag::Status.text(&variant.status)),
+        (fields.body, analyzer.body_terms(&variant.description)),
+    ];
+    for code in variant.barcode.iter().chain([&variant.sku]) {
+        texts.push((fields.tags, Tag::Code.text(&whole(code))));
+        texts.push((fields.name, analyzer.code_terms(code)));
+    }
+    add_attributes(&mut texts, analyzer, &variant.attributes);
+    texts
+}
+
+fn add_attributes(texts: &mut Texts, analyzer: &Analyzer, attributes: &[Attribute]) {
+    for attribute in attributes {
+        let Attribute { name, value, .. } = attribute;
+        texts.push((FIELDS.values, format!("{name}:{value}")));
+        texts.push((FIELDS.tags, Tag::value(name, value)));
+        if attribute.is_text {
+            texts.push((FIELDS.body, analyzer.body_terms(value)));
+        }
+    }
+}
+
+fn numbers(product: &Product, variant: &Variant, is_first: bool) -> [u64; NUMBERS.len()] {
+    let (id_high, id_low) = product.id.as_u64_pair();
     [
         id_high,
         id_low,
-        group,
         if variant.is_always_available {
             ALWAYS_AVAILABLE
         } else {
             hash(&variant.sku)
         },
         variant.price.cast_unsigned(),
-        variant.position.cast_unsigned(),
-        variant.name.chars().count() as u64,
+        is_first.into(),
+        product.name.chars().count() as u64,
     ]
 }

@@ -1,6 +1,5 @@
-//! A search: text, filters, the best variant of each group, and a page of them.
+//! A search: text, filters, the best variant of each product, and a page of them.
 
-use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use stanchion_kernel::Uuid;
@@ -8,7 +7,7 @@ use stanchion_kernel::Uuid;
 use crate::facets::facets;
 use crate::matching::Matches;
 use crate::model::{
-    Cursor, FilterValue, Hit, Key, MAX_FACETS, MAX_FILTERS, Mode, PriceRange, Query, Results,
+    Cursor, FilterValue, Hit, Key, MAX_FACETS, MAX_FILTERS, PriceRange, Query, Results,
     SearchError, Sort,
 };
 use crate::schema::{ALWAYS_AVAILABLE, FIELDS, Tag, fold_value};
@@ -56,7 +55,7 @@ impl Snapshot {
         let visible = self.with_statuses(&query.statuses);
         let matches = Matches::find(self, query, &visible)?;
         let selection = self.select(query, &visible, matches.docs.clone())?;
-        let total = self.count(query, &selection.docs);
+        let total = self.count_products(&selection.docs);
         let starts_with_the_best = query.sort == Sort::Relevance && query.after.is_none();
         let wanted = query.offset + query.limit + 1;
         let leaders = (starts_with_the_best && total > wanted)
@@ -87,7 +86,7 @@ impl Snapshot {
         })
     }
 
-    /// Fills the remaining places of a first page with other groups that have some of the words.
+    /// Fills the remaining places of a first page with other products that have some of the words.
     fn similar(
         &self,
         query: &Query,
@@ -107,7 +106,7 @@ impl Snapshot {
                 set.remove(variant.number);
             }
             docs = self.select(query, visible, set)?.docs;
-            if self.groups(&docs) >= limit {
+            if self.count_products(&docs) >= limit {
                 break;
             }
         }
@@ -218,14 +217,6 @@ impl Snapshot {
         accepted
     }
 
-    /// Counts the hits.
-    fn count(&self, query: &Query, docs: &Docs) -> usize {
-        match query.mode {
-            Mode::Storefront => self.groups(docs),
-            Mode::Exact => docs.count_ones(..),
-        }
-    }
-
     /// Returns the range of the prices; `None` if there are none. It skips the blocks of documents that cannot widen the range.
     fn prices(&self, docs: &Docs) -> Option<PriceRange> {
         let mut range = PriceRange::of(self.docs(docs).next()?.row.price);
@@ -268,17 +259,9 @@ impl Snapshot {
             .map(|doc| (self.key(query, doc, &relevance), doc))
             .peekable();
         while let Some(mut best) = docs.next() {
-            let group = Some(best.1.group()).filter(|_| query.mode == Mode::Storefront);
-            while let Some(other) = docs.next_if(|(_, doc)| Some(doc.group()) == group) {
-                let by_value = order(
-                    &Key {
-                        id: best.0.id,
-                        ..other.0
-                    },
-                    &best.0,
-                );
-                let place = |doc: Doc<'_>| (doc.row.position, doc.row.id);
-                if by_value.then_with(|| place(other.1).cmp(&place(best.1))) == Ordering::Less {
+            let first = best.1.first();
+            while let Some(other) = docs.next_if(|(_, doc)| doc.first() == first) {
+                if order(&other.0, &best.0).is_lt() {
                     best = other;
                 }
             }
@@ -312,7 +295,7 @@ impl Snapshot {
         let row = doc.row;
         let (number, name) = match query.sort {
             Sort::Relevance => (relevance(doc), ""),
-            Sort::Featured => (query.featured.rank(row.slug), ""),
+            Sort::Featured => (query.featured.rank(row.id), ""),
             Sort::Newest => (0, ""),
             Sort::Popular => (self.popularity.get(&row.id).copied().unwrap_or(0), ""),
             Sort::Price | Sort::PriceDescending => (row.price, ""),
@@ -351,7 +334,8 @@ impl Snapshot {
 }
 
 fn check(query: &Query) -> Result<(), SearchError> {
-    let reason = if query.attributes.len() > MAX_FILTERS {
+    let names = query.attributes.keys().map(|name| fold_value(name));
+    let reason = if names.collect::<BTreeSet<_>>().len() > MAX_FILTERS {
         format!("at most {MAX_FILTERS} attribute filters are allowed")
     } else if query.facets.len() > MAX_FACETS {
         format!("at most {MAX_FACETS} facets are allowed")

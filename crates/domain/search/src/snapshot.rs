@@ -7,14 +7,13 @@ use std::sync::Arc;
 
 use fixedbitset::{Block, FixedBitSet};
 use foldhash::HashMap;
-use stanchion_kernel::Uuid;
 use tantivy::columnar::StrColumn;
 use tantivy::schema::{Field, Value as _};
 use tantivy::{DocAddress, Searcher, SegmentReader, TantivyDocument};
 
 use crate::model::{PriceRange, SearchError};
 use crate::postings::{BITS, Postings};
-use crate::schema::{FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, id_text, value_key};
+use crate::schema::{FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, value_key};
 use crate::terms::Analyzer;
 
 /// Largest number of ancestors of a category. It ends the walk through a damaged tree.
@@ -53,11 +52,11 @@ pub(crate) struct Columns {
     pub(crate) values: Vec<Value>,
     /// Indexes into `values`, for one row after another.
     row_values: Vec<u32>,
-    /// For each row, the first row of its group and its range of `row_values`. They are apart from `rows`, because counting the facets
+    /// For each row, the first row of its product and its range of `row_values`. They are apart from `rows`, because counting the facets
     /// of a common word reads them for most of the catalog.
     facets: Vec<(u32, Range<u32>)>,
-    /// The last row of each group.
-    group_ends: FixedBitSet,
+    /// The last row of each product.
+    product_ends: FixedBitSet,
     /// The lowest and highest price of each block of a set.
     pub(crate) block_prices: Vec<PriceRange>,
 }
@@ -68,7 +67,7 @@ pub(crate) struct Value {
     pub(crate) key: String,
     /// `name:value` as it is written; `None` for the union of several spellings.
     pub(crate) spelling: Option<String>,
-    /// Whether no other spelling shares its key, or it is their union. Each group then counts once for the key.
+    /// Whether no other spelling shares its key, or it is their union. Each product then counts once for the key.
     pub(crate) is_whole: bool,
 }
 
@@ -84,14 +83,12 @@ impl Value {
 }
 
 pub(crate) struct Row {
+    /// Id of its product.
     pub(crate) id: u128,
     pub(crate) sku: u64,
-    /// Hash of its slug.
-    pub(crate) slug: u64,
     pub(crate) price: i64,
-    pub(crate) position: i64,
-    /// First row of its group. The rows of a group are adjacent.
-    pub(crate) group: u32,
+    /// First row of its product. The rows of a product are adjacent.
+    pub(crate) first: u32,
     pub(crate) name_length: u32,
     pub(crate) name_key: u32,
 }
@@ -105,16 +102,16 @@ pub(crate) struct Doc<'a> {
 }
 
 impl<'a> Doc<'a> {
-    /// Iterates over its group.
+    /// Iterates over the variants of its product.
     pub(crate) fn variants(self) -> impl Iterator<Item = Doc<'a>> {
-        let rest = self.group()..self.segment.base + self.segment.columns.rows.len();
+        let rest = self.first()..self.segment.base + self.segment.columns.rows.len();
         let rest = rest.map(|number| self.segment.doc(number));
-        rest.take_while(move |doc| doc.group() == self.group())
+        rest.take_while(move |doc| doc.first() == self.first())
     }
 
-    /// Returns the number of the first document of its group.
-    pub(crate) fn group(&self) -> usize {
-        self.segment.base + self.row.group as usize
+    /// Returns the number of the first document of its product.
+    pub(crate) fn first(&self) -> usize {
+        self.segment.base + self.row.first as usize
     }
 }
 
@@ -273,7 +270,7 @@ impl Snapshot {
         Ok(found)
     }
 
-    /// Iterates over a set in order, so that the variants of a group follow each other.
+    /// Iterates over a set in order, so that the variants of a product follow each other.
     pub(crate) fn docs<'a>(&'a self, docs: &Docs) -> impl Iterator<Item = Doc<'a>> {
         let mut rest = &self.segments[..];
         docs.ones().map(move |number| {
@@ -284,17 +281,17 @@ impl Snapshot {
         })
     }
 
-    /// Counts the groups that have a variant in a set, 64 documents at a time.
+    /// Counts the products that have a variant in a set, 64 documents at a time.
     ///
-    /// The bits of a group of four variants are like a binary number. Adding `0111` to its lower three bits carries into the fourth if any
-    /// of them is set. So one long addition moves a bit to the last variant of each group that has a match, and these bits are counted.
-    pub(crate) fn groups(&self, docs: &Docs) -> usize {
+    /// The bits of a product with four variants are like a binary number. Adding `0111` to its lower three bits carries into the fourth if
+    /// any of them is set. So one long addition moves a bit to the last variant of each product with a match, and these bits are counted.
+    pub(crate) fn count_products(&self, docs: &Docs) -> usize {
         let mut count = 0;
         let mut carry = false;
         let ends = self
             .segments
             .iter()
-            .flat_map(|segment| segment.columns.group_ends.as_slice());
+            .flat_map(|segment| segment.columns.product_ends.as_slice());
         for (docs, ends) in docs.as_slice().iter().zip(ends) {
             let sum;
             (sum, carry) = (docs & !ends).carrying_add(!ends, carry);
@@ -303,30 +300,31 @@ impl Snapshot {
         count
     }
 
-    /// Returns the [items](crate::Variant::item) of those variants that are in the index.
-    pub fn items(&self, ids: &[Uuid]) -> Result<Vec<String>, SearchError> {
-        let terms: Vec<_> = ids.iter().map(|id| Tag::Id.text(&id_text(*id))).collect();
-        let docs = self.with_any(FIELDS.tags, &terms)?;
-        let is_alive = |doc: &Doc<'_>| self.statuses.values().any(|docs| docs.contains(doc.number));
-        self.docs(&docs)
-            .filter(is_alive)
-            .map(|doc| self.item(doc))
-            .collect()
+    /// Returns the [item](crate::Hit::item) of a product whose best match is this document.
+    pub(crate) fn item(&self, doc: Doc<'_>) -> Result<String, SearchError> {
+        let variant = self.stored(doc.number)?;
+        let first = (doc.number != doc.first()).then(|| self.stored(doc.first()));
+        let first = first.transpose()?;
+        let parts = [
+            first
+                .as_ref()
+                .unwrap_or(&variant)
+                .get_first(FIELDS.product_item),
+            variant.get_first(FIELDS.variant_item),
+        ];
+        let parts = parts.map(|part| part.and_then(|text| text.as_str()).unwrap_or_default());
+        Ok(parts.concat())
     }
 
-    pub(crate) fn item(&self, doc: Doc<'_>) -> Result<String, SearchError> {
-        let segment = self
-            .segments
-            .partition_point(|segment| segment.base <= doc.number)
-            - 1;
-        let address = DocAddress::new(segment as u32, (doc.number - doc.segment.base) as u32);
+    fn stored(&self, number: usize) -> Result<TantivyDocument, SearchError> {
+        let segments = &self.segments;
+        let at = segments.partition_point(|segment| segment.base <= number) - 1;
+        let address = DocAddress::new(at as u32, (number - segments[at].base) as u32);
         let stored = self
             .searcher
             .as_ref()
             .map(|searcher| searcher.doc::<TantivyDocument>(address));
-        let stored = stored.transpose()?.unwrap_or_default();
-        let item = stored.get_first(FIELDS.item).and_then(|item| item.as_str());
-        Ok(item.unwrap_or_default().to_owned())
+        Ok(stored.transpose()?.unwrap_or_default())
     }
 }
 
@@ -391,17 +389,17 @@ impl Columns {
                 .collect(),
             row_values: Vec::new(),
             facets: Vec::with_capacity(reader.max_doc() as usize),
-            group_ends: FixedBitSet::with_capacity(reader.max_doc() as usize),
+            product_ends: FixedBitSet::with_capacity(reader.max_doc() as usize),
             block_prices: Vec::new(),
         };
         let mut implied = columns.add_unions();
         implied.extend(columns.add_ancestors(parents));
         let mut first = 0;
-        let mut last_group = None;
         for doc in 0..reader.max_doc() {
-            let [id_high, id_low, group, sku, price, position, name_length] =
+            let [id_high, id_low, sku, price, is_first, name_length] =
                 std::array::from_fn(|at| numbers[at].first(doc).unwrap_or_default());
-            if last_group.replace(group) != Some(group) {
+            // The id cannot tell, because a product can follow its own deleted state.
+            if is_first == 1 {
                 first = doc;
             }
             let start = columns.row_values.len() as u32;
@@ -415,10 +413,8 @@ impl Columns {
             columns.rows.push(Row {
                 id: u128::from(id_high) << 64 | u128::from(id_low),
                 sku,
-                slug: group,
                 price: price.cast_signed(),
-                position: position.cast_signed(),
-                group: first,
+                first,
                 name_length: name_length as u32,
                 name_key: name_key.unwrap_or_default() as u32,
             });
@@ -431,9 +427,9 @@ impl Columns {
     }
 
     fn summarize(&mut self) {
-        for group in self.rows.chunk_by(|one, next| one.group == next.group) {
-            self.group_ends
-                .insert(group[0].group as usize + group.len() - 1);
+        for rows in self.rows.chunk_by(|one, next| one.first == next.first) {
+            self.product_ends
+                .insert(rows[0].first as usize + rows.len() - 1);
         }
         let prices = self.rows.chunks(BITS).map(|rows| {
             let prices = rows.iter().map(|row| row.price);
@@ -442,11 +438,11 @@ impl Columns {
         self.block_prices = prices.collect();
     }
 
-    /// Returns the first row of a row's group, and the row's indexes into [`Columns::values`].
+    /// Returns the first row of a row's product, and the row's indexes into [`Columns::values`].
     pub(crate) fn facets_of(&self, row: usize) -> (u32, &[u32]) {
-        let (group, values) = &self.facets[row];
+        let (first, values) = &self.facets[row];
         (
-            *group,
+            *first,
             &self.row_values[values.start as usize..values.end as usize],
         )
     }

@@ -59,17 +59,18 @@ impl Analyzer {
         self.language
     }
 
-    /// Returns the terms of a name, and of a SKU and a barcode, separated by spaces. The second text has weak matches, which count as
-    /// terms of the body.
-    pub(crate) fn name_terms<'a>(
-        &self,
-        name: &str,
-        codes: impl Iterator<Item = &'a String>,
-    ) -> [String; 2] {
+    /// Returns the terms of a name, separated by spaces. The second text has weak matches, which count as terms of the body.
+    pub(crate) fn name_terms(&self, name: &str) -> [String; 2] {
         let mut collector = self.collector(true);
         collector.add_text(&self.split(name));
-        codes.for_each(|code| collector.add_code(&split(code)));
         [collector.terms, collector.weak]
+    }
+
+    /// Returns the terms of a SKU or a barcode, separated by spaces.
+    pub(crate) fn code_terms(&self, code: &str) -> String {
+        let mut collector = self.collector(true);
+        collector.add_code(&split(code));
+        collector.terms
     }
 
     /// Returns the terms of plain text or HTML, separated by spaces.

@@ -6,18 +6,25 @@ use std::sync::Arc;
 
 use stanchion_kernel::Uuid;
 use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, UserOperation};
+use tantivy::schema::Value as _;
 use tantivy::{
-    Directory as _, Index, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, TantivyError,
+    Directory as _, Index, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, TantivyDocument,
+    TantivyError,
 };
 
 use crate::directory::Location;
-use crate::model::{SearchError, Variant};
+use crate::model::{Product, SearchError};
 use crate::schema::{FIELDS, FORMAT, Tag, documents, hash, id_text};
 use crate::snapshot::Snapshot;
 use crate::terms::Analyzer;
 
 /// Memory for documents, in bytes. When it is used up, they are written as a segment.
 const BUFFER_BYTES: usize = 32 << 20;
+/// Size of the added documents, in bytes, at which the writer waits until they are indexed. tantivy bounds only the number of products in
+/// its queue, which can then take gigabytes.
+const MAX_QUEUED_BYTES: usize = 64 << 20;
+/// Memory that tantivy allocates for an empty document, in bytes.
+const DOCUMENT_BYTES: usize = 1_024;
 /// Size of a block of items, in bytes. Reading one item copies its whole block.
 const BLOCK_BYTES: usize = 2_048;
 
@@ -28,6 +35,8 @@ pub struct Writer {
     writer: IndexWriter,
     reader: IndexReader,
     snapshot: Snapshot,
+    /// Size of the documents that were added since the queue was last known to be empty.
+    queued_bytes: usize,
 }
 
 impl std::fmt::Debug for Writer {
@@ -101,28 +110,30 @@ impl Writer {
             writer,
             reader: reader.doc_store_cache_num_blocks(0).try_into()?,
             snapshot: Snapshot::empty(analyzer),
+            queued_bytes: 0,
         })
     }
 
-    /// Adds all variants of a slug, or one product without a slug. Remove their earlier documents first.
+    /// Adds a product with all its variants. Remove its earlier state first.
     ///
     /// # Errors
     /// If an earlier write has failed.
-    pub fn add(&mut self, slug: Option<&str>, variants: &[Variant]) -> Result<(), SearchError> {
-        let documents = documents(&self.snapshot.analyzer, slug, variants);
+    pub fn add(&mut self, product: &Product) -> Result<(), SearchError> {
+        let documents = documents(&self.snapshot.analyzer, product);
+        self.queued_bytes += documents.iter().map(document_bytes).sum::<usize>();
         self.writer
             .run(documents.into_iter().map(UserOperation::Add))?;
+        if self.queued_bytes >= MAX_QUEUED_BYTES {
+            // This writes the queue to a segment. Dropping the prepared commit neither publishes the segment nor discards it.
+            self.writer.prepare_commit()?;
+            self.queued_bytes = 0;
+        }
         Ok(())
     }
 
-    /// Removes a variant. The others of its group stay.
+    /// Removes a product with all its variants.
     pub fn remove(&mut self, id: Uuid) {
         self.writer.delete_term(Tag::Id.term(&id_text(id)));
-    }
-
-    /// Removes all variants of a slug.
-    pub fn remove_group(&mut self, slug: &str) {
-        self.writer.delete_term(Tag::Slug.term(slug));
     }
 
     /// Makes the changes visible to new snapshots. [`Writer::open`] returns `note`, for example a position in a change feed.
@@ -131,6 +142,7 @@ impl Writer {
         let mut commit = self.writer.prepare_commit()?;
         commit.set_payload(&payload);
         commit.commit()?;
+        self.queued_bytes = 0;
         self.reload()
     }
 
@@ -159,6 +171,13 @@ impl Writer {
         self.reader.reload()?;
         self.snapshot.load(self.reader.searcher())
     }
+}
+
+/// Returns the approximate memory of a document.
+fn document_bytes(document: &TantivyDocument) -> usize {
+    let values = document.field_values();
+    let texts = values.filter_map(|(_, value)| value.as_str());
+    DOCUMENT_BYTES + texts.map(str::len).sum::<usize>()
 }
 
 fn format(analyzer: &Analyzer) -> String {

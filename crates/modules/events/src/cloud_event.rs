@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use stanchion_brokers::Event;
-use stanchion_catalog::backend::{CATEGORY_TOPIC, IMAGE_TOPIC, TOPIC as PRODUCT_TOPIC};
+use stanchion_catalog::{CATEGORY_TOPIC, IMAGE_TOPIC, ProductState, TOPIC as PRODUCT_TOPIC};
 use stanchion_incident::Incident;
 use stanchion_incident::backend::TOPIC as INCIDENT_TOPIC;
 use stanchion_kernel::{Timestamp, Uuid};
@@ -81,7 +81,7 @@ const TYPES: [(&str, &str, When); 20] = [
     ("incident.resolved", INCIDENT_TOPIC, When::State("resolved")),
 ];
 
-/// Returns the scope that the events of a type require. Names of categories include the hidden ones.
+/// Returns the scope that the events of a type require. Keys of categories include the hidden ones.
 fn scope(r#type: &str) -> Option<Scope> {
     Some(match r#type.split_once('.')?.0 {
         "feed" => return None,
@@ -191,19 +191,35 @@ pub(crate) struct Encoder {
     pub(crate) format: EventFormat,
     /// URL of the console, without a final slash.
     pub(crate) console: Option<String>,
+    /// Whether events also name the slugs that shoppers could never open.
+    pub(crate) reveals_drafts: bool,
 }
 
 impl Encoder {
     /// Creates the event of an entry. Its id contains the incarnation, because the numbers of entries can repeat after a restore.
+    /// `product_id` is the product of an entry that names a SKU.
     pub(crate) async fn of_entry(
         &self,
         store: &Store,
         r#type: &str,
         incarnation: u64,
         entry: &Entry,
+        product_id: Option<Uuid>,
     ) -> Result<Event, StoreError> {
         let change = &entry.change;
         let mut data = json!({"key": change.key, "version": change.version});
+        if let Some(state) = ProductState::of(change) {
+            let (slug, former_slug) = state.slugs(self.reveals_drafts);
+            if let Some(slug) = slug {
+                data["slug"] = slug.into();
+            }
+            if let Some(former_slug) = former_slug {
+                data["former_slug"] = former_slug.into();
+            }
+        }
+        if let Some(id) = product_id {
+            data["product_id"] = id.to_string().into();
+        }
         if change.topic == INCIDENT_TOPIC {
             let incident = read_incident(store, change.key.parse().unwrap_or_default()).await?;
             data["finding"] = incident.as_ref().map(finding).into();

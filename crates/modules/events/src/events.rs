@@ -214,6 +214,8 @@ fn subscription(
         encoder: Encoder {
             format: section.format,
             console,
+            // Whoever can change the configuration can also read the database.
+            reveals_drafts: true,
         },
         window: section.window,
         drop_unroutable: section.drop_unroutable,

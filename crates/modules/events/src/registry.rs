@@ -186,6 +186,7 @@ impl Registry {
             encoder: Encoder {
                 format: EventFormat::CloudEvents,
                 console: self.rules.console.clone(),
+                reveals_drafts: definition.reveals_drafts,
             },
             window: definition.window.max(1),
             drop_unroutable: false,

@@ -12,8 +12,11 @@ pub(crate) fn message(r#type: &str, key: &str, data: &Value) -> Value {
                 None => format!("*Incident* {status}: {title}\nCause: {cause}"),
             }
         }
-        _ => format!("*{type}* {}", literal(key)),
+        _ => format!("*{type}* {}", literal(data["slug"].as_str().unwrap_or(key))),
     };
+    if let Some(former) = data["former_slug"].as_str() {
+        text = format!("{text} (formerly {})", literal(former));
+    }
     if let Some(url) = data["url"].as_str() {
         text = format!("{text}\n<{url}|Open in the console>");
     }
@@ -44,6 +47,20 @@ fn literal(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_product_is_named_by_its_slug_if_the_event_has_one() {
+        for (data, expected) in [
+            (json!({}), "*product.updated* `7`"),
+            (json!({"slug": "tent"}), "*product.updated* `tent`"),
+            (
+                json!({"slug": "tent", "former_slug": "tarp"}),
+                "*product.updated* `tent` (formerly `tarp`)",
+            ),
+        ] {
+            assert_eq!(message("product.updated", "7", &data)["text"], expected);
+        }
+    }
 
     #[test]
     fn telemetry_cannot_inject_mentions_or_links() {

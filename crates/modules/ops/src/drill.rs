@@ -13,7 +13,7 @@ const LEAD: Duration = Duration::from_secs(4);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum DrillFault {
-    /// The statement `product_get`, which loads the results of a search, takes 300 ms longer.
+    /// The statement `product_list`, which lists products, takes 300 ms longer.
     SlowStatement,
     /// A transaction repeatedly locks the stock of popular products.
     LockPileUp,
@@ -21,7 +21,7 @@ pub enum DrillFault {
     HotSku,
     /// A producer enqueues more jobs than the worker finishes.
     QueueBacklog,
-    /// One API key sends hundreds of concurrent searches.
+    /// One API key sends hundreds of concurrent product lookups.
     GreedyClient,
     /// Only ordinary traffic.
     #[default]

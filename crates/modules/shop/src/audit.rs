@@ -1,4 +1,4 @@
-use stanchion_catalog::{Catalog, Product};
+use stanchion_catalog::{Catalog, VariantFields};
 use stanchion_stock::{Breach, Finding, Stock, StockRow};
 
 use crate::ShopError;
@@ -6,7 +6,8 @@ use crate::ShopError;
 /// Number of SKUs that are compared with the catalog at once.
 const PAGE: u32 = 100;
 
-/// Audits the ledger, and finds units without a product, bundles that differ from their product, and unreadable products. Returns up to `limit` findings.
+/// Audits the ledger, and finds units without a variant, bundles that differ from their variant, and unreadable products. Returns up to
+/// `limit` findings.
 pub async fn audit(
     catalog: &Catalog,
     stock: &Stock,
@@ -19,12 +20,11 @@ pub async fn audit(
         let Some(last) = rows.last() else { break };
         after.clone_from(&last.sku);
         let skus: Vec<&str> = rows.iter().map(|row| row.sku.as_str()).collect();
-        for (row, product) in rows
-            .iter()
-            .zip(catalog.products_by_sku(&skus, usize::MAX).await?)
-        {
-            // A product that has changed since the first read has changed the row in the same transaction.
-            if let Some((breach, detail)) = mismatch(row, product.as_ref())
+        let variants = catalog.variants_by_sku(&skus, false).await?;
+        for (row, found) in rows.iter().zip(variants) {
+            let variant = found.map(|found| found.variant.fields);
+            // A variant that has changed since the first read has changed the row in the same transaction.
+            if let Some((breach, detail)) = mismatch(row, variant.as_ref())
                 && stock.row(&row.sku).await?.as_ref() == Some(row)
             {
                 let subject = row.sku.clone();
@@ -48,17 +48,17 @@ pub async fn audit(
     Ok(findings)
 }
 
-fn mismatch(row: &StockRow, product: Option<&Product>) -> Option<(Breach, String)> {
-    if product.is_none() && row.has_units() {
+fn mismatch(row: &StockRow, variant: Option<&VariantFields>) -> Option<(Breach, String)> {
+    if variant.is_none() && row.has_units() {
         let on_hand = row.on_hand + row.unsellable.values().sum::<i64>();
         return Some((
             Breach::MissingProduct,
-            format!("{on_hand} on hand, but no product has this SKU"),
+            format!("{on_hand} on hand, but no variant has this SKU"),
         ));
     }
-    let mut listed: Vec<_> = product
+    let mut listed: Vec<_> = variant
         .iter()
-        .flat_map(|product| &product.components)
+        .flat_map(|variant| &variant.components)
         .map(|component| (&component.sku, component.quantity))
         .collect();
     listed.sort_unstable();
@@ -70,7 +70,7 @@ fn mismatch(row: &StockRow, product: Option<&Product>) -> Option<(Breach, String
     (listed != sold).then(|| {
         (
             Breach::Bundle,
-            format!("sales use the components {sold:?}, but the product lists {listed:?}"),
+            format!("sales use the components {sold:?}, but the variant lists {listed:?}"),
         )
     })
 }

@@ -3,23 +3,21 @@
 use std::collections::{BTreeSet, HashMap};
 
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::{CatalogError, Product, Status};
-use stanchion_stock::{Level, Line, StockRow};
+use stanchion_catalog::{Catalog, CatalogError, FoundVariant, Status, VariantFields};
+use stanchion_stock::{Level, Line, Stock, StockRow};
 use utoipa::ToSchema;
-
-use crate::Products;
 
 /// Stock level of a SKU as shoppers see it, without counts. The values are ordered from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Availability {
-    /// No unit is available, or the product is a bundle with an archived component.
+    /// No unit is available, or the variant is a bundle with an archived component.
     SoldOut,
-    /// No unit is available, but the product can be ordered for later delivery.
+    /// No unit is available, but the variant can be ordered for later delivery.
     Backorder,
     /// At least one unit is available, but no more than `low_stock`.
     Low,
-    /// More units are available than the threshold `low_stock`, or the product does not track its stock.
+    /// More units are available than the threshold `low_stock`, or the variant does not track its stock.
     InStock,
 }
 
@@ -42,7 +40,7 @@ impl Availability {
     }
 }
 
-/// The stock rows of some SKUs, and the rows and products of their components.
+/// The stock rows of some SKUs, and the rows and statuses of their components.
 #[derive(Debug, Default)]
 pub(crate) struct Supply {
     rows: HashMap<String, StockRow>,
@@ -52,8 +50,12 @@ pub(crate) struct Supply {
 
 impl Supply {
     /// Reads it with one statement, and with two more if there are bundles.
-    pub(crate) async fn read(products: &Products, skus: Vec<String>) -> Result<Self, CatalogError> {
-        let mut rows = products.stock().rows(skus).await?;
+    pub(crate) async fn read(
+        catalog: &Catalog,
+        stock: &Stock,
+        skus: Vec<String>,
+    ) -> Result<Self, CatalogError> {
+        let mut rows = stock.rows(skus).await?;
         let skus = rows
             .iter()
             .flat_map(|row| &row.components)
@@ -61,41 +63,26 @@ impl Supply {
         let unique_skus: BTreeSet<_> = skus.collect();
         let skus: Vec<_> = unique_skus.into_iter().collect();
         let mut components = HashMap::new();
-        // A page of bundles can have thousands of components, and a product can be large.
+        // A page of bundles can have thousands of components, and a variant can be large.
         for skus in skus.chunks(200) {
-            rows.extend(products.stock().rows(skus.to_vec()).await?);
+            rows.extend(stock.rows(skus.to_vec()).await?);
             let skus: Vec<_> = skus.iter().map(String::as_str).collect();
-            let found = products
-                .catalog()
-                .products_by_sku(&skus, usize::MAX)
-                .await?;
-            components.extend(
-                found
-                    .into_iter()
-                    .flatten()
-                    .map(|product| (product.sku, (product.status, product.track_stock))),
-            );
+            let variants = catalog.variants_by_sku(&skus, false).await?;
+            for found in variants.into_iter().flatten() {
+                let status = found.status();
+                let fields = found.variant.fields;
+                components.insert(fields.sku, (status, fields.track_stock));
+            }
         }
         let rows = rows.into_iter().map(|row| (row.sku.clone(), row)).collect();
         Ok(Self { rows, components })
-    }
-
-    pub(crate) async fn of_products(
-        products: &Products,
-        wanted: &[Product],
-    ) -> Result<Self, CatalogError> {
-        Self::read(
-            products,
-            wanted.iter().map(|product| product.sku.clone()).collect(),
-        )
-        .await
     }
 
     pub(crate) fn row(&self, sku: &str) -> Option<&StockRow> {
         self.rows.get(sku)
     }
 
-    /// The components of a bundle with the status of their products; none for another SKU.
+    /// The components of a bundle with their statuses; none for another SKU.
     pub(crate) fn components(&self, sku: &str) -> impl Iterator<Item = (&Line, Option<Status>)> {
         let components = self.row(sku).into_iter().flat_map(|row| &row.components);
         components.map(|component| {
@@ -108,19 +95,20 @@ impl Supply {
         })
     }
 
-    /// Returns whether one unit of a product can be ordered now.
-    pub(crate) fn exact(&self, product: &Product) -> Availability {
-        self.for_quantity(product, 1)
+    /// Returns whether one unit of a variant can be ordered now.
+    pub(crate) fn exact(&self, variant: &VariantFields) -> Availability {
+        self.for_quantity(variant, 1)
     }
 
-    /// Returns whether a new cart could reserve this quantity of a product, which is at most [`MAX_QUANTITY`](stanchion_stock::MAX_QUANTITY).
-    pub(crate) fn can_order(&self, product: &Product, quantity: i64) -> bool {
-        product.status == Status::Active
-            && self.for_quantity(product, quantity) != Availability::SoldOut
+    /// Returns whether a new cart could reserve this quantity of a variant. It must be at most
+    /// [`MAX_QUANTITY`](stanchion_stock::MAX_QUANTITY).
+    pub(crate) fn can_order(&self, found: &FoundVariant, quantity: i64) -> bool {
+        found.status() == Status::Active
+            && self.for_quantity(&found.variant.fields, quantity) != Availability::SoldOut
     }
 
-    fn for_quantity(&self, product: &Product, quantity: i64) -> Availability {
-        self.worst(&product.sku, product.track_stock, |row, each| match row {
+    fn for_quantity(&self, variant: &VariantFields, quantity: i64) -> Availability {
+        self.worst(&variant.sku, variant.track_stock, |row, each| match row {
             Some(row) if row.available() >= each * quantity => row.level().into(),
             Some(row) if row.orderable() >= each * quantity => Availability::Backorder,
             _ => Availability::SoldOut,

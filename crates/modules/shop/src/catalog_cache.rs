@@ -1,30 +1,28 @@
 mod audit;
 mod codec;
+mod follow;
 mod load;
 mod written;
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::TryFutureExt as _;
 use futures_util::future::try_join_all;
-use stanchion_cache::{Cache, CacheConfig, Cached, Changes, Invalidator, Need, Redis, Source};
-use stanchion_catalog::backend::{CATEGORY_TOPIC, TOPIC};
-use stanchion_catalog::{
-    Catalog, CatalogError, ListQuery, MAX_LIMIT, Product, Revision, Sort, Status,
-};
+use stanchion_cache::{Cache, CacheConfig, Cached, Invalidator, Need, Redis, Source};
+use stanchion_catalog::{Catalog, CatalogError, ListQuery, MAX_LIMIT, Product, Revision, Sort};
 use stanchion_guard::Class;
 use stanchion_kernel::{Entropy, Uuid};
-use stanchion_store::feed::{Change, Entry, Kind, append};
+use stanchion_stock::Stock;
+use stanchion_store::feed::{Change, Kind, append};
 use stanchion_store::{Store, StoreError};
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::body_hash;
 use stanchion_web::{CompressOnce, Guard, Host, Problem};
-use tokio::sync::mpsc;
 
 use crate::error::ShopError;
+use crate::page::{ProductPage, Reader};
 use crate::problems::{from_catalog, to_problem};
 use crate::settings::{CachePolicy, CacheSection};
 use audit::Auditor;
@@ -33,10 +31,8 @@ pub use written::Written;
 /// Topic in the change feed of entries that an operator removes. The key is the id of a product, or [`ALL`].
 pub(crate) const PURGE: &str = "cache";
 pub(crate) const ALL: &str = "*";
-/// Share of the memory that lists and groups get together: one part of this number.
-const LIST_SHARE: u64 = 4;
-/// Maximum number of changed products that wait for their load with the policy `through`. Their next reader loads further ones.
-const MAX_CHANGED: usize = 100_000;
+/// Share of the memory that lists get, and slugs too: one part of this number.
+const SMALL_SHARE: u64 = 8;
 
 /// Requirement of a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,31 +61,43 @@ impl Freshness {
     }
 }
 
-/// A product as its JSON document.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A product page as its JSON document. A cache has only the shopper's view, also of a product that shoppers cannot see.
+#[derive(Clone, Debug)]
 pub struct CachedProduct {
     /// The JSON document.
     pub json: Bytes,
-    /// [`body_hash`] of the document. Unlike the revision, it also changes with a manual change in the database.
+    /// [`body_hash`] of the document. Unlike the revision, it also changes with the availability, the breadcrumbs, and a manual change in
+    /// the database.
     pub hash: u64,
-    /// Revision of the product.
+    /// Id of the product.
+    pub id: Uuid,
+    /// Its present slug.
+    pub slug: String,
+    /// Key of its main category.
+    pub main_category: Option<String>,
+    /// Its revision.
     pub revision: Revision,
-    /// Status of the product.
-    pub status: Status,
-    /// Whether the product has [private fields](Product::has_private_fields). No cache contains them.
-    pub has_private_fields: bool,
+    /// Whether shoppers may get the page.
+    pub is_public: bool,
+    /// Whether the product has [private parts](Product::has_private_parts). No cache contains them.
+    pub has_private_parts: bool,
+    /// The compressed document, after the first request for it.
+    pub compressed: CompressOnce,
 }
 
 impl CachedProduct {
-    /// Writes a product as JSON.
-    pub fn new(product: &Product) -> Result<Self, CatalogError> {
-        let json = json(product)?;
+    fn new(product: Product, page: &ProductPage) -> Result<Self, CatalogError> {
+        let json = json(page)?;
         Ok(Self {
+            main_category: product.fields.main_category().map(str::to_owned),
             hash: body_hash(&json),
             json,
-            revision: product.revision(),
-            status: product.status,
-            has_private_fields: product.has_private_fields(),
+            id: product.id,
+            revision: product.revision,
+            is_public: product.is_public(),
+            has_private_parts: product.has_private_parts(),
+            slug: product.fields.slug,
+            compressed: CompressOnce::default(),
         })
     }
 }
@@ -127,41 +135,15 @@ pub fn json(value: &impl serde::Serialize) -> Result<Bytes, CatalogError> {
 pub enum ListKey {
     /// A page of products.
     Products(ListQuery),
-    /// A page of products that the search index selects.
-    Search {
-        /// Hash of the text, the filters and the order.
-        fingerprint: [u8; 16],
-        /// Names and values of the filters as they were sent, because `unmatched_filters` repeats them.
-        filters: Vec<(String, String)>,
-        /// Number of products on the page.
-        limit: usize,
-        /// `next_cursor` of the previous page.
-        cursor: Option<String>,
-    },
     /// The categories.
     Categories {
         /// Whether the list contains those without active products.
         all: bool,
     },
-    /// A page of groups.
-    Groups {
-        /// Whether variants count that are not active.
-        any_status: bool,
-        /// Number of groups on the page.
-        limit: Option<u32>,
-        /// `next_cursor` of the previous page.
-        cursor: Option<String>,
-    },
-    /// The variants of a slug with their availability.
-    Group {
-        /// Whether it contains variants that are not active.
-        any_status: bool,
-        /// The slug.
-        slug: String,
-    },
 }
 
 type Products = Cache<Uuid, Option<Arc<CachedProduct>>, Problem>;
+type Slugs = Cache<String, Option<Uuid>, Problem>;
 type Lists = Cache<ListKey, Arc<CachedList>, Problem>;
 
 /// Cached reads of the catalog. Cheap to clone.
@@ -169,13 +151,15 @@ type Lists = Cache<ListKey, Arc<CachedList>, Problem>;
 /// Without [`CatalogCache::follow`], all reads use the database.
 #[derive(Clone, Debug)]
 pub struct CatalogCache {
+    store: Store,
     catalog: Catalog,
+    stock: Stock,
     guard: Guard,
     invalidator: Invalidator,
     products: Products,
+    /// The product that has a slug, or else the last one that had it.
+    slugs: Slugs,
     lists: Lists,
-    /// Groups are apart from the lists, because stock levels outdate them too.
-    groups: Lists,
     auditor: Arc<Auditor>,
     write_through: bool,
 }
@@ -185,6 +169,7 @@ impl CatalogCache {
     pub fn new(
         host: &Host,
         catalog: Catalog,
+        stock: Stock,
         entropy: &Entropy,
         config: &CacheSection,
         redis: Option<&Redis>,
@@ -195,7 +180,7 @@ impl CatalogCache {
             Some(_) => Invalidator::sharing(store, stale_if_error),
             None => Invalidator::new(store, stale_if_error),
         };
-        let list_bytes = config.l1_bytes / LIST_SHARE;
+        let small_bytes = config.l1_bytes / SMALL_SHARE;
         let cache = |name, max_bytes, max_outdated| CacheConfig {
             name,
             max_bytes,
@@ -206,37 +191,48 @@ impl CatalogCache {
         };
         let clock = store.clock();
         let age = invalidator.age();
-        let products = cache("products", config.l1_bytes - list_bytes, Duration::ZERO);
-        let [mut lists, groups] = ["lists", "groups"].map(|name| -> Lists {
-            let config = cache(name, list_bytes / 2, Duration::from_millis(config.list_ms));
-            Cache::new(
-                config,
-                // A quarter is added as an estimate for the compressed document.
-                |key: &ListKey, list: &Arc<CachedList>| key.bytes() + list.json.len() * 5 / 4,
-                Arc::clone(&age),
-                clock.clone(),
-                entropy.clone(),
-            )
-        });
+        let page_bytes = config.l1_bytes - 2 * small_bytes;
         let mut products: Products = Cache::new(
-            products,
-            |_, product| product.as_ref().map_or(0, |product| product.json.len()),
+            cache("products", page_bytes, Duration::ZERO),
+            |_, product| {
+                product
+                    .as_ref()
+                    .map_or(0, |product| product.json.len() * 5 / 4)
+            },
             Arc::clone(&age),
+            clock.clone(),
+            entropy.clone(),
+        );
+        let mut slugs: Slugs = Cache::new(
+            cache("slugs", small_bytes, Duration::ZERO),
+            |slug: &String, _| slug.len(),
+            Arc::clone(&age),
+            clock.clone(),
+            entropy.clone(),
+        );
+        let mut lists: Lists = Cache::new(
+            cache("lists", small_bytes, Duration::from_millis(config.list_ms)),
+            // A quarter is added as an estimate for the compressed document.
+            |key: &ListKey, list: &Arc<CachedList>| key.bytes() + list.json.len() * 5 / 4,
+            age,
             clock.clone(),
             entropy.clone(),
         );
         if let Some(redis) = redis {
             products = products.share(store, redis.clone(), codec::PRODUCTS);
+            slugs = slugs.share(store, redis.clone(), codec::SLUGS);
             lists = lists.share(store, redis.clone(), codec::LISTS);
         }
         Self {
             products,
+            slugs,
             lists,
-            groups,
+            store: store.clone(),
             catalog,
+            stock,
             guard: host.guard.clone(),
             invalidator,
-            auditor: Arc::new(Auditor::new(store.clone())),
+            auditor: Arc::new(Auditor::new()),
             write_through: config.policy == CachePolicy::Through,
         }
     }
@@ -261,55 +257,12 @@ impl CatalogCache {
         Self::purge(store, Some(Uuid::nil())).await
     }
 
-    /// Keeps the cache up to date. Returns only if the change feed cannot be opened.
-    ///
-    /// # Errors
-    /// Errors of the database at the start.
-    pub async fn follow(&self) -> Result<Infallible, StoreError> {
-        let (changed, to_load) = mpsc::channel(MAX_CHANGED);
-        let age = self.invalidator.age();
-        let forget = |id, transaction| {
-            self.products.forget(&id, transaction);
-            // The first read of the feed can contain old changes.
-            if self.write_through && age.is_followed() {
-                let _next_reader_loads_it = changed.try_send(id);
-            }
-        };
-        let apply = |changes: Changes<'_>| match changes {
-            Changes::Any => self.forget_all(),
-            Changes::One(Entry {
-                change,
-                transaction,
-                ..
-            }) if change.topic == TOPIC || change.topic == PURGE => {
-                self.lists.forget_all_after(*transaction);
-                self.groups.forget_all_after(*transaction);
-                match change.key.parse() {
-                    Ok(id) => forget(id, *transaction),
-                    Err(_) => self.products.forget_all_after(*transaction),
-                }
-            }
-            Changes::One(entry) if entry.change.topic == CATEGORY_TOPIC => {
-                self.lists.forget_all_after(entry.transaction);
-                self.groups.forget_all_after(entry.transaction);
-            }
-            Changes::One(entry) if entry.change.topic == stanchion_stock::TOPIC => {
-                self.groups.forget_all_after(entry.transaction);
-            }
-            Changes::One(_) => {}
-        };
-        tokio::select! {
-            result = self.invalidator.follow(apply) => result,
-            never = self.load_changed(to_load) => Ok(never),
-        }
-    }
-
-    /// Loads the `count` most popular active products, one page after another. Returns their number. The guard does not limit these loads,
+    /// Loads the `count` most popular public products with their slugs. Returns their number. The guard does not limit these loads,
     /// because the server does not accept requests yet.
     pub async fn warm(&self, count: u32) -> Result<u32, Arc<Problem>> {
         self.invalidator.started().await;
         let mut query = ListQuery {
-            statuses: vec![Status::Active],
+            public_only: true,
             sort: Some(Sort::Popular),
             ..ListQuery::default()
         };
@@ -318,9 +271,9 @@ impl CatalogCache {
             query.limit = Some((count - loaded).min(MAX_LIMIT));
             let page = self.catalog.list(&query).await;
             let page = page.map_err(|error| from_catalog(&error))?;
-            let ids = page.items.iter().map(|product| product.id);
-            let load = |id| async move { self.products.warm(&id, || self.query(id)).await };
-            try_join_all(ids.map(load)).await?;
+            let load = |product: &Product| self.warm_page(product.id, product.fields.slug.clone());
+            let loads: Vec<_> = page.items.iter().map(load).collect();
+            try_join_all(loads).await?;
             loaded += u32::try_from(page.items.len()).unwrap_or(u32::MAX);
             query.cursor = page.next_cursor;
             if query.cursor.is_none() {
@@ -330,7 +283,13 @@ impl CatalogCache {
         Ok(loaded)
     }
 
-    /// Reads a product; `None` if it does not exist or is deleted. A load counts against the share of `caller`, or of the server itself.
+    async fn warm_page(&self, id: Uuid, slug: String) -> Result<(), Arc<Problem>> {
+        let load = || self.query(id, Reader::Shopper);
+        self.products.warm(&id, load).await?;
+        self.slugs.warm(&slug, || self.query_id(&slug)).await
+    }
+
+    /// Reads a product's page; `None` if it does not exist or is deleted. A load counts against the share of `caller`, or of the server.
     ///
     /// # Errors
     /// Overload and errors of the database, unless a stale product can replace them. A product with a known change never does.
@@ -340,7 +299,8 @@ impl CatalogCache {
         freshness: Freshness,
         caller: Option<&Caller>,
     ) -> Result<Cached<Option<Arc<CachedProduct>>>, Problem> {
-        let if_error = (freshness != Freshness::Latest).then_some(Need::Current);
+        // A page with a known change has no entry. One that is merely outdated can only have old breadcrumbs.
+        let if_error = (freshness != Freshness::Latest).then_some(Need::Recent);
         let load = || self.load(id, caller);
         let found = self.read(&self.products, &id, freshness, if_error, load);
         let found = found.await?;
@@ -365,6 +325,33 @@ impl CatalogCache {
         Some(found)
     }
 
+    /// Finds the product that has a slug, or else the last one that had it. That product may have been deleted since.
+    ///
+    /// # Errors
+    /// As for [`CatalogCache::product`].
+    pub async fn product_id(
+        &self,
+        slug: &String,
+        freshness: Freshness,
+        caller: Option<&Caller>,
+    ) -> Result<Cached<Option<Uuid>>, Problem> {
+        // A slug with a known change has no entry. One that is merely outdated probably still belongs to its product.
+        let if_error = (freshness != Freshness::Latest).then_some(Need::Recent);
+        let load = || self.load_id(slug, caller);
+        self.read(&self.slugs, slug, freshness, if_error, load)
+            .await
+    }
+
+    /// Like [`CatalogCache::product_id`], but returns `None` if the result needs the database.
+    pub fn try_product_id(
+        &self,
+        slug: &String,
+        freshness: Freshness,
+    ) -> Option<Cached<Option<Uuid>>> {
+        self.slugs
+            .try_get(slug, freshness.need()?, || self.load_id(slug, None))
+    }
+
     /// Reads a list. `load` reads its JSON from the database, and counts against the share of `caller`, or of the server itself.
     ///
     /// # Errors
@@ -379,39 +366,27 @@ impl CatalogCache {
     where
         F: Future<Output = Result<Bytes, E>> + Send + 'static,
     {
-        let load = || self.admitted(Class::Lists, caller, load().map_err(to_problem));
-        self.list_with(key, freshness, load).await
+        let load = || {
+            let list = load().map_ok(CachedList::new).map_err(to_problem);
+            self.admitted(Class::Lists, caller, list)
+        };
+        let is_strict = matches!(freshness, Freshness::Known | Freshness::Latest);
+        let if_error = (!is_strict).then_some(Need::Recent);
+        self.read(&self.lists, key, freshness, if_error, load).await
     }
 
     /// Rejects a request for a list whose load would find no slot. That is much cheaper than starting the load.
     pub(crate) fn check_overload(&self, key: &ListKey, caller: &Caller) -> Result<(), Problem> {
-        if self.guard.shedder.is_overloaded(Class::Lists) && self.lists_of(key).must_load(key) {
+        if self.guard.shedder.is_overloaded(Class::Lists) && self.lists.must_load(key) {
             self.guard.check(Class::Lists, caller)?;
         }
         Ok(())
     }
 
-    /// Like [`CatalogCache::list`], for a load that takes its slot itself, because it must wait for something else first.
-    pub(crate) async fn list_with<F>(
-        &self,
-        key: &ListKey,
-        freshness: Freshness,
-        load: impl Fn() -> F,
-    ) -> Result<Cached<Arc<CachedList>>, Problem>
-    where
-        F: Future<Output = Result<Bytes, Problem>> + Send + 'static,
-    {
-        let load = || load().map_ok(CachedList::new);
-        let is_strict = matches!(freshness, Freshness::Known | Freshness::Latest);
-        let if_error = (!is_strict).then_some(Need::Recent);
-        self.read(self.lists_of(key), key, freshness, if_error, load)
-            .await
-    }
-
     /// Applies all committed changes. Call it after each commit, before the write is acknowledged, so that later reads contain it.
     ///
-    /// If the feed cannot be read, an outage may be beginning, so it evicts only the `written` products and their groups. Lists and other
-    /// groups stay as stale copies.
+    /// If the feed cannot be read, an outage may be beginning, so it evicts only the `written` products. Lists and other slugs stay
+    /// as stale copies.
     pub async fn apply_write(&self, written: impl Into<Written>) {
         let written = written.into();
         if self.invalidator.catch_up().await.is_err() {
@@ -429,40 +404,17 @@ impl CatalogCache {
     pub fn can_serve(&self) -> bool {
         self.products.can_serve()
     }
-
-    fn lists_of(&self, key: &ListKey) -> &Lists {
-        match key {
-            ListKey::Group { .. } => &self.groups,
-            _ => &self.lists,
-        }
-    }
-
-    fn forget_all(&self) {
-        self.products.forget_all();
-        self.lists.forget_all();
-        self.groups.forget_all();
-    }
 }
 
 impl ListKey {
     /// Approximate size in bytes.
     fn bytes(&self) -> usize {
-        let query = match self {
-            Self::Products(query) => query,
-            Self::Search {
-                filters, cursor, ..
-            } => {
-                let texts = filters.iter().flat_map(|(name, value)| [name, value]);
-                return texts.chain(cursor).map(String::len).sum();
-            }
-            Self::Group { slug: text, .. }
-            | Self::Groups {
-                cursor: Some(text), ..
-            } => return text.len(),
-            _ => return 0,
+        let Self::Products(query) = self else {
+            return 0;
         };
-        let texts = [&query.sku, &query.category, &query.cursor];
-        let texts = texts.into_iter().flatten().map(String::len);
-        size_of::<ListQuery>() + texts.sum::<usize>()
+        let filters = [&query.slugs, &query.skus, &query.categories];
+        let texts = filters.into_iter().flatten().chain(&query.cursor);
+        let texts = texts.map(|text| size_of::<String>() + text.len());
+        size_of::<ListQuery>() + query.ids.len() * size_of::<Uuid>() + texts.sum::<usize>()
     }
 }

@@ -12,7 +12,7 @@ use stanchion_web::idempotency::OnceError;
 pub struct UnservedLine {
     /// The quantities. Without an active product, only the quantity that the reservation has already is available.
     pub short: Short,
-    /// The status of the product, or `Archived` for a bundle with an archived component; `None` if no product has the SKU.
+    /// The status of the product, or `Archived` for a bundle with an archived component; `None` if no variant has the SKU.
     pub status: Option<Status>,
 }
 
@@ -20,8 +20,8 @@ pub struct UnservedLine {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ShopError {
-    /// SKUs without a product.
-    #[error("no product has the SKUs {}", .0.join(", "))]
+    /// SKUs without a variant.
+    #[error("no variant has the SKUs {}", .0.join(", "))]
     UnknownSkus(Vec<String>),
     /// All lines of a reservation that cannot be served, of which at least one has no active product.
     #[error("{} of the lines cannot be reserved", .0.len())]
@@ -32,14 +32,6 @@ pub enum ShopError {
     /// The search index is missing, behind or damaged, as this sentence says.
     #[error("{0}")]
     SearchUnavailable(String),
-    /// The group has another revision than the precondition requires.
-    #[error("the group has changed: read it again, and send its `revision` in `If-Match`")]
-    GroupChanged,
-    /// A save without a precondition has found variants with its slug.
-    #[error(
-        "the slug is in use: choose another one, or send `If-Match` with its group's `revision`"
-    )]
-    GroupExists,
     /// Counts have expected other units on hand. Contains each SKU with its present units.
     #[error(
         "the stock has changed since it was read: check the quantities, and send the current ones as `expected`"
@@ -48,7 +40,7 @@ pub enum ShopError {
     /// The change would write off units of this SKU, which the caller may not do.
     #[error("the change would write off the units of {0}, which requires the scope `stock:write`")]
     WriteOffForbidden(String),
-    /// Confirmed reservations contain this bundle or untracked product, so it cannot be deleted.
+    /// Confirmed reservations contain this bundle or untracked variant, so it cannot be deleted.
     #[error(
         "units of {0} are paid for and not shipped: fulfill or release their reservations first"
     )]
@@ -123,13 +115,12 @@ impl ShopError {
             self,
             Self::Catalog(
                 CatalogError::NotFound
-                    | CatalogError::RevisionConflict { .. }
+                    | CatalogError::Changed { .. }
+                    | CatalogError::SlugTaken { .. }
                     | CatalogError::SkuTaken { .. }
                     | CatalogError::OptionsTaken { .. }
                     | CatalogError::TooManyVariants
             ) | Self::Stock(StockError::Reserved { .. } | StockError::Refused(_))
-                | Self::GroupChanged
-                | Self::GroupExists
                 | Self::StockChanged(_)
                 | Self::TooManyImages { .. }
         )

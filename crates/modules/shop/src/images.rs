@@ -8,7 +8,6 @@
 //! * A periodic sweep marks images as `failed` if their job has ended without a result.
 
 mod check;
-mod copy;
 mod download;
 mod failure;
 mod import;
@@ -17,21 +16,21 @@ mod leftovers;
 mod lists;
 mod memory;
 mod render;
+mod rendered;
 pub mod sandbox;
 mod settings;
-mod shared;
 mod sweep;
 mod upload;
 
 use std::sync::Arc;
 
-use stanchion_catalog::Catalog;
+use stanchion_catalog::{Catalog, LockedImages};
 use stanchion_guard::Switch;
 use stanchion_jobs::Jobs;
 use stanchion_jobs_api::OwnKind;
 use stanchion_media::Key;
 use stanchion_store::objects::{Found, NotAKey, ObjectKey, Objects, ObjectsError, Wanted};
-use stanchion_store::{Store, StoreError};
+use stanchion_store::{Store, StoreError, Tx};
 use stanchion_web::auth::Scope;
 
 use crate::error::ShopError;
@@ -40,11 +39,10 @@ use download::Downloads;
 use lists::DownloadImage;
 use memory::MemoryBudget;
 
-pub(crate) use copy::ImageCopy;
 pub use import::{IMPORT_QUEUE, ImportArgs, ImportFile, ImportImage};
 pub use inbox::is_ignored;
-pub use lists::{ImageUrl, ProductImages, StatedImages};
-pub(crate) use lists::{is_same_file, source_of};
+pub use lists::StatedImages;
+pub(crate) use lists::{NewList, is_same_file, source_of};
 pub use render::{QUEUE, RenderArgs, RenderImage};
 pub use settings::ImageSettings;
 pub use upload::Upload;
@@ -131,6 +129,15 @@ impl Images {
             return Err(ObjectsError::NotFound.into());
         }
         Ok(self.objects.get(&object_key(key)?, range).await?)
+    }
+
+    /// Saves the changed images of a product, releases the files of the removed ones, and commits.
+    async fn commit(&self, mut tx: Tx, locked: LockedImages) -> Result<(), ShopError> {
+        for image in locked.removed() {
+            Objects::release(&mut tx, image).await?;
+        }
+        self.catalog.save_images(&mut tx, locked).await?;
+        Ok(tx.commit().await?)
     }
 }
 

@@ -6,6 +6,7 @@ mod catalog_cache;
 mod error;
 pub mod images;
 mod module;
+mod page;
 mod problems;
 mod products;
 mod routes;

@@ -18,11 +18,13 @@ pub struct ShopProblem;
 
 problem_kinds! {
     impl ShopProblem;
-    /// Another product has the SKU; `id` names it.
+    /// Another product has the slug; `id` names it.
+    SLUG_TAKEN = "slug-taken", CONFLICT, "Slug already in use";
+    /// Another variant has the SKU; `id` names its product.
     SKU_TAKEN = "sku-taken", CONFLICT, "SKU already in use";
-    /// Another variant of the slug has the same option values; `sku` names it.
+    /// Another variant of the product has the same option values; `sku` names it.
     OPTIONS_TAKEN = "options-taken", CONFLICT, "Option values already in use";
-    /// The slug has the maximum number of variants.
+    /// The product has the maximum number of variants.
     TOO_MANY_VARIANTS = "too-many-variants", CONFLICT, "Too many variants";
     /// The stored product `id` has values that cannot be read; `fields` lists them.
     PRODUCT_UNREADABLE = "product-unreadable", CONFLICT, "Stored product is unreadable";
@@ -32,15 +34,15 @@ problem_kinds! {
     RESERVATION_SETTLED = "reservation-settled", CONFLICT, "Reservation already settled";
     /// A transfer takes more units than are on hand, or the stock level would be higher than the maximum.
     STOCK_OUT_OF_BOUNDS = "stock-out-of-bounds", CONFLICT, "Stock level out of bounds";
-    /// Carts hold units, so the product cannot be deleted or get another SKU; `reserved_until` is the end of the last reservation.
+    /// Carts hold units, so the variant cannot be deleted or get another SKU; `reserved_until` is the end of the last reservation.
     STOCK_RESERVED = "stock-reserved", CONFLICT, "Units are reserved";
-    /// Units of `sku` are paid for and not shipped, so the product cannot be deleted.
+    /// Units of `sku` are paid for and not shipped, so the variant cannot be deleted.
     STOCK_UNSHIPPED = "stock-unshipped", CONFLICT, "Orders are not shipped";
     /// The change of an order would remove shipped units; `skus` lists their lines.
     ALREADY_SHIPPED = "already-shipped", CONFLICT, "Units already shipped";
-    /// Returned units cannot be restocked, because the product that had `sku` was deleted or has become a bundle.
+    /// Returned units cannot be restocked, because the variant that had `sku` was deleted or has become a bundle.
     NOT_RESTOCKABLE = "not-restockable", CONFLICT, "Return cannot be restocked";
-    /// The request breaks a rule of bundles for the product `sku`; `reason` says which.
+    /// The request breaks a rule of bundles for the variant `sku`; `reason` says which.
     BUNDLE_CONFLICT = "bundle-conflict", CONFLICT, "Conflict with a bundle";
     /// The location has units or reservations, for example of `sku`, or is `default`.
     LOCATION_IN_USE = "location-in-use", CONFLICT, "Location not empty";
@@ -60,7 +62,7 @@ problem_kinds! {
     CURSOR_EXPIRED = "cursor-expired", GONE, "Cursor expired";
     /// The image is damaged, too large, or in an unsupported format.
     BAD_IMAGE = "bad-image", UNPROCESSABLE_ENTITY, "Invalid image";
-    /// No product has the SKU; `skus` lists it.
+    /// No variant has the SKU; `skus` lists it.
     UNKNOWN_SKU = "unknown-sku", UNPROCESSABLE_ENTITY, "Unknown SKU";
     /// No location has the code; `locations` lists all unknown ones.
     UNKNOWN_LOCATION = "unknown-location", UNPROCESSABLE_ENTITY, "Unknown location";
@@ -84,16 +86,24 @@ problem_sets! {
     ChangeFeedProblems = [ProblemKind::INVALID_CURSOR, ShopProblem::CURSOR_EXPIRED];
     /// Problems of creating a product.
     CreateProblems = [
-        ProblemKind::INVALID_JSON, ShopProblem::SKU_TAKEN, ProblemKind::IDEMPOTENCY_IN_PROGRESS, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ShopProblem::OPTIONS_TAKEN,
-        ShopProblem::TOO_MANY_VARIANTS, ShopProblem::BUNDLE_CONFLICT,
+        ProblemKind::INVALID_JSON, ShopProblem::SKU_TAKEN, ShopProblem::SLUG_TAKEN, ProblemKind::IDEMPOTENCY_IN_PROGRESS,
+        ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED,
+        ShopProblem::OPTIONS_TAKEN, ShopProblem::BUNDLE_CONFLICT, ShopProblem::STOCK_CHANGED, ShopProblem::UNKNOWN_LOCATION,
     ];
-    /// Problems of updating a product.
+    /// Problems of updating a product or a variant.
     ChangeProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::SKU_TAKEN, ShopProblem::STOCK_RESERVED,
-        ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
-        ProblemKind::PRECONDITION_REQUIRED, ShopProblem::OPTIONS_TAKEN, ShopProblem::TOO_MANY_VARIANTS, ShopProblem::PRODUCT_UNREADABLE,
-        ShopProblem::BUNDLE_CONFLICT,
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::SKU_TAKEN, ShopProblem::SLUG_TAKEN, ShopProblem::OPTIONS_TAKEN,
+        ShopProblem::TOO_MANY_VARIANTS, ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE,
+        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::PRECONDITION_REQUIRED, ShopProblem::PRODUCT_UNREADABLE,
+        ShopProblem::STOCK_CHANGED, ShopProblem::STOCK_RESERVED, ShopProblem::STOCK_UNSHIPPED, ShopProblem::BUNDLE_CONFLICT,
+        ShopProblem::UNKNOWN_LOCATION,
+    ];
+    /// Problems of getting a variant.
+    VariantProblems = [ProblemKind::NOT_FOUND, ShopProblem::PRODUCT_UNREADABLE];
+    /// Problems of deleting a variant.
+    DeleteVariantProblems = [
+        ProblemKind::NOT_FOUND, ShopProblem::STOCK_RESERVED, ProblemKind::PRECONDITION_FAILED, ProblemKind::PRECONDITION_REQUIRED,
+        ShopProblem::STOCK_UNSHIPPED, ShopProblem::BUNDLE_CONFLICT, ProblemKind::VALIDATION, ShopProblem::PRODUCT_UNREADABLE,
     ];
     /// Problems of getting or exporting products.
     ReadProblems = [ShopProblem::PRODUCT_UNREADABLE];
@@ -104,23 +114,7 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ShopProblem::CURRENCY_IN_USE, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
         ProblemKind::VALIDATION,
     ];
-    /// Problems of getting a group.
-    GroupProblems = [ProblemKind::NOT_FOUND];
-    /// Problems of updating a group.
-    GroupChangeProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::OPTIONS_TAKEN, ShopProblem::TOO_MANY_VARIANTS,
-        ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
-        ProblemKind::PRECONDITION_REQUIRED, ShopProblem::PRODUCT_UNREADABLE,
-    ];
-    /// Problems of saving a group.
-    GroupSaveProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::SKU_TAKEN, ShopProblem::OPTIONS_TAKEN,
-        ShopProblem::TOO_MANY_VARIANTS, ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::PRECONDITION_REQUIRED, ShopProblem::PRODUCT_UNREADABLE,
-        ShopProblem::STOCK_CHANGED, ShopProblem::STOCK_RESERVED, ShopProblem::STOCK_UNSHIPPED, ShopProblem::BUNDLE_CONFLICT,
-        ShopProblem::UNKNOWN_LOCATION, ShopProblem::TOO_MANY_IMAGES,
-    ];
-    /// Problems of deleting a product or a group.
+    /// Problems of deleting a product.
     DeleteProblems = [
         ProblemKind::NOT_FOUND, ShopProblem::STOCK_RESERVED, ProblemKind::PRECONDITION_FAILED, ProblemKind::PRECONDITION_REQUIRED,
         ShopProblem::STOCK_UNSHIPPED, ShopProblem::BUNDLE_CONFLICT,
@@ -226,12 +220,6 @@ impl From<ShopError> for Problem {
         match error {
             ShopError::UnknownSkus(skus) => Self::new(ShopProblem::UNKNOWN_SKU).with("skus", skus),
             ShopError::Unserved(_) => of_reservation(error, false),
-            ShopError::GroupChanged => {
-                Self::new(ProblemKind::PRECONDITION_FAILED).detail(error.to_string())
-            }
-            ShopError::GroupExists => {
-                Self::new(ProblemKind::PRECONDITION_REQUIRED).detail(error.to_string())
-            }
             ShopError::StockChanged(ref stock) => {
                 let level =
                     |(sku, on_hand): &(String, i64)| json!({"sku": sku, "on_hand": on_hand});
@@ -328,11 +316,13 @@ fn from_objects(error: ObjectsError) -> Problem {
 pub(crate) fn from_catalog(error: &CatalogError) -> Problem {
     match error {
         CatalogError::NotFound => Problem::new(ProblemKind::NOT_FOUND),
-        CatalogError::RevisionConflict { current } => {
-            Problem::new(ProblemKind::PRECONDITION_FAILED)
-                .detail(format!("the current version is {}", current.version))
-                .with("current_version", current.version)
-        }
+        CatalogError::Changed { version } => Problem::new(ProblemKind::PRECONDITION_FAILED)
+            .detail(format!("the product's current version is {version}"))
+            .with("current_version", *version),
+        CatalogError::SlugTaken { slug, id } => Problem::new(ShopProblem::SLUG_TAKEN)
+            .detail(error.to_string())
+            .with("slug", slug.clone())
+            .with("id", id.map(|id| id.to_string())),
         CatalogError::SkuTaken { sku, id } => Problem::new(ShopProblem::SKU_TAKEN)
             .with("sku", sku.clone())
             .with("id", id.map(|id| id.to_string())),

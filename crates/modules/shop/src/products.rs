@@ -1,10 +1,8 @@
 //! Writes of products, and the rules that all writes to the catalog share.
 
 mod categories;
-mod changes;
 mod creations;
 mod deletions;
-mod groups;
 pub(crate) mod import;
 pub(crate) mod save;
 pub(crate) mod shop_files;
@@ -15,11 +13,12 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde::Deserialize;
 use stanchion_cache::Redis;
-use stanchion_catalog::backend::{UNTRACKED_POSTGRES, UNTRACKED_SQLITE};
 use stanchion_catalog::{
-    Catalog, CatalogError, Edit, NewProduct, Precondition, Product, Status, View,
+    Catalog, CatalogError, Precondition, Product, ProductEdit, ProductInput, Status,
+    UNTRACKED_POSTGRES, UNTRACKED_SQLITE, Variant, View, Write,
 };
 use stanchion_guard::Switch;
+use stanchion_importer::Importer;
 use stanchion_jobs::Jobs;
 use stanchion_kernel::{Entropy, Uuid};
 use stanchion_stock::{Stock, StockConfig, UncountedSkus};
@@ -31,10 +30,12 @@ use stanchion_web::idempotency::{KeyedResponse, run_once};
 
 use crate::catalog_cache::{CatalogCache, Written};
 use crate::error::ShopError;
+use crate::routes::ProductRef;
 use crate::settings::ShopSettings;
 use crate::status_cache::StatusCache;
 use creations::{Creation, Creations, Respond};
 pub use deletions::WriteOff;
+use save::Counts;
 
 /// Largest number of attempts at a transaction.
 pub(crate) const ATTEMPTS: u32 = 5;
@@ -51,6 +52,7 @@ struct Inner {
     host: Host,
     catalog: Catalog,
     creations: Creations,
+    importer: Importer,
     cache: CatalogCache,
     stock: Stock,
     statuses: StatusCache,
@@ -81,22 +83,25 @@ impl Products {
             }),
             ..settings.stock.config()
         };
+        let stock = Stock::new(
+            store,
+            host.ids.clone(),
+            store.clock().clone(),
+            host.entropy.clone(),
+            stock,
+        );
         Ok(Self(Arc::new(Inner {
             creations: Creations::new(host, &catalog),
+            importer: Importer::new(store, catalog.clone(), host.ids.clone()),
             cache: CatalogCache::new(
                 host,
                 catalog.clone(),
+                stock.clone(),
                 &entropy,
                 &settings.cache,
                 redis.as_ref(),
             ),
-            stock: Stock::new(
-                store,
-                host.ids.clone(),
-                store.clock().clone(),
-                host.entropy.clone(),
-                stock,
-            ),
+            stock,
             statuses: StatusCache::new(host.clock.clone()),
             jobs: Jobs::new(stanchion_jobs::open(store), host.ids.clone()),
             max_images: settings.media.max_per_product,
@@ -120,37 +125,31 @@ impl Products {
         &self.0.stock
     }
 
-    /// Creates a product. Concurrent calls share a transaction, except for bundles.
+    /// Creates a product. Concurrent calls share a transaction, except for those with bundles.
     ///
     /// # Errors
-    /// [`CatalogError::SkuTaken`], [`CatalogError::Invalid`] for an unknown component, errors of the stock and of the database.
-    pub async fn create(&self, new: NewProduct) -> Result<Product, ShopError> {
-        let create = async {
-            if !new.components.is_empty() {
-                let mut tx = self.begin().await?;
-                let product = self.create_in(&mut tx, new).await?;
-                tx.commit().await?;
-                return Ok(product);
-            }
-            let creation = Creation {
-                new: new.clone(),
-                once: None,
-            };
-            match self.0.creations.create(creation).await? {
-                Some((product, _)) => Ok(product),
-                None => Ok(self.0.catalog.create(None, new).await?),
-            }
-        };
-        self.write(create, |product| Written::from(product)).await
+    /// Those of [`Catalog::prepare`] and [`Catalog::write`], [`CatalogError::Invalid`] for an unknown component, and errors of the stock.
+    pub async fn create(&self, input: ProductInput) -> Result<Product, ShopError> {
+        let write = self.prepare_new(input)?;
+        self.create_prepared(write, Counts::default()).await
+    }
+
+    /// Like [`Products::create`], from a document that can also state the first stock.
+    ///
+    /// # Errors
+    /// Those of [`ProductEdit::apply`] and [`Products::create`].
+    pub async fn create_from(&self, edit: &ProductEdit) -> Result<Product, ShopError> {
+        let (write, counts) = self.plan_new(edit)?;
+        self.create_prepared(write, counts).await
     }
 
     /// Creates a product once for each idempotency key. The result of `respond`, whose body is the product, is stored for retries.
     ///
     /// # Errors
-    /// Those of [`Products::create`] and of `respond`, and [`ShopError::Once`].
+    /// Those of [`Products::create_from`] and of `respond`, and [`ShopError::Once`].
     pub async fn create_once(
         &self,
-        new: NewProduct,
+        edit: &ProductEdit,
         key: &IdempotencyKey,
         respond: impl Fn(&Product) -> Result<StoredResponse, ShopError> + Send + Sync + 'static,
     ) -> Result<KeyedResponse, ShopError> {
@@ -159,19 +158,24 @@ impl Products {
             id: Uuid,
             slug: Option<String>,
         }
+        let (write, counts) = self.plan_new(edit)?;
         let respond: Respond = Arc::new(respond);
         let create = async {
-            let creation = Creation {
-                new: new.clone(),
-                once: Some((key.clone(), Arc::clone(&respond))),
-            };
-            if new.components.is_empty()
-                && let Some((_, Some(response))) = self.0.creations.create(creation).await?
-            {
-                return Ok(KeyedResponse::First(response));
+            if counts.is_empty() && !write.reaches_stock() {
+                let once = Some((key.clone(), Arc::clone(&respond)));
+                let write = write.clone();
+                let created = self.0.creations.create(Creation { write, once }).await?;
+                if let Some((_, Some(response))) = created {
+                    return Ok(KeyedResponse::First(response));
+                }
             }
-            let alone = async |tx: &mut Tx| respond(&self.create_in(tx, new).await?);
-            run_once(&self.0.host, key, alone).await
+            let writes = Arc::from([write]);
+            retried(|| async {
+                let alone =
+                    async |tx: &mut Tx| respond(&self.create_in(tx, &writes, &counts).await?);
+                run_once(&self.0.host, key, alone).await
+            })
+            .await
         };
         // A retry acknowledges the write too, and another server may have made it.
         let written = |(KeyedResponse::First(response) | KeyedResponse::Repeated(response)): &KeyedResponse| {
@@ -184,61 +188,103 @@ impl Products {
         self.write(create, written).await
     }
 
-    /// Changes a product. If its SKU changes, its stock moves to the new SKU in the same transaction, and its bundles get that SKU.
+    fn plan_new(&self, edit: &ProductEdit) -> Result<(Write, Counts), CatalogError> {
+        let input = edit.apply(None, &Precondition::Any)?;
+        let counts = Counts::of(edit, &input)?;
+        Ok((self.prepare_new(input)?, counts))
+    }
+
+    fn prepare_new(&self, input: ProductInput) -> Result<Write, CatalogError> {
+        let write = self.0.catalog.prepare(None, input)?;
+        Ok(write.expect("a new product always needs a write"))
+    }
+
+    async fn create_prepared(&self, write: Write, counts: Counts) -> Result<Product, ShopError> {
+        let create = async {
+            if counts.is_empty() && !write.reaches_stock() {
+                let creation = Creation {
+                    write: write.clone(),
+                    once: None,
+                };
+                if let Some((product, _)) = self.0.creations.create(creation).await? {
+                    return Ok(product);
+                }
+            }
+            let writes = Arc::from([write]);
+            retried(|| async {
+                let mut tx = self.begin().await?;
+                let product = self.create_in(&mut tx, &writes, &counts).await?;
+                tx.commit().await?;
+                Ok(product)
+            })
+            .await
+        };
+        self.write(create, |product| Written::from(product)).await
+    }
+
+    /// Changes a product, its variants and their quantities in one transaction. The stock of a variant moves to its new SKU, and that of a
+    /// removed variant is written off.
     ///
     /// # Errors
-    /// [`Reserved`](stanchion_stock::StockError::Reserved) if the SKU would change while carts hold units;
-    /// [`ShopError::WriteOffForbidden`]; errors of
-    /// [`Catalog::update`](stanchion_catalog::backend::CatalogStore::update) and of the stock.
+    /// Those of [`ProductEdit::apply`] and [`Products::create`]; [`ShopError::StockChanged`]; and those of [`Products::delete`] for a
+    /// variant that is removed or gets another SKU.
     pub async fn update(
         &self,
         id: Uuid,
+        edit: &ProductEdit,
         precondition: &Precondition,
-        edit: Edit,
         write_off: WriteOff,
     ) -> Result<Product, ShopError> {
-        let update = async {
-            // On SQLite, an update without a shared transaction is faster, because it shares its commit with other writes.
-            if !changes::reaches_stock(&edit, None) {
-                return Ok((
-                    self.0.catalog.update(None, id, precondition, edit).await?,
-                    Vec::new(),
-                ));
-            }
-            let changed = self
-                .change_product(id, precondition, Some(edit), write_off)
-                .await?;
-            Ok((
-                changed.product.ok_or(CatalogError::NotFound)?,
-                changed.bundles,
-            ))
-        };
         let written = |(product, bundles): &(Product, Vec<Uuid>)| Written {
             ids: Some([&[product.id], &bundles[..]].concat()),
             ..Written::from(product)
         };
-        Ok(self.write(update, written).await?.0)
+        // Boxed, so that the middleware does not copy the state of a transaction.
+        let save = Box::pin(self.save(id, edit, precondition, write_off));
+        Ok(self.write(save, written).await?.0)
     }
 
-    /// Deletes a product and writes off its stock in the same transaction.
+    /// Deletes a product, and writes off the stock of its variants in the same transaction.
     ///
     /// # Errors
-    /// [`Reserved`](stanchion_stock::StockError::Reserved) while carts hold units; [`ShopError::Unshipped`] and
-    /// [`ShopError::WriteOffForbidden`]; errors of
-    /// [`Catalog::delete`](stanchion_catalog::backend::CatalogStore::delete) and of the stock.
+    /// [`CatalogError::NotFound`] or [`CatalogError::Changed`]; [`Reserved`](stanchion_stock::StockError::Reserved) while carts hold
+    /// units; [`ShopError::Unshipped`] and [`ShopError::WriteOffForbidden`]; errors of the stock.
     pub async fn delete(
         &self,
         id: Uuid,
         precondition: &Precondition,
         write_off: WriteOff,
     ) -> Result<(), ShopError> {
-        let delete = async {
-            // The backend also returns an unreadable product, which must be deletable.
-            let found = self.0.catalog.backend().products(&[id]).await?;
-            self.check_shipped(&found).await?;
-            self.change_product(id, precondition, None, write_off).await
+        let delete = self.delete_with_stock(id, precondition, write_off);
+        self.write(delete, |()| Some(id)).await
+    }
+
+    /// Finds the id of a product in the database, also by a slug that it had before. An id is not looked up.
+    pub(crate) async fn resolve(&self, product: &ProductRef) -> Result<Uuid, ShopError> {
+        let id = match product {
+            ProductRef::Id(id) => Some(*id),
+            ProductRef::Slug(slug) => self.0.catalog.resolve_slug(slug).await?,
         };
-        self.write(delete, |_| Some(id)).await.map(drop)
+        Ok(id.ok_or(CatalogError::NotFound)?)
+    }
+
+    /// Like [`Products::resolve`], for a write.
+    pub(crate) async fn resolve_for_write(&self, product: &ProductRef) -> Result<Uuid, ShopError> {
+        match product {
+            ProductRef::Id(id) => Ok(*id),
+            ProductRef::Slug(slug) => {
+                let id = self.0.catalog.resolve_slug(slug).await?;
+                self.found(id).await
+            }
+        }
+    }
+
+    /// Requires that the product of a write was found. If not, the cache catches up, so that the next read does not find it either.
+    pub(crate) async fn found(&self, id: Option<Uuid>) -> Result<Uuid, ShopError> {
+        if id.is_none() {
+            self.0.cache.catch_up().await;
+        }
+        Ok(id.ok_or(CatalogError::NotFound)?)
     }
 
     /// Sets the shop's currency.
@@ -289,21 +335,6 @@ impl Products {
         Ok(())
     }
 
-    /// Reads a product from the database in preparation for a change, and fails as that change would if the precondition does not hold.
-    pub(crate) async fn read_if(
-        &self,
-        id: Uuid,
-        precondition: &Precondition,
-    ) -> Result<Product, ShopError> {
-        let found = self.0.catalog.backend().products(&[id]).await?.pop();
-        let product = found.ok_or(CatalogError::NotFound);
-        let checked = product.and_then(|product| precondition.check(&product).map(|()| product));
-        if checked.is_err() {
-            self.0.cache.catch_up().await;
-        }
-        Ok(checked?)
-    }
-
     /// Runs a write to the catalog with its rules. `written` names the changed products, which are evicted if the feed cannot be read.
     pub(crate) async fn write<T, W: Into<Written>>(
         &self,
@@ -333,10 +364,31 @@ impl Products {
         Ok(statuses)
     }
 
+    fn forget_statuses(&self, variants: &[Variant]) {
+        let skus = variants.iter().map(|variant| variant.fields.sku.as_str());
+        self.0.statuses.remove(skus);
+    }
+
     /// Begins a transaction that changes stock.
     pub(crate) async fn begin(&self) -> Result<Tx, StoreError> {
         let begin = tokio::time::timeout(self.0.stock.config().deadline, self.0.host.store.begin());
         let busy = || StoreError::Busy("timed out waiting for other changes");
         begin.await.unwrap_or_else(|_| Err(busy()))
+    }
+}
+
+/// Runs a transaction again after a deadlock, for example with an import.
+async fn retried<T, F>(transaction: impl Fn() -> F) -> Result<T, ShopError>
+where
+    F: Future<Output = Result<T, ShopError>>,
+{
+    let mut attempts = 1..ATTEMPTS;
+    loop {
+        match transaction().await {
+            Err(error) if error.is_conflict() && attempts.next().is_some() => {
+                tracing::debug!(%error, "retrying a product change");
+            }
+            outcome => return outcome,
+        }
     }
 }

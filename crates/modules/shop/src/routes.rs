@@ -3,10 +3,10 @@
 mod availability;
 mod cached_list;
 mod caching;
+mod catalog;
 mod categories;
 mod changes;
 mod extract;
-mod groups;
 mod images;
 mod locations;
 mod media;
@@ -16,6 +16,7 @@ mod reservations;
 mod search;
 mod shop;
 mod stock;
+mod variants;
 mod visibility;
 
 use std::sync::Arc;
@@ -27,7 +28,7 @@ use stanchion_web::{Route, RouteKind};
 use utoipa_axum::routes;
 
 use crate::Shop;
-pub(crate) use products::patch::ProductPatch;
+pub(crate) use extract::ProductRef;
 
 /// Access to the public part of the catalog.
 const READ: Access = AnonymousRead(CatalogRead);
@@ -38,7 +39,7 @@ pub(crate) fn all() -> Vec<Route<Arc<Shop>>> {
     [
         of_products(),
         of_prices(),
-        of_groups(),
+        of_variants(),
         of_categories(),
         of_images(),
         of_locations(),
@@ -51,7 +52,9 @@ pub(crate) fn all() -> Vec<Route<Arc<Shop>>> {
 
 fn of_products() -> Vec<Route<Arc<Shop>>> {
     vec![
-        Route::new(routes!(products::get::get_product), READ, Reads).kind(RouteKind::Light),
+        Route::new(routes!(products::get::get_product), READ, Reads)
+            .kind(RouteKind::Light)
+            .compressed(),
         Route::new(routes!(products::list::list_products), READ, Lists)
             .kind(RouteKind::Light)
             .compressed(),
@@ -61,16 +64,23 @@ fn of_products() -> Vec<Route<Arc<Shop>>> {
         Route::new(routes!(search::search_products), READ, Searches)
             .kind(RouteKind::Light)
             .compressed(),
+        Route::new(
+            routes!(products::related::list_related_products),
+            READ,
+            Searches,
+        )
+        .kind(RouteKind::Light)
+        .compressed(),
         Route::new(routes!(products::view::count_product_view), READ, Lists).kind(RouteKind::Light),
         Route::new(routes!(products::create::create_product), EDIT, Writes),
-        Route::new(routes!(products::replace::replace_product), EDIT, Writes),
-        Route::new(routes!(products::patch::update_product), EDIT, Writes),
+        Route::new(routes!(products::update::replace_product), EDIT, Writes),
+        Route::new(routes!(products::update::update_product), EDIT, Writes),
         Route::new(routes!(products::delete::delete_product), EDIT, Writes),
-        Route::new(routes!(products::import::import_products), EDIT, Bulk)
+        Route::new(routes!(catalog::import::import_catalog), EDIT, Bulk)
             .kind(RouteKind::Stream)
-            .schema::<products::import::ImportLine>(),
+            .schema::<catalog::import::ImportLine>(),
         Route::new(
-            routes!(products::export::export_products),
+            routes!(catalog::export::export_catalog),
             Key(CatalogRead),
             Bulk,
         )
@@ -83,7 +93,7 @@ fn of_products() -> Vec<Route<Arc<Shop>>> {
 
 fn of_prices() -> Vec<Route<Arc<Shop>>> {
     vec![
-        Route::new(routes!(products::prices::list_price_changes), EDIT, Lists),
+        Route::new(routes!(variants::prices::list_price_changes), EDIT, Lists),
         Route::new(routes!(shop::get_shop), READ, Reads),
         Route::new(routes!(shop::replace_shop), EDIT, Writes),
     ]
@@ -98,17 +108,13 @@ fn of_categories() -> Vec<Route<Arc<Shop>>> {
     ]
 }
 
-fn of_groups() -> Vec<Route<Arc<Shop>>> {
+fn of_variants() -> Vec<Route<Arc<Shop>>> {
     vec![
-        Route::new(routes!(groups::get::get_group), READ, Lists)
-            .kind(RouteKind::Light)
-            .compressed(),
-        Route::new(routes!(groups::list::list_groups), READ, Lists)
-            .kind(RouteKind::Light)
-            .compressed(),
-        Route::new(routes!(groups::patch::update_group), EDIT, Writes),
-        Route::new(routes!(groups::save::save_group), EDIT, Writes),
-        Route::new(routes!(groups::save::delete_group), EDIT, Writes),
+        Route::new(routes!(variants::get::get_variant), READ, Reads),
+        Route::new(routes!(variants::list::list_variants), READ, Lists).compressed(),
+        Route::new(routes!(variants::update::update_variant), EDIT, Writes),
+        Route::new(routes!(variants::update::replace_variant), EDIT, Writes),
+        Route::new(routes!(variants::update::delete_variant), EDIT, Writes),
         Route::new(routes!(availability::get_availability), READ, Reads),
     ]
 }

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_catalog::{CatalogError, Status};
+use stanchion_catalog::Status;
 use stanchion_kernel::Uuid;
 use stanchion_stock::{
     Adjust, Amend, Configure, Confirm, Count, Counted, DefaultThreshold, Fulfill, Line, Lines,
@@ -18,15 +18,15 @@ use crate::products::{ATTEMPTS, Products};
 pub use replays::KeyLookup;
 use replays::Replays;
 
-/// Interval at which counts look whether another client still locks their products.
+/// Interval at which counts look whether another client still locks their variants.
 const LOCK_POLL: Duration = Duration::from_millis(20);
 /// Time for which a request applies a new default threshold, before it leaves the rest to the background task.
 const APPLY_TIME: Duration = Duration::from_secs(1);
 
 /// Changes of stock and reservations. Cheap to clone.
 ///
-/// Every change fails with [`ShopError::SwitchedOff`] while the switch `read-only` is enabled. The status of a product is cached for at
-/// most 500 ms: an archived product can be sold for this time.
+/// Every change fails with [`ShopError::SwitchedOff`] while the switch `read-only` is enabled. The status of a variant is cached for at
+/// most 500 ms: one that was disabled or archived can be sold for this time.
 #[derive(Clone, Debug)]
 pub struct Sales {
     products: Products,
@@ -45,11 +45,6 @@ impl Sales {
             products,
             stock,
         }
-    }
-
-    /// Returns whether a product with any status has this SKU.
-    pub async fn has_product(&self, sku: &str) -> Result<bool, CatalogError> {
-        Ok(self.products.statuses(&[sku]).await? != [None])
     }
 
     /// Returns the locations, for reads.
@@ -85,7 +80,7 @@ impl Sales {
         Ok(self.locations.delete(code).await?)
     }
 
-    /// Changes the number of units on hand of an existing product. The product is locked, so that it cannot be deleted or get another
+    /// Changes the number of units on hand of an existing variant. The variant is locked, so that it cannot be deleted or get another
     /// SKU at the same time.
     ///
     /// # Errors
@@ -146,7 +141,7 @@ impl Sales {
         Err(ShopError::UnknownSkus(vec![sku.to_owned()]))
     }
 
-    /// Reserves units of active products.
+    /// Reserves units of variants that are for sale.
     ///
     /// # Errors
     /// [`ShopError::Unserved`], errors of the stock.
@@ -162,7 +157,7 @@ impl Sales {
         Ok(self.stock.reserve(reserve, None).await?)
     }
 
-    /// Changes the lines, the locations or the lifetime of a reservation. Only new and increased lines need an active product.
+    /// Changes the lines, the locations or the lifetime of a reservation. Only new and increased lines need a variant that is for sale.
     ///
     /// # Errors
     /// [`ShopError::Unserved`], errors of the stock.
@@ -175,10 +170,10 @@ impl Sales {
         Ok(self.stock.amend(id, amend, None).await?)
     }
 
-    /// Sets the units on hand of up to [`COUNT_CHUNK`](stanchion_stock::COUNT_CHUNK) SKUs in one transaction, in which their products
-    /// are locked as for [`Sales::adjust`]. Returns the result of each count; `None` if no product has its SKU.
+    /// Sets the units on hand of up to [`COUNT_CHUNK`](stanchion_stock::COUNT_CHUNK) SKUs in one transaction, in which their variants
+    /// are locked as for [`Sales::adjust`]. Returns the result of each count; `None` if no variant has its SKU.
     ///
-    /// It never waits for a product while it holds others, so it cannot deadlock with an import. The counts of products that another
+    /// It never waits for a variant while it holds others, so it cannot deadlock with an import. The counts of variants that another
     /// client has locked follow in further transactions, until the deadline of the stock.
     ///
     /// # Errors
@@ -205,7 +200,7 @@ impl Sales {
         }
     }
 
-    /// Sets the result of each count. Those whose product another client has locked remain in `open`.
+    /// Sets the result of each count. Those whose variant another client has locked remain in `open`.
     async fn try_count(
         &self,
         open: &mut Vec<(&Count, &mut Option<Counted>)>,
@@ -262,7 +257,7 @@ impl Sales {
         self.sell(attempt, None, fulfill.key.as_ref()).await
     }
 
-    /// Makes an attempt that accepts no expired cart, so that the usual payment reads no product. If the cart has expired, a second attempt
+    /// Makes an attempt that accepts no expired cart, so that the usual payment reads no variant. If the cart has expired, a second attempt
     /// follows once its `paid` lines, or all of them, are known to be still for sale.
     async fn sell<F: Future<Output = Result<Reservation, StockError>>>(
         &self,
@@ -297,7 +292,7 @@ impl Sales {
         Ok(self.stock.release(id, release, None).await?)
     }
 
-    /// Returns whether the stock has an outcome for an idempotency key. A retry gets it even if the product was archived or
+    /// Returns whether the stock has an outcome for an idempotency key. A retry gets it even if the variant was disabled or
     /// deleted after the first request.
     async fn is_retry(&self, key: Option<&IdempotencyKey>) -> Result<bool, StockError> {
         match key {
@@ -306,7 +301,7 @@ impl Sales {
         }
     }
 
-    /// Checks that all lines have an active product, except those that the reservation `id` has already with at least their quantity.
+    /// Checks that all lines are for sale, except those that the reservation `id` has already with at least their quantity.
     /// The error also names the lines with too few units, so that a customer is refused only once.
     async fn check_for_sale(
         &self,
@@ -376,7 +371,7 @@ impl Sales {
     }
 }
 
-/// A change of the stock of one SKU, during which its product is locked.
+/// A change of the stock of one SKU, during which its variant is locked.
 #[derive(Clone)]
 enum Change {
     Adjust(Adjust),

@@ -12,9 +12,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::anyhow;
+use serde_json::value::RawValue;
 use stanchion_catalog::CatalogError;
 use stanchion_guard::Class;
-use stanchion_search::{Analyzer, FilterValue, Query, Results, SearchError, Snapshot};
+use stanchion_search::{Analyzer, FilterValue, Hit, Query, Results, SearchError, Snapshot};
 use stanchion_store::Cursors;
 use stanchion_store::feed::Follower;
 use stanchion_web::auth::Caller;
@@ -22,7 +23,7 @@ use stanchion_web::problem::Problem;
 use tokio::sync::watch;
 
 use self::categories::Categories;
-pub(crate) use self::documents::{LEVELS, SearchVariant};
+pub(crate) use self::documents::{DISABLED, SearchItem};
 use crate::error::ShopError;
 use crate::products::Products;
 use crate::settings::{SearchSection, ShopSettings};
@@ -98,6 +99,15 @@ pub(crate) struct Index {
     pub(crate) currency: String,
 }
 
+impl Index {
+    /// Returns each hit as the JSON of a [`SearchItem`].
+    pub(crate) fn items(&self, hits: &[Hit]) -> Vec<Box<RawValue>> {
+        let hits = hits.iter();
+        hits.filter_map(|hit| SearchItem::json(hit, &self.currency))
+            .collect()
+    }
+}
+
 impl Inner {
     /// Returns the time since the last complete read of the feed.
     fn age(&self) -> Duration {
@@ -160,14 +170,9 @@ impl Search {
         })
     }
 
-    /// Returns the time by which the index can be behind the database.
-    pub(crate) fn age(&self) -> Duration {
-        self.0.age()
-    }
-
     /// Returns the age of the index if it is more than a second: during an outage of the database, a large import or a new build.
     fn lag(&self) -> Option<Duration> {
-        Some(self.age()).filter(|age| *age > MAX_AGE)
+        Some(self.0.age()).filter(|age| *age > MAX_AGE)
     }
 
     /// Searches for a caller, as fresh as the caller needs it, and within the concurrency limit of searches.
@@ -198,18 +203,7 @@ impl Search {
         })
     }
 
-    /// Waits until the index contains all changes that are committed now, so that results may be cached. If it is known to lag, the call
-    /// fails at once, unless the latest changes are required.
-    pub(crate) async fn catch_up(&self, latest: Latest) -> Result<(), ShopError> {
-        let is_hopeless = latest != Latest::Required && self.lag().is_some();
-        let timeout = if is_hopeless {
-            Duration::ZERO
-        } else {
-            REQUIRED_WAIT
-        };
-        self.wait_for_feed(timeout).await
-    }
-
+    /// Waits until the index contains all changes that are committed now.
     async fn wait_for_feed(&self, timeout: Duration) -> Result<(), ShopError> {
         self.index().await?;
         let caught_up = self.0.follower.catch_up(timeout).await;
@@ -217,7 +211,7 @@ impl Search {
     }
 
     /// Returns the present index.
-    pub(crate) async fn index(&self) -> Result<Arc<Index>, ShopError> {
+    async fn index(&self) -> Result<Arc<Index>, ShopError> {
         if !self.0.settings.enabled {
             return Err(ShopError::SearchDisabled);
         }
@@ -238,8 +232,8 @@ impl Search {
     }
 
     /// Searches on a blocking thread, after the position in `cursor`. Also returns the cursor of the next page. `permit` is kept until the
-    /// search ends, even if the caller stops waiting. Categories can be given by name or by slug.
-    pub(crate) async fn find<P: Send + 'static>(
+    /// search ends, even if the caller stops waiting. Categories can be given by key or by slug.
+    async fn find<P: Send + 'static>(
         &self,
         index: &Arc<Index>,
         mut query: Query,
@@ -257,8 +251,8 @@ impl Search {
         });
         query.after = after.transpose()?;
         let requested = std::mem::take(&mut query.categories);
-        let name_of = |requested: &str| index.categories.name_of(requested).to_owned();
-        query.categories = requested.iter().map(|category| name_of(category)).collect();
+        let key_of = |requested: &str| index.categories.key_of(requested).to_owned();
+        query.categories = requested.iter().map(|category| key_of(category)).collect();
         if let Some((_, featured)) = index.categories.find_only(&requested) {
             query.featured = featured.clone();
         }
@@ -267,13 +261,13 @@ impl Search {
         let error = match search.await {
             Ok(Ok(mut results)) => {
                 // The caller knows its categories only as it has spelled them.
-                let names: BTreeSet<_> = results
+                let keys: BTreeSet<_> = results
                     .unmatched
                     .extract_if(.., |value| matches!(value, FilterValue::Category(_)))
                     .collect();
                 let unmatched = requested
                     .into_iter()
-                    .filter(|category| names.contains(&FilterValue::Category(name_of(category))));
+                    .filter(|category| keys.contains(&FilterValue::Category(key_of(category))));
                 results
                     .unmatched
                     .extend(unmatched.map(FilterValue::Category));

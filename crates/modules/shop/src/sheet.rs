@@ -1,76 +1,92 @@
 //! The export of products with their stock as CSV.
 
 use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::stream::BoxStream;
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
-use stanchion_catalog::shop_file::SheetColumns;
-use stanchion_catalog::{Catalog, CatalogError, Product, Status};
-use stanchion_stock::{DEFAULT_LOCATION, Locations, Stock, StockRow};
+use stanchion_catalog::{Audience, Catalog, CatalogError, Product};
+use stanchion_importer::export_pages;
+use stanchion_importer::shop_file::SheetColumns;
+use stanchion_kernel::Uuid;
+use stanchion_stock::{DEFAULT_LOCATION, Locations, Stock};
 
 use crate::products::import::to_catalog;
 
 /// Without it, Excel reads the file in the legacy encoding of the computer.
 const BYTE_ORDER_MARK: &str = "\u{FEFF}";
 
-/// Exports the products with these statuses as CSV, by SKU. With `stock` it has the two columns of quantities.
+/// Exports the products with these `ids`, or without any the whole catalog, as CSV with one row for each variant. With `stock` it has the
+/// two columns of quantities.
 ///
 /// It reads the catalog twice, because the header names the attributes. The first chunk comes as soon as the database has responded.
 pub fn export_sheet(
     catalog: &Catalog,
-    statuses: &[Status],
-    has_private: bool,
+    audience: Audience,
+    ids: &[Uuid],
     stock: Option<(Stock, Locations)>,
 ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + use<> {
-    let probe = catalog.export_pages(statuses);
-    let pages = catalog.export_pages(statuses);
+    let probe = export_pages(catalog, audience, ids);
+    let pages = export_pages(catalog, audience, ids);
     let start = async move {
         std::pin::pin!(probe).try_next().await?;
         Ok(Bytes::from(BYTE_ORDER_MARK))
     };
-    let columns = SheetColumns::new(has_private, stock.is_some());
+    let columns = SheetColumns::new(audience, stock.is_some());
     let columns =
-        catalog
-            .export_pages(statuses)
-            .try_fold(columns, async |mut columns, products| {
-                products.iter().for_each(|product| columns.add(product));
-                Ok(columns)
-            });
+        export_pages(catalog, audience, ids).try_fold(columns, async |mut columns, products| {
+            products.iter().for_each(|product| columns.add(product));
+            Ok(columns)
+        });
     let rest = async move {
         let mut columns = columns.await?;
         let header = Bytes::from(columns.finish());
-        let lines = pages.and_then(move |products| lines(columns.clone(), stock.clone(), products));
-        Ok::<_, CatalogError>(stream::iter([Ok(header)]).chain(lines))
+        let columns = Arc::new(columns);
+        let rows =
+            pages.and_then(move |products| rows(Arc::clone(&columns), stock.clone(), products));
+        Ok::<_, CatalogError>(stream::iter([Ok(header)]).chain(rows.try_flatten()))
     };
     stream::once(start).chain(stream::once(rest).try_flatten())
 }
 
-async fn lines(
-    columns: SheetColumns,
+async fn rows(
+    columns: Arc<SheetColumns>,
     stock: Option<(Stock, Locations)>,
     products: Vec<Product>,
-) -> Result<Bytes, CatalogError> {
-    let mut rows = Vec::new();
-    let mut sellable = HashSet::new();
-    if let Some((stock, locations)) = stock {
-        let skus = products.iter().map(|product| product.sku.clone());
-        rows = stock.rows(skus.collect()).await?;
-        let all = locations.list().await.map_err(to_catalog)?.into_iter();
-        sellable.extend(all.filter_map(|location| location.sellable.then_some(location.code)));
-    }
-    let rows: HashMap<&str, &StockRow> = rows.iter().map(|row| (&*row.sku, row)).collect();
-    // An import sets the quantity of the default location, so a SKU that has been at another one has none, until that one is deleted.
-    let quantity = |product: &Product| match rows.get(&*product.sku) {
-        _ if !product.track_stock || !product.components.is_empty() => None,
-        Some(row) => row
-            .elsewhere
-            .keys()
-            .all(|code| !sellable.contains(code))
-            .then(|| row.at(DEFAULT_LOCATION).on_hand),
-        None => Some(0),
+) -> Result<BoxStream<'static, Result<Bytes, CatalogError>>, CatalogError> {
+    let on_hand = match stock {
+        Some((stock, locations)) => on_hand(&stock, &locations, &products).await?,
+        None => HashMap::new(),
     };
-    Ok(products
-        .iter()
-        .flat_map(|product| columns.line(product, quantity(product)))
-        .collect())
+    Ok(stream::iter(columns.rows(products, on_hand).map(Ok)).boxed())
+}
+
+/// Returns the units of each variant whose stock one number can describe.
+async fn on_hand(
+    stock: &Stock,
+    locations: &Locations,
+    products: &[Product],
+) -> Result<HashMap<String, i64>, CatalogError> {
+    let mut units = HashMap::new();
+    for variant in products.iter().flat_map(|product| &product.variants) {
+        if variant.fields.track_stock && variant.fields.components.is_empty() {
+            units.insert(variant.fields.sku.clone(), 0);
+        }
+    }
+    let skus = units.keys().cloned().collect();
+    let rows = stock.rows(skus).await?;
+    let all = locations.list().await.map_err(to_catalog)?.into_iter();
+    let sellable: HashSet<_> = all
+        .filter_map(|location| location.sellable.then_some(location.code))
+        .collect();
+    for row in rows {
+        // An import sets the quantity of the default location, so a SKU that has been at another one has none, until that one is deleted.
+        if row.elsewhere.keys().any(|code| sellable.contains(code)) {
+            units.remove(&row.sku);
+        } else {
+            units.insert(row.sku.clone(), row.at(DEFAULT_LOCATION).on_hand);
+        }
+    }
+    Ok(units)
 }

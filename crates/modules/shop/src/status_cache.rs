@@ -10,8 +10,8 @@ const MAX_AGE: Duration = Duration::from_millis(500);
 /// Largest number of cached SKUs. The cache is emptied when it is full.
 const MAX_SKUS: usize = 10_000;
 
-/// Cache of product statuses by SKU, so that a popular product does not need a catalog query for each reservation. Only active
-/// products are cached, so that a product can be sold as soon as it is created or activated.
+/// Cache of variant statuses by SKU, so that a popular product does not need a catalog query for each reservation. Only variants that
+/// are for sale are cached, so that one can be sold as soon as it is created, enabled or activated.
 #[derive(Debug)]
 pub(crate) struct StatusCache {
     clock: Clock,
@@ -71,7 +71,7 @@ mod tests {
         cache.put(&["a", "b", "c"], &[active, draft, None]);
         assert_eq!(cache.get(&["a"]), Some(vec![active]));
         assert_eq!(cache.get(&["b", "a"]), None, "`b` may be active by now");
-        assert_eq!(cache.get(&["a", "c"]), None, "no product has the SKU `c`");
+        assert_eq!(cache.get(&["a", "c"]), None, "no variant has the SKU `c`");
         hand.advance(MAX_AGE);
         assert_eq!(cache.get(&["a"]), None);
         for n in 0..=MAX_SKUS {

@@ -1,7 +1,7 @@
-//! Searching and sorting the stock of all products.
+//! Searching and sorting the stock of all variants.
 //!
 //! No index contains a quantity, because every sale would have to update it. So a query that sorts, or whose filter few SKUs pass, reads
-//! all stock rows and a narrow index of the products. It takes no locks, and keeps only one page in memory.
+//! all stock rows and narrow indexes of the variants and products. It takes no locks, and keeps only one page in memory.
 
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{Status, sort_key};
@@ -26,7 +26,7 @@ const SORTED: &str =
 const BY_CODE: &str = statement!(
     "WHERE sku IN (
         SELECT $15 UNION ALL
-        SELECT sku FROM stanchion_catalog.products WHERE barcode IN ($16, $17, $18, $19) AND barcode IS NOT NULL AND deleted_at IS NULL
+        SELECT sku FROM stanchion_catalog.variants WHERE barcode IN ($16, $17, $18, $19) AND barcode IS NOT NULL
     ) AND (number, name, sku) > ($13, $14, $12) ORDER BY number, name, sku LIMIT $10"
 );
 
@@ -62,6 +62,7 @@ pub(crate) struct StockQuery {
     /// Code of the location whose units count.
     pub location: Option<String>,
     pub state: Option<Availability>,
+    /// Status of the product. A disabled variant of an active product counts as a draft.
     pub status: Option<Status>,
     /// Whether to list only SKUs that are short, as a whole or at any location.
     pub only_short: bool,
@@ -185,12 +186,12 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn sqlite_reads_a_narrow_index_instead_of_the_products() {
+    async fn sqlite_reads_narrow_indexes_instead_of_the_tables() {
         let file = SqliteFile::temporary();
         migrate(&file.url()).await;
         let [by_sku, sorted, by_code] =
             [BY_SKU, SORTED, BY_CODE].map(|sql| file.plan(&for_sqlite(sql)));
-        let index = "COVERING INDEX stanchion_catalog_products_by_sku_for_stock";
+        let index = "COVERING INDEX stanchion_catalog_variants_by_sku_for_stock";
         assert!(
             by_sku.contains(&format!("{index} (sku>?)")) && !by_sku.contains("FOR ORDER BY"),
             "{by_sku}"
@@ -199,8 +200,14 @@ mod tests {
             sorted.contains(index) && !sorted.contains("SCAN s"),
             "{sorted}"
         );
+        for plan in [&by_sku, &sorted] {
+            let index = "COVERING INDEX stanchion_catalog_products_by_id_for_stock";
+            assert!(plan.contains(index), "{plan}");
+        }
         assert!(
-            by_code.contains("products_by_barcode") && !by_code.contains("SCAN p"),
+            by_code.contains("variants_by_barcode")
+                && !by_code.contains("SCAN v")
+                && !by_code.contains("SCAN p"),
             "{by_code}"
         );
     }
@@ -226,12 +233,12 @@ mod tests {
         };
         let by_code = plan(BY_CODE, 0).await;
         assert!(
-            by_code.contains("products_by_barcode") && !by_code.contains("Seq Scan"),
+            by_code.contains("variants_by_barcode") && !by_code.contains("Seq Scan"),
             "{by_code}"
         );
         for plan in [plan(BY_SKU, 0).await, plan(SORTED, 1).await] {
             assert!(
-                plan.contains("products_by_sku_for_stock") && !plan.contains("JIT"),
+                plan.contains("variants_by_sku_for_stock") && !plan.contains("JIT"),
                 "{plan}"
             );
         }

@@ -17,7 +17,6 @@ const FETCH: &str = "FETCH 256 FROM archived";
 const MICROSECONDS: &str = include_str!("microseconds_postgres.sql");
 const CLOSE: &str = "CLOSE archived";
 const WRITE: &str = "INSERT INTO {table} ({columns}) VALUES ({values})";
-const NUMBER_OF_ID: &str = "(SELECT number FROM {target} WHERE id = ?)";
 /// Number of rows between the two databases.
 const QUEUE: usize = 256;
 
@@ -71,8 +70,7 @@ async fn copy_table(
             }
             for row in page {
                 let columns = pair.columns.iter().enumerate();
-                let values =
-                    columns.map(|(index, column)| value(&row, index, column.transferred()));
+                let values = columns.map(|(index, column)| value(&row, index, column.sqlite.kind));
                 // After an error of SQLite the queue is closed.
                 if rows.send(values.collect::<Result<_, _>>()?).await.is_err() {
                     break 'pages;
@@ -130,13 +128,7 @@ fn expression(column: &PairedColumn) -> String {
 }
 
 fn write(pair: &Pair) -> String {
-    let values = pair.columns.iter().map(|column| match column.reference {
-        Some(reference) => NUMBER_OF_ID
-            .trim_end()
-            .replace("{target}", reference.target),
-        None => "?".to_owned(),
-    });
-    let values: Vec<String> = values.collect();
+    let values = vec!["?"; pair.columns.len()];
     let columns = pair.columns.iter();
     WRITE
         .replace("{table}", &quoted(&pair.sqlite))

@@ -1,6 +1,6 @@
 //! Contents of a backup.
 
-use super::{Reference, Schema};
+use super::Schema;
 use crate::modules::MIGRATIONS;
 
 /// Tables of all crates. A table is part of a backup unless it is excluded here.
@@ -25,15 +25,8 @@ pub(crate) const SCHEMA: Schema = Schema {
         // Columns of one database, which have defaults or identify the database.
         "stanchion_store_instance.cluster",
         "stanchion_store_instance.written_by",
-        "stanchion_catalog_products.number",
         "stanchion_jobs_jobs.returned",
     ],
-    references: &[Reference {
-        table: "stanchion_catalog_images",
-        number: "product",
-        id: "product_id",
-        target: "stanchion_catalog_products",
-    }],
     missing_objects: include_str!("missing_objects.sql"),
     damaged_objects: include_str!("damaged_objects.sql"),
 };

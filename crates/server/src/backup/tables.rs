@@ -6,7 +6,7 @@ use rusqlite::Connection;
 use sqlx::PgConnection;
 use stanchion_store::StoreError;
 
-use super::{Reference, Schema};
+use super::Schema;
 
 const COLUMNS_SQLITE: &str = include_str!("columns_sqlite.sql");
 const COLUMNS_POSTGRES: &str = include_str!("columns_postgres.sql");
@@ -58,17 +58,6 @@ pub(super) struct PairedColumn {
     pub(super) postgres: String,
     /// Type in PostgreSQL.
     pub(super) kind: String,
-    pub(super) reference: Option<&'static Reference>,
-}
-
-impl PairedColumn {
-    /// Type of the value between the databases. A reference is transferred as an id.
-    pub(super) fn transferred(&self) -> Kind {
-        match self.reference {
-            Some(_) => Kind::Bytes,
-            None => self.sqlite.kind,
-        }
-    }
 }
 
 /// Whether one of `tables` has this name and this column.
@@ -169,13 +158,9 @@ fn pair(table: Table, comparison: &mut Comparison, schema: &Schema) {
         sqlite: table.name,
     };
     for column in table.columns {
-        let reference = schema
-            .references
-            .iter()
-            .find(|reference| reference.table == pair.sqlite && reference.number == column.name);
         // SQLite stores times in microseconds.
         let names = [
-            reference.map_or(column.name.as_str(), |reference| reference.id),
+            column.name.as_str(),
             column.name.strip_suffix("_us").unwrap_or_default(),
         ];
         let mut names = names
@@ -190,7 +175,6 @@ fn pair(table: Table, comparison: &mut Comparison, schema: &Schema) {
                     sqlite: column,
                     postgres: name,
                     kind,
-                    reference,
                 });
             }
             None if is_excluded(schema, &pair.sqlite, &column.name) => {}

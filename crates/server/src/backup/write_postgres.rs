@@ -18,7 +18,6 @@ const IS_USED: &str = include_str!("is_used_postgres.sql");
 const READ: &str = "SELECT {values} FROM {table}";
 const WRITE: &str = "INSERT INTO {table} ({columns}) SELECT {values} FROM unnest({parameters}) AS restored ({names})";
 const ANALYZE: &str = "ANALYZE {tables}";
-const ID_OF_NUMBER: &str = "(SELECT id FROM {target} WHERE number = {column})";
 /// Largest number of rows in one statement.
 const MAX_ROWS: usize = 1_000;
 /// Size from which a statement gets no further rows.
@@ -94,7 +93,11 @@ async fn copy_table(
     let delete = format!("DELETE FROM {}", pair.postgres);
     tx.execute(AssertSqlSafe(delete)).await?;
     let (batches, mut queue) = mpsc::channel(1);
-    let kinds: Vec<Kind> = pair.columns.iter().map(PairedColumn::transferred).collect();
+    let kinds: Vec<Kind> = pair
+        .columns
+        .iter()
+        .map(|column| column.sqlite.kind)
+        .collect();
     let read = read(pair);
     let write = write(pair);
     let reading = blocking(move || read_batches(database, &read, &kinds, &batches));
@@ -161,16 +164,8 @@ fn read_batches(
 }
 
 fn read(pair: &Pair) -> String {
-    let values = pair.columns.iter().map(|column| {
-        let name = format!("\"{}\"", column.sqlite.name);
-        match column.reference {
-            Some(reference) => ID_OF_NUMBER
-                .trim_end()
-                .replace("{target}", reference.target)
-                .replace("{column}", &name),
-            None => name,
-        }
-    });
+    let columns = pair.columns.iter();
+    let values = columns.map(|column| format!("\"{}\"", column.sqlite.name));
     let values: Vec<String> = values.collect();
     READ.replace("{values}", &values.join(", "))
         .replace("{table}", &pair.sqlite)
@@ -180,7 +175,7 @@ fn write(pair: &Pair) -> String {
     let names = pair.columns.iter().map(|column| column.postgres.as_str());
     let values: Vec<String> = pair.columns.iter().map(expression).collect();
     let parameters = pair.columns.iter().enumerate().map(|(index, column)| {
-        let element = match column.transferred() {
+        let element = match column.sqlite.kind {
             Kind::Integer => "bigint",
             Kind::Text => "text",
             Kind::Bytes => "bytea",

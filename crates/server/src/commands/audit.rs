@@ -9,7 +9,7 @@ use crate::database;
 /// Check the stock ledger and the products for inconsistencies
 ///
 /// Recalculates every stock level from its movements and every reservation from its lines, using one database snapshot and bounded memory.
-/// Also finds oversold units, overdue reservations, stock without a product, and unreadable products. Prints each inconsistency, and exits
+/// Also finds oversold units, overdue reservations, stock without a variant, and unreadable products. Prints each inconsistency, and exits
 /// with 1 if there are any.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion audit --json")]

@@ -18,7 +18,7 @@ const NO_FAULT: &str = "no-fault";
 const FAULTS: [(&str, &str); 6] = [
     (
         "slow-statement",
-        "The statement that loads the results of a search takes 300 ms longer",
+        "The statement that lists products takes 300 ms longer",
     ),
     (
         "lock-pile-up",
@@ -31,7 +31,7 @@ const FAULTS: [(&str, &str); 6] = [
     ),
     (
         "greedy-client",
-        "One API key sends hundreds of concurrent searches",
+        "One API key sends hundreds of concurrent lookups",
     ),
     (NO_FAULT, "End the fault and continue with normal traffic"),
 ];

@@ -7,7 +7,8 @@ use bytes::Bytes;
 use clap::{Args, ValueEnum};
 use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
-use stanchion_catalog::{CatalogError, ExportOptions, Status};
+use stanchion_catalog::{Audience, CatalogError};
+use stanchion_importer::{ExportOptions, export};
 use stanchion_kernel::AtomicFile;
 use stanchion_shop::export_sheet;
 use stanchion_stock::Locations;
@@ -16,7 +17,7 @@ use super::Session;
 use super::progress::Progress;
 use crate::database;
 
-/// Export all products as JSON lines or as CSV, sorted by SKU
+/// Export all products as JSON lines or as CSV, oldest first
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion export > products.ndjson")]
 pub(crate) struct Arguments {
@@ -32,14 +33,11 @@ pub(crate) struct Arguments {
 enum Format {
     /// Complete products, one on each line
     Ndjson,
-    /// A file for spreadsheets, with quantities and without components
+    /// A file for spreadsheets with one row for each variant, with quantities and without components
     Csv,
 }
 
 type Chunks = BoxStream<'static, Result<Bytes, CatalogError>>;
-
-/// Statuses of exported products: all, so that an import recreates the whole catalog.
-const STATUSES: [Status; 3] = [Status::Draft, Status::Active, Status::Archived];
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let store = database::open(session).await?;
@@ -48,14 +46,14 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let is_named_csv = extension.is_some_and(|extension| extension.eq_ignore_ascii_case("csv"));
     let options = ExportOptions {
         complete: false,
-        private: true,
+        audience: Audience::Editor,
     };
     let chunks = match (arguments.format, is_named_csv) {
         (Some(Format::Csv), _) | (None, true) => {
             let stock = (session.stock(&store), Locations::new(&store));
-            export_sheet(&catalog, &STATUSES, true, Some(stock)).boxed()
+            export_sheet(&catalog, options.audience, &[], Some(stock)).boxed()
         }
-        _ => catalog.export_with(&STATUSES, options).boxed(),
+        _ => export(&catalog, options).boxed(),
     };
     let Some(path) = &arguments.output else {
         write(chunks, &mut std::io::stdout(), session).await?;

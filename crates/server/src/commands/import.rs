@@ -6,8 +6,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::Context as _;
 use clap::Args;
-use stanchion_catalog::shop_file::{Format, Warning};
-use stanchion_catalog::{ImportEvent, ImportOptions, ImportReport, ImportedImages, ImportedStock};
+use stanchion_catalog::ImportedImages;
+use stanchion_importer::shop_file::{Format, Warning};
+use stanchion_importer::{ImportEvent, ImportOptions, ImportReport, ImportedStock};
 use stanchion_shop::{Import, ImportInput, Products, ShopFileQueue};
 use stanchion_store::StoreError;
 use tokio::io::AsyncRead;
@@ -20,9 +21,10 @@ use crate::database;
 
 /// Import products from NDJSON, from Stanchion's CSV format, or from a Shopify or WooCommerce export
 ///
-/// The format is detected from the first bytes. A line with a known SKU changes only the fields that it contains. A line with a new SKU
-/// creates a product. Invalid lines are skipped and reported with their line number and the reason, and the command then exits with 1.
-/// Warnings do not affect the exit code. Imports are refused while the switch `read-only` is on or `imports` is off.
+/// The format is detected from the first bytes. A line with a known id, slug or SKU changes only the fields and variants that it contains.
+/// Any other line creates a product. The report counts variants. Invalid lines are skipped and reported with their line number and the
+/// reason, and the command then exits with 1. Warnings do not affect the exit code. Imports are refused while the switch `read-only` is on
+/// or `imports` is off.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: stanchion import products_export.csv --currency EUR --create\n\
@@ -46,7 +48,7 @@ pub(crate) struct Arguments {
     /// Inventory CSV: name of the location in the file that corresponds to `default`
     #[arg(long, value_name = "NAME")]
     default_location: Option<String>,
-    /// NDJSON: treat each line as the complete product, as in an export; missing fields get their default values
+    /// NDJSON: treat each line as complete, as in an export; missing fields get their default values, but missing variants stay
     #[arg(long)]
     replace: bool,
     /// NDJSON: accept several lines with the same SKU; the last one wins
@@ -150,7 +152,7 @@ async fn show(
                 progress.print(&printable(&format!("line {}: {}", bad.line, bad.reason)));
             }
             ImportEvent::Progress(so_far) => progress.show(read.load(Ordering::Relaxed), || {
-                format!("{} lines", so_far.lines)
+                format!("{} variants", so_far.lines)
             }),
         }
     }
@@ -218,7 +220,7 @@ fn print_report(
             lines.push(format!("ignored   {}", file.ignored_columns.join(", ")));
         }
     } else {
-        lines.push(format!("{} lines: {counts}", summary.lines));
+        lines.push(format!("{} variants: {counts}", summary.lines));
         lines.extend(
             warnings
                 .iter()

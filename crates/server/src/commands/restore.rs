@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use clap::{Args, ValueEnum as _};
 use rusqlite::Connection;
-use stanchion_catalog::backend::unreadable_in_file;
+use stanchion_catalog::unreadable_in_file;
 use stanchion_store::objects::{IfAlive, ObjectsError};
 
 use super::backup::{MAX_UNREADABLE, Report};

@@ -6,10 +6,8 @@ use anyhow::{Context as _, ensure};
 use futures_util::future::try_join_all;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde_json::{Value, json};
-use stanchion_catalog::{
-    Catalog, CatalogError, CategoryEdit, NewProduct, ProductInput, Status, View,
-};
-use stanchion_kernel::Entropy;
+use stanchion_catalog::{Catalog, CatalogError, CategoryEdit, ProductInput, View};
+use stanchion_kernel::{Entropy, Uuid};
 use stanchion_shop::{Products, Sales, ShopError};
 use stanchion_stock::{
     Adjust, Configure, Confirm, DEFAULT_LOCATION, Line, Lines, Location, Refusal,
@@ -18,7 +16,7 @@ use stanchion_stock::{
 use stanchion_web::auth::{ApiKey, QueueSet, Scope};
 use stanchion_web::keys::{Keys, NewKey};
 
-use crate::demo;
+use crate::demo::{self, Product, Status, Variant};
 
 /// Scope that marks the keys of a filled demo. It allows nothing, and no user can give it to a key.
 const MARK: &str = "demo";
@@ -74,25 +72,23 @@ async fn fill(shop: &Products) -> anyhow::Result<()> {
     // The amounts are made up, so they can be in any currency that the shop has already chosen.
     let currency = catalog.currency().await?;
     let currency = currency.as_deref().unwrap_or(demo::CURRENCY);
-    let products =
-        demo::products(demo::SEED, demo::PRODUCTS).map(|product| to_new(json!(product), currency));
-    let products: Vec<_> = products.collect::<anyhow::Result<_>>()?;
+    let products: Vec<_> = demo::products(demo::SEED, demo::VARIANTS).collect();
+    let variants = variants_by_serial(&products);
     add_categories(catalog)
         .await
         .context("cannot add the demo categories")?;
     for batch in products.chunks(BATCH) {
-        catalog
-            .upsert(batch.to_vec())
+        add_products(catalog, batch, currency)
             .await
             .context("cannot fill the demo catalog")?;
     }
     add_locations(shop)
         .await
         .context("cannot add the demo locations")?;
-    add_stock(shop.stock(), &products)
+    add_stock(shop.stock(), &variants)
         .await
         .context("cannot add the demo stock")?;
-    add_orders(shop.stock(), &products)
+    add_orders(shop.stock(), &variants)
         .await
         .context("cannot add the demo orders")?;
     add_bundle(shop, currency)
@@ -101,22 +97,56 @@ async fn fill(shop: &Products) -> anyhow::Result<()> {
     feature(catalog, &products)
         .await
         .context("cannot feature demo products")?;
-    let viewed: Vec<&str> = products
-        .iter()
-        .step_by(VIEWED)
-        .map(|product| product.sku.as_str())
-        .collect();
-    view(catalog, &viewed).await?;
+    view(catalog, products.iter().step_by(VIEWED).collect()).await?;
     tracing::info!(products = products.len(), "filled the demo catalog");
     Ok(())
 }
 
-fn to_new(product: Value, currency: &str) -> anyhow::Result<NewProduct> {
-    let mut input: ProductInput = serde_json::from_value(product)?;
-    input.currency = Some(currency.to_owned());
-    input
-        .check()
-        .map_err(|errors| anyhow::anyhow!("invalid demo product: {errors:?}"))
+/// Lists all variants by the number in their SKU, so that neighbors belong to different categories.
+fn variants_by_serial(products: &[Product]) -> Vec<(&Product, &Variant)> {
+    let mut all: Vec<(&Product, &Variant)> = Vec::new();
+    for product in products {
+        all.extend(product.variants.iter().map(|variant| (product, variant)));
+    }
+    all.sort_by_cached_key(|&(product, variant)| {
+        let serial = variant.sku.rsplit('-').next();
+        let category = demo::categories().position(|key| key == product.category());
+        (serial, category)
+    });
+    all
+}
+
+fn to_input(mut product: Value, currency: &str) -> Result<ProductInput, CatalogError> {
+    product["currency"] = currency.into();
+    ProductInput::from_json(product)
+}
+
+/// Creates the products that an interrupted fill has not created yet.
+async fn add_products(
+    catalog: &Catalog,
+    products: &[Product],
+    currency: &str,
+) -> Result<(), CatalogError> {
+    let slugs: Vec<&str> = products.iter().map(|product| &*product.slug).collect();
+    let known = catalog.ids_of_slugs(&slugs).await?;
+    let mut writes = Vec::new();
+    for product in products {
+        if !known.contains_key(&product.slug) {
+            writes.extend(catalog.prepare(None, to_input(json!(product), currency)?)?);
+        }
+    }
+    if !writes.is_empty() {
+        catalog.write(None, writes.into()).await?;
+    }
+    Ok(())
+}
+
+/// Returns the ids of demo products in their order.
+async fn ids_of(catalog: &Catalog, products: Vec<&Product>) -> Result<Vec<Uuid>, CatalogError> {
+    let slugs: Vec<&str> = products.iter().map(|product| &*product.slug).collect();
+    let ids = catalog.ids_of_slugs(&slugs).await?;
+    let found = slugs.iter().filter_map(|slug| ids.get(*slug));
+    Ok(found.copied().collect())
 }
 
 async fn add_locations(shop: &Products) -> Result<(), ShopError> {
@@ -138,12 +168,15 @@ async fn add_locations(shop: &Products) -> Result<(), ShopError> {
 async fn add_bundle(shop: &Products, currency: &str) -> anyhow::Result<()> {
     let (bundle, parts) = demo::bundle();
     let mut bundle = json!(bundle);
-    bundle["components"] = parts
+    bundle["variants"][0]["components"] = parts
         .iter()
         .map(|sku| json!({"sku": sku, "quantity": 1}))
         .collect();
-    match shop.create(to_new(bundle, currency)?).await {
-        Ok(_) | Err(ShopError::Catalog(CatalogError::SkuTaken { .. })) => Ok(()),
+    match shop.create(to_input(bundle, currency)?).await {
+        Ok(_)
+        | Err(ShopError::Catalog(CatalogError::SkuTaken { .. } | CatalogError::SlugTaken { .. })) => {
+            Ok(())
+        }
         Err(error) => Err(error.into()),
     }
 }
@@ -154,10 +187,10 @@ async fn add_categories(catalog: &Catalog) -> anyhow::Result<()> {
         let puts = level
             .into_iter()
             .enumerate()
-            .map(|(position, (name, parent))| {
-                let label = name[..1].to_uppercase() + &name[1..];
-                let fields = json!({"label": label, "parent": parent, "position": position});
-                catalog.put_category(name, CategoryEdit::Replace(fields))
+            .map(|(position, (key, parent))| {
+                let name = key[..1].to_uppercase() + &key[1..];
+                let fields = json!({"name": name, "parent": parent, "position": position});
+                catalog.put_category(key, CategoryEdit::Replace(fields))
             });
         try_join_all(puts).await?;
     }
@@ -165,18 +198,16 @@ async fn add_categories(catalog: &Catalog) -> anyhow::Result<()> {
 }
 
 /// Features the oldest products of the sale, which the order by age would show last.
-async fn feature(catalog: &Catalog, products: &[NewProduct]) -> Result<(), CatalogError> {
+async fn feature(catalog: &Catalog, products: &[Product]) -> Result<(), CatalogError> {
     let on_sale = products.iter().filter(|product| {
         product.status == Status::Active
-            && product.options.is_empty()
-            && !product.collections.is_empty()
+            && product.variants.len() == 1
+            && product.categories.contains(&demo::SALE)
     });
-    let slugs: Vec<_> = on_sale
-        .filter_map(|product| product.slug.as_ref())
-        .take(FEATURED)
-        .collect();
-    let edit = CategoryEdit::Patch(json!({"featured": slugs}));
-    catalog.save_category(demo::SALE, edit).await.map(drop)
+    let on_sale: Vec<&Product> = on_sale.take(FEATURED).collect();
+    let ids = ids_of(catalog, on_sale).await?;
+    let edit = CategoryEdit::Patch(json!({"featured": ids}));
+    catalog.put_category(demo::SALE, edit).await.map(drop)
 }
 
 /// What happens to a SKU after its first delivery.
@@ -189,24 +220,27 @@ enum Fate {
 }
 
 /// Adds 20 to 219 units of each SKU that has no stock movement yet.
-async fn add_stock(stock: &Stock, products: &[NewProduct]) -> Result<(), StockError> {
+async fn add_stock(stock: &Stock, variants: &[(&Product, &Variant)]) -> Result<(), StockError> {
     let amounts = Entropy::seeded(demo::SEED);
-    let stocked = products.iter().enumerate().map(|(index, product)| {
-        let delivered = 20 + i64::try_from(amounts.below(200)).unwrap_or_default();
-        stock_sku(
-            stock,
-            &product.sku,
-            delivered,
-            fate(index, product, delivered),
-        )
-    });
+    let stocked = variants
+        .iter()
+        .enumerate()
+        .map(|(index, (product, variant))| {
+            let delivered = 20 + i64::try_from(amounts.below(200)).unwrap_or_default();
+            stock_sku(
+                stock,
+                &variant.sku,
+                delivered,
+                fate(index, product, delivered),
+            )
+        });
     stream::iter(stocked)
         .buffer_unordered(BATCH)
         .try_collect()
         .await
 }
 
-fn fate(index: usize, product: &NewProduct, delivered: i64) -> Option<Fate> {
+fn fate(index: usize, product: &Product, delivered: i64) -> Option<Fate> {
     let sold = |left, backorder_limit| {
         Some(Fate::Sold {
             left,
@@ -224,12 +258,17 @@ fn fate(index: usize, product: &NewProduct, delivered: i64) -> Option<Fate> {
     }
 }
 
-/// Adds paid orders of two products each. An interrupted fill finds its orders by their references.
-async fn add_orders(stock: &Stock, products: &[NewProduct]) -> anyhow::Result<()> {
-    let in_stock = products.iter().enumerate().filter(|(index, product)| {
-        product.status == Status::Active && fate(*index, product, 0).is_none()
-    });
-    let skus: Vec<_> = in_stock.map(|(_, product)| &product.sku).collect();
+/// Adds paid orders of two variants each. An interrupted fill finds its orders by their references.
+async fn add_orders(stock: &Stock, variants: &[(&Product, &Variant)]) -> anyhow::Result<()> {
+    let in_stock = variants
+        .iter()
+        .enumerate()
+        .filter(|(index, (product, variant))| {
+            product.status == Status::Active
+                && variant.enabled
+                && fate(*index, product, 0).is_none()
+        });
+    let skus: Vec<_> = in_stock.map(|(_, (_, variant))| &variant.sku).collect();
     for (number, skus) in (1001..).zip(skus.rchunks(2).take(ORDERS)) {
         let filter = ReservationFilter {
             reference: Some(format!("order-{number}")),
@@ -314,12 +353,11 @@ async fn stock_sku(
 }
 
 /// Counts views of products. The second product has half as many as the first one, and the third product a third.
-async fn view(catalog: &Catalog, skus: &[&str]) -> anyhow::Result<()> {
-    let products = catalog.products_by_sku(skus, usize::MAX).await?;
-    let views = products.into_iter().flatten().enumerate();
+async fn view(catalog: &Catalog, products: Vec<&Product>) -> anyhow::Result<()> {
+    let views = ids_of(catalog, products).await?.into_iter().enumerate();
     let views = views.flat_map(|(rank, product)| {
         let view = View {
-            product: product.id,
+            product,
             can_read_inactive: true,
         };
         std::iter::repeat_n(view, MAX_VIEWS / (rank + 1))
@@ -335,23 +373,17 @@ async fn view(catalog: &Catalog, skus: &[&str]) -> anyhow::Result<()> {
 
 /// Whether the catalog is empty or contains demo products only.
 async fn may_fill(catalog: &Catalog) -> anyhow::Result<bool> {
-    let ours: HashSet<_> = demo::catalog()
-        .map(|product| (product.sku, product.name))
-        .collect();
-    let all = [Status::Draft, Status::Active, Status::Archived];
-    let mut chunks = std::pin::pin!(catalog.export(&all));
-    while let Some(chunk) = chunks.try_next().await? {
-        for line in chunk
-            .split(|byte| *byte == b'\n')
-            .filter(|line| !line.is_empty())
-        {
-            let product: ProductInput = serde_json::from_slice(line)?;
-            if !ours.contains(&(product.sku, product.name)) {
-                return Ok(false);
-            }
+    let ours: HashSet<_> = demo::catalog().map(|product| product.slug).collect();
+    let mut after = None;
+    loop {
+        let scanned = catalog.scan(after, &[]).await?;
+        let mut products = scanned.products.iter();
+        let is_demo = products.all(|product| ours.contains(&product.fields.slug));
+        after = scanned.next;
+        if !is_demo || after.is_none() {
+            return Ok(is_demo);
         }
     }
-    Ok(true)
 }
 
 async fn new_key(keys: &Keys, scopes: Vec<String>) -> anyhow::Result<ApiKey> {
@@ -373,7 +405,7 @@ async fn new_key(keys: &Keys, scopes: Vec<String>) -> anyhow::Result<ApiKey> {
 }
 
 /// Ids of all demo keys, including revoked ones.
-async fn demo_keys(keys: &Keys) -> anyhow::Result<Vec<stanchion_kernel::Uuid>> {
+async fn demo_keys(keys: &Keys) -> anyhow::Result<Vec<Uuid>> {
     let mut found = Vec::new();
     let mut before = None;
     loop {

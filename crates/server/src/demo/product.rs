@@ -1,53 +1,69 @@
+use std::collections::BTreeMap;
+
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
 /// A generated product. It serializes to a line of an import.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Product {
-    /// Unique SKU: three letters of the category and a number, as in `KIT-000123`.
-    pub sku: String,
     /// Name of the product.
     pub name: String,
+    /// Unique name for URLs.
+    pub slug: String,
     /// Description of one to three sentences.
     pub description: String,
-    /// Name of the category.
-    pub category: &'static str,
-    /// Price without a sale, in minor units.
-    pub regular_price: i64,
-    /// Reduction of the price.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub sale: Option<Sale>,
+    /// Keys of the categories: the main one, and that of the sale if the price is reduced.
+    pub categories: Vec<&'static str>,
     /// ISO 4217 currency code.
     pub currency: &'static str,
     /// Further properties.
     pub attributes: Attributes,
     /// Sale status.
     pub status: Status,
-    /// Place in a group of variants.
-    #[serde(flatten)]
-    pub variant: Option<Variant>,
-    /// Further categories.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub collections: Vec<&'static str>,
+    /// Variants in order, at least one.
+    pub variants: Vec<Variant>,
 }
 
 impl Product {
+    /// Returns the key of the main category.
+    pub fn category(&self) -> &'static str {
+        self.categories[0]
+    }
+}
+
+/// A variant of a generated product.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Variant {
+    /// Unique SKU: three letters of the category and a number, as in `KIT-000123`.
+    pub sku: String,
+    /// Its color and size, if the product has several variants.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub options: BTreeMap<&'static str, &'static str>,
+    /// Whether it is for sale while its product is active.
+    pub enabled: bool,
+    /// Price without a sale, in minor units.
+    pub regular_price: i64,
+    /// Reduction of the price.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sale: Option<Sale>,
+}
+
+impl Variant {
+    /// Creates an enabled variant without options or a sale.
+    pub(super) fn new(sku: String, regular_price: i64) -> Self {
+        Self {
+            sku,
+            options: BTreeMap::new(),
+            enabled: true,
+            regular_price,
+            sale: None,
+        }
+    }
+
     /// Returns the price that a shopper pays, in minor units.
     pub fn price(&self) -> i64 {
         self.sale.map_or(self.regular_price, |sale| sale.price)
     }
-}
-
-/// Fields that make a product a variant of others.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Variant {
-    /// URL name of the group.
-    pub slug: String,
-    /// Attributes that distinguish the variants.
-    #[serde(skip_serializing_if = "<[_]>::is_empty")]
-    pub options: &'static [&'static str],
-    /// Order in the group, from 0.
-    pub position: usize,
 }
 
 /// A sale without a start or an end.

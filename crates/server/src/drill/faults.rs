@@ -12,7 +12,7 @@ use super::Drills;
 use super::shop::{BESTSELLERS, Sender, Shop, job, new_key};
 
 /// Number of concurrent requests of buyers or of the crawler.
-const CONCURRENT_SEARCHES: usize = 600;
+const CONCURRENT_REQUESTS: usize = 600;
 
 /// Creates the condition that a fault needs. It also applies to the baseline, and ends on drop.
 pub(super) fn prepare(fault: DrillFault) -> Option<StatementDelay> {
@@ -30,7 +30,7 @@ pub(super) async fn inject(
     match fault {
         DrillFault::NoFault => {}
         DrillFault::SlowStatement => {
-            let _delay = StatementDelay::start("product_get", Duration::from_millis(300));
+            let _delay = StatementDelay::start("product_list", Duration::from_millis(300));
             std::future::pending::<()>().await;
         }
         DrillFault::LockPileUp => loop {
@@ -67,16 +67,16 @@ async fn hold_locks(drills: &Drills, skus: &[String]) -> anyhow::Result<()> {
     Ok(tx.rollback().await?)
 }
 
-/// Sends concurrent searches with the key of a crawler, or else concurrent reservations. A rejected sender pauses.
+/// Sends concurrent lookups with the key of a crawler, or else concurrent reservations. A rejected sender pauses.
 async fn crowd(shop: &Arc<Shop>, crawler: Option<String>) {
     let mut senders = JoinSet::new();
-    for first in 0..CONCURRENT_SEARCHES {
+    for first in 0..CONCURRENT_REQUESTS {
         let shop = Arc::clone(shop);
         let crawler = crawler.clone();
         senders.spawn(async move {
-            for number in (100_000_000 + first..).step_by(CONCURRENT_SEARCHES) {
+            for number in (100_000_000 + first..).step_by(CONCURRENT_REQUESTS) {
                 let response = match &crawler {
-                    Some(key) => shop.search(Sender::Key(key), number).await,
+                    Some(key) => shop.look_up(Sender::Key(key), number).await,
                     None => shop.reserve_hot_product(number).await,
                 };
                 match response {

@@ -27,7 +27,6 @@ pub(super) const BESTSELLERS: usize = 4;
 const KEY_LIFE: Duration = Duration::from_hours(24);
 const MAX_OPEN_REQUESTS: usize = 500;
 const MAX_RESPONSE_BYTES: usize = 16 << 20;
-const WORDS: [&str; 7] = ["steel", "cotton", "oak", "blue", "mug", "light", "large"];
 
 /// Sender of a request.
 #[derive(Clone, Copy)]
@@ -43,10 +42,10 @@ pub(super) struct Shop {
     key: String,
     pub(super) key_id: Uuid,
     ids: Vec<String>,
-    /// SKUs of these products in ascending order.
+    /// A SKU of each of these products, in ascending order.
     pub(super) skus: Vec<String>,
-    /// Number of the first search. It differs between drills, so that no search is cached.
-    first_search: usize,
+    /// Number of the first lookup. It differs between drills, so that no lookup is cached.
+    first_lookup: usize,
 }
 
 /// Creates a key. Its secret never leaves the process.
@@ -83,28 +82,28 @@ impl Shop {
     pub(super) async fn open(drills: &Drills) -> anyhow::Result<Arc<Self>> {
         let router = drills.router.clone();
         let key = new_key(drills, "drill shop", KEY_LIFE).await?;
-        let first_search = drills.store.clock().monotonic().as_millis() as usize;
+        let first_lookup = drills.store.clock().monotonic().as_millis() as usize;
         let mut shop = Self {
             router,
             key: key.to_string(),
             key_id: key.id,
             ids: Vec::new(),
             skus: Vec::new(),
-            first_search,
+            first_lookup,
         };
         let page = shop
             .json(&format!("/v1/products?limit={PRODUCTS}&sort=name"), None)
             .await;
-        let column = |name| {
+        let column = |pointer: &str| {
             page["items"]
                 .as_array()
                 .into_iter()
                 .flatten()
-                .filter_map(|item| item[name].as_str().map(str::to_owned))
+                .filter_map(|item| item.pointer(pointer)?.as_str().map(str::to_owned))
                 .collect()
         };
-        shop.ids = column("id");
-        shop.skus = column("sku");
+        shop.ids = column("/id");
+        shop.skus = column("/variant/sku");
         shop.skus.sort();
         anyhow::ensure!(
             shop.ids.len() == PRODUCTS,
@@ -130,13 +129,13 @@ impl Shop {
     async fn visit(self: Arc<Self>, number: usize) {
         let visitor = Sender::Visitor(number / 3);
         match number % 100 {
-            1 | 34 | 67 => self.search(visitor, number).await,
+            1 | 34 | 67 => self.look_up(visitor, number).await,
             2 | 52 => {
                 self.send(Sender::Key(&self.key), "/v1/jobs", Some(job()))
                     .await
             }
             place if place % 20 == 3 => self.reserve(&[number / 20 % BESTSELLERS]).await,
-            place if place % 5 == 0 => self.send(visitor, "/v1/products?sort=price", None).await,
+            place if place % 5 == 0 => self.send(visitor, "/v1/products?sort=name", None).await,
             _ => {
                 self.send(
                     visitor,
@@ -177,18 +176,13 @@ impl Shop {
         .await;
     }
 
-    /// Searches for a word. Punctuation that encodes the number makes each search a miss of the cache.
-    pub(super) async fn search(&self, sender: Sender<'_>, number: usize) -> Option<Bytes> {
-        let word = WORDS[number % WORDS.len()];
-        let marks = format!("{:b}", self.first_search + number)
-            .replace('0', ".")
-            .replace('1', ",");
-        self.send(
-            sender,
-            &format!("/v1/products?q={word}+{marks}&limit=10"),
-            None,
-        )
-        .await
+    /// Looks up half of the products by SKU, the most popular first. A further SKU with the number makes each lookup a miss of the cache,
+    /// and the order gives an operator a feature to turn off.
+    pub(super) async fn look_up(&self, sender: Sender<'_>, number: usize) -> Option<Bytes> {
+        let skus = self.skus[..PRODUCTS / 2].join("&sku=");
+        let unique = self.first_lookup + number;
+        let path = format!("/v1/products?sku={skus}&sku={unique}&sort=popular");
+        self.send(sender, &path, None).await
     }
 
     /// Reserves the hot product and five changing ones.

@@ -1,11 +1,11 @@
 use stanchion_testkit::SqliteFile;
 use std::convert::Infallible;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use stanchion_cache::{Changes, Invalidator};
-use stanchion_store::feed::{Change, Kind, append_sqlite};
+use stanchion_store::feed::{Change, Entry, Kind, append_sqlite};
 use stanchion_store::{MIGRATIONS, Store, StoreConfig, StoreError, TxKind};
 use stanchion_testkit::eventually;
 use tokio::task::JoinSet;
@@ -121,4 +121,35 @@ async fn entries_become_unusable_when_the_invalidator_ends() {
     task.shutdown().await;
     assert!(!age.is_followed());
     invalidator.catch_up().await.expect("no cache is in use");
+}
+
+#[tokio::test]
+async fn a_change_counts_as_applied_only_after_its_lookup_has_succeeded() {
+    let file = SqliteFile::temporary();
+    let store = open(&file).await;
+    let invalidator = Invalidator::new(&store, Duration::ZERO);
+    let is_broken = AtomicBool::new(true);
+    let looked_up = AtomicUsize::new(0);
+    let look_up = |entries: &[Entry]| {
+        let result = if !entries.is_empty() && is_broken.load(Ordering::SeqCst) {
+            Err(StoreError::Busy("no connection is free"))
+        } else {
+            looked_up.fetch_add(entries.len(), Ordering::SeqCst);
+            Ok(())
+        };
+        std::future::ready(result)
+    };
+    let check = async {
+        invalidator.started().await;
+        change(&store, 0..1).await;
+        assert!(invalidator.catch_up().await.is_err());
+        is_broken.store(false, Ordering::SeqCst);
+        let has_recovered = || async { invalidator.catch_up().await.is_ok() };
+        eventually("the lookup is repeated", SOON, has_recovered).await;
+        assert_eq!(looked_up.load(Ordering::SeqCst), 1);
+    };
+    tokio::select! {
+        Err(error) = invalidator.follow_with(|_: Changes<'_>| {}, look_up) => panic!("{error}"),
+        () = check => {}
+    }
 }

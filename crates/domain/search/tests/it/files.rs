@@ -5,11 +5,11 @@ use std::path::Path;
 
 use stanchion_search::{Analyzer, Language, Location, SearchError, Writer};
 
-use crate::index::{found, variant};
+use crate::index::{found, product};
 
 fn build(location: &Location, name: &str) -> Writer {
     let mut writer = Writer::create(location, Analyzer::default()).unwrap();
-    writer.add(None, &[variant(1, "A", name, "")]).unwrap();
+    writer.add(&product(1, "A", name, "")).unwrap();
     writer.commit("note").unwrap();
     writer
 }
@@ -27,7 +27,7 @@ fn an_index_is_opened_with_its_last_commit_by_one_process() {
     let mut writer = build(&location, "Teapot");
     assert_eq!(found(&old, "kettle"), ["A"]);
     assert!(!directory.path().join("index-1").exists());
-    writer.add(None, &[variant(2, "B", "Teapot", "")]).unwrap();
+    writer.add(&product(2, "B", "Teapot", "")).unwrap();
     drop(writer);
 
     let french = Analyzer::new(Language::new("fr").unwrap(), &[]).unwrap();

@@ -1,28 +1,41 @@
 //! An index in memory with short ways to fill and search it.
 
 use stanchion_kernel::Uuid;
-use stanchion_search::{Analyzer, Location, Mode, Query, Results, Snapshot, Variant, Writer};
+use stanchion_search::{Analyzer, Location, Product, Query, Results, Snapshot, Variant, Writer};
 
 /// Creates an active variant whose item is its SKU.
-pub(crate) fn variant(id: usize, sku: &str, name: &str, description: &str) -> Variant {
+pub(crate) fn variant(sku: &str) -> Variant {
     Variant {
-        id: Uuid::from_u128(id as u128),
         sku: sku.to_owned(),
-        name: name.to_owned(),
-        name_key: name.to_lowercase(),
-        description: description.to_owned(),
-        categories: vec!["things".to_owned()],
         status: "active".to_owned(),
         item: sku.into(),
         ..Variant::default()
     }
 }
 
-/// Indexes products without variants.
-pub(crate) fn index_with(analyzer: Analyzer, products: &[Variant]) -> Snapshot {
+/// Creates a product with one [`variant`], whose SKU is also its slug.
+pub(crate) fn product(id: usize, sku: &str, name: &str, description: &str) -> Product {
+    Product {
+        id: Uuid::from_u128(id as u128),
+        slug: sku.to_owned(),
+        name: name.to_owned(),
+        name_key: name.to_lowercase(),
+        description: description.to_owned(),
+        categories: vec!["things".to_owned()],
+        variants: vec![variant(sku)],
+        ..Product::default()
+    }
+}
+
+pub(crate) fn draft(mut product: Product) -> Product {
+    "draft".clone_into(&mut product.variants[0].status);
+    product
+}
+
+pub(crate) fn index_with(analyzer: Analyzer, products: &[Product]) -> Snapshot {
     let mut writer = Writer::create(&Location::memory(), analyzer).unwrap();
-    for product in products.chunks(1) {
-        writer.add(None, product).unwrap();
+    for product in products {
+        writer.add(product).unwrap();
     }
     writer.commit("").unwrap();
     writer.snapshot()
@@ -32,13 +45,12 @@ pub(crate) fn index_with(analyzer: Analyzer, products: &[Variant]) -> Snapshot {
 pub(crate) fn index(products: &[(&str, &str, &str)]) -> Snapshot {
     let products = products.iter().enumerate();
     let products =
-        products.map(|(id, (sku, name, description))| variant(id, sku, name, description));
+        products.map(|(id, (sku, name, description))| product(id, sku, name, description));
     index_with(Analyzer::default(), &products.collect::<Vec<_>>())
 }
 
-pub(crate) fn query(mode: Mode, text: &str) -> Query {
+pub(crate) fn query(text: &str) -> Query {
     Query {
-        mode,
         text: text.to_owned(),
         statuses: vec!["active".to_owned()],
         limit: 50,
@@ -69,7 +81,12 @@ pub(crate) fn all_items(index: &Snapshot, mut query: Query) -> Vec<String> {
     }
 }
 
-/// Lists the products that contain all words.
+/// Lists the products that contain all words as they are, without a correction.
 pub(crate) fn found(index: &Snapshot, text: &str) -> Vec<String> {
-    all_items(index, query(Mode::Exact, text))
+    let first = index.search(&query(text)).unwrap();
+    if first.corrected.is_empty() && first.dropped.is_empty() {
+        all_items(index, query(text))
+    } else {
+        Vec::new()
+    }
 }

@@ -1,15 +1,16 @@
-//! Filters, groups, facets and pages, compared with a naive model while the index changes and merges its segments.
+//! Filters, products, facets and pages, compared with a naive model while the index changes and merges its segments.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
+use stanchion_kernel::Uuid;
 use stanchion_search::{
-    Analyzer, Attribute, Featured, FilterValue, Location, MAX_FACET_VALUES, Mode, Query, Snapshot,
-    Sort, Variant, Writer,
+    Analyzer, Attribute, Featured, FilterValue, Location, MAX_FACET_VALUES, MAX_FILTERS, Product,
+    Query, Snapshot, Sort, Variant, Writer,
 };
 
-use crate::index::{all_items, index_with, items, query, variant};
+use crate::index::{all_items, draft, index_with, items, product, query, variant};
 
 const COLORS: &[&str] = &["red", "blue", "green"];
 const SIZES: &[&str] = &["s", "m"];
@@ -17,8 +18,8 @@ const CATEGORIES: &[&str] = &["men", "men/tops", "men/tops/tees", "sale"];
 /// A price from which variants are sold out.
 const SOLD_OUT: i64 = 7;
 
-/// Variants by the number of their group.
-type Catalog = BTreeMap<usize, Vec<Variant>>;
+/// Products by their number.
+type Catalog = BTreeMap<usize, Product>;
 
 fn attribute(name: &str, value: &str) -> Attribute {
     Attribute {
@@ -30,13 +31,10 @@ fn attribute(name: &str, value: &str) -> Attribute {
 
 fn any_variant() -> impl Strategy<Value = Variant> {
     let status = select(&["active", "active", "active", "draft"][..]);
-    let values = (
-        subsequence(COLORS, 0..3),
-        select(SIZES),
-        subsequence(CATEGORIES, 1..3),
-    );
-    (values, 0..10_i64, status).prop_map(|((colors, size, categories), price, status)| {
-        // Some variants spell their colors differently.
+    let values = (subsequence(COLORS, 0..3), select(SIZES));
+    (values, 0..10_i64, status).prop_map(|((colors, size), price, status)| {
+        // Some variants spell the names or the values of their colors differently.
+        let name = if price % 2 == 0 { "Color" } else { "color" };
         let spelled = |color: &str| {
             if price % 3 == 0 {
                 color.to_uppercase()
@@ -46,14 +44,33 @@ fn any_variant() -> impl Strategy<Value = Variant> {
         };
         let colors = colors
             .into_iter()
-            .map(|color| attribute("color", &spelled(color)));
+            .map(|color| attribute(name, &spelled(color)));
         Variant {
             attributes: colors.chain([attribute("size", size)]).collect(),
-            categories: categories.into_iter().map(str::to_owned).collect(),
             price,
             status: status.to_owned(),
-            ..variant(0, "", "Shirt", "")
+            ..Variant::default()
         }
+    })
+}
+
+/// A product with its number. One without variants stands for a deletion.
+fn any_product() -> impl Strategy<Value = (usize, Product)> {
+    let variants = prop::collection::vec(any_variant(), 0..5);
+    let parts = (0..12_usize, subsequence(CATEGORIES, 0..3), variants);
+    parts.prop_map(|(number, categories, mut variants)| {
+        for (position, variant) in variants.iter_mut().enumerate() {
+            variant.sku = format!("{number}-{position}");
+            variant.item = variant.sku.clone();
+        }
+        let product = Product {
+            // It differs between the states of a product, so that a hit cannot combine two of them.
+            item: format!("{categories:?} {} ", variants.len()),
+            categories: categories.into_iter().map(str::to_owned).collect(),
+            variants,
+            ..product(number, &number.to_string(), "Shirt", "")
+        };
+        (number, product)
     })
 }
 
@@ -83,37 +100,40 @@ fn any_query() -> impl Strategy<Value = Query> {
                 in_stock,
                 sort: Sort::Price,
                 limit,
-                ..query(Mode::Storefront, "")
+                ..query("")
             }
         },
     )
 }
 
-fn is_in(variant: &Variant, category: &str) -> bool {
-    variant
+fn is_in(product: &Product, category: &str) -> bool {
+    product
         .categories
         .iter()
         .any(|own| own.starts_with(category))
 }
 
+fn active(product: &Product) -> impl Iterator<Item = &Variant> {
+    let variants = product.variants.iter();
+    variants.filter(|variant| variant.status == "active")
+}
+
 /// Returns the values of filters that no active variant has.
 fn unmatched(catalog: &Catalog, query: &Query) -> BTreeSet<FilterValue> {
-    let active = || {
-        catalog
-            .values()
-            .flatten()
-            .filter(|variant| variant.status == "active")
-    };
     let mut unmatched = BTreeSet::new();
     for category in &query.categories {
-        if !active().any(|variant| is_in(variant, category)) {
+        let has_it = |product: &Product| is_in(product, category) && active(product).count() > 0;
+        if !catalog.values().any(has_it) {
             unmatched.insert(FilterValue::Category(category.clone()));
         }
     }
     for (name, values) in &query.attributes {
         for value in values {
-            let mut attributes = active().flat_map(|variant| &variant.attributes);
-            if !attributes.any(|own| own.name == *name && own.value.eq_ignore_ascii_case(value)) {
+            let variants = catalog.values().flat_map(active);
+            let mut attributes = variants.flat_map(|variant| &variant.attributes);
+            if !attributes.any(|own| {
+                own.name.eq_ignore_ascii_case(name) && own.value.eq_ignore_ascii_case(value)
+            }) {
                 unmatched.insert(FilterValue::Attribute(name.clone(), value.clone()));
             }
         }
@@ -121,58 +141,42 @@ fn unmatched(catalog: &Catalog, query: &Query) -> BTreeSet<FilterValue> {
     unmatched
 }
 
-/// Returns the cheapest matching variant of each group, cheapest first.
+/// Returns the cheapest matching variant of each product, cheapest first.
 fn expected(catalog: &Catalog, query: &Query) -> Vec<String> {
     let is_match = |variant: &&Variant| {
         let has = |(name, values): (&String, &BTreeSet<String>)| {
-            variant
-                .attributes
-                .iter()
-                .any(|own| own.name == *name && values.contains(&own.value.to_lowercase()))
+            variant.attributes.iter().any(|own| {
+                own.name.eq_ignore_ascii_case(name) && values.contains(&own.value.to_lowercase())
+            })
         };
-        variant.status == "active"
-            && query.attributes.iter().all(has)
-            && (query.categories.is_empty()
-                || query.categories.iter().any(|wanted| is_in(variant, wanted)))
+        query.attributes.iter().all(has)
             && query.price_min.is_none_or(|min| variant.price >= min)
             && query
                 .in_stock
                 .is_none_or(|wanted| wanted == (variant.price < SOLD_OUT))
     };
-    let best = catalog.values().filter_map(|group| {
-        group
-            .iter()
-            .filter(is_match)
-            .min_by_key(|variant| (variant.price, variant.position))
+    let is_in_category = |product: &&Product| {
+        let mut wanted = query.categories.iter();
+        query.categories.is_empty() || wanted.any(|category| is_in(product, category))
+    };
+    let products = catalog.values().filter(is_in_category);
+    let best = products.filter_map(|product| {
+        let matches = active(product).filter(is_match);
+        let best = matches.min_by_key(|variant| variant.price)?;
+        Some((best.price, product.id, product.item.clone() + &best.item))
     });
-    let mut best: Vec<&Variant> = best.collect();
-    best.sort_by_key(|variant| (variant.price, variant.id));
-    best.into_iter()
-        .map(|variant| variant.sku.clone())
-        .collect()
+    let best: BTreeSet<_> = best.collect();
+    best.into_iter().map(|(.., item)| item).collect()
 }
 
-/// Replaces a group, or removes only its second variant if there are no new ones.
-fn change(writer: &mut Writer, catalog: &mut Catalog, group: usize, mut variants: Vec<Variant>) {
-    let slug = group.to_string();
-    let old = catalog.entry(group).or_default();
-    if variants.is_empty() && old.len() > 1 {
-        return writer.remove(old.remove(1).id);
+fn replace(writer: &mut Writer, product: &Product) {
+    writer.remove(product.id);
+    for variant in &product.variants {
+        writer.set_availability(&variant.sku, u8::from(variant.price < SOLD_OUT));
     }
-    for (position, member) in variants.iter_mut().enumerate() {
-        let named = variant(
-            group * 10 + position,
-            &format!("{group}-{position}"),
-            "",
-            "",
-        );
-        (member.id, member.sku, member.item, member.position) =
-            (named.id, named.sku, named.item, position as i64);
-        writer.set_availability(&member.sku, u8::from(member.price < SOLD_OUT));
+    if !product.variants.is_empty() {
+        writer.add(product).unwrap();
     }
-    writer.remove_group(&slug);
-    writer.add(Some(&slug), &variants).unwrap();
-    *old = variants;
 }
 
 fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
@@ -213,7 +217,10 @@ fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
             Some((value, expected(catalog, &only).len()))
                 .filter(|(_, total)| *total > 0 || was_selected)
         };
-        let facets = results.facets.iter().filter(|facet| facet.name == name);
+        let facets = results
+            .facets
+            .iter()
+            .filter(|facet| facet.name.eq_ignore_ascii_case(name));
         let counted: BTreeMap<_, _> = facets
             .flat_map(|facet| &facet.values)
             .map(|value| (value.value.to_lowercase(), value.count))
@@ -225,10 +232,10 @@ fn check(index: &Snapshot, catalog: &Catalog, query: &Query) {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(8))]
 
-    /// Twelve commits cause several merges, after which the variants of a group must still be adjacent.
+    /// Twelve commits cause several merges, after which the variants of a product must still be adjacent.
     #[test]
     fn hits_and_facets_agree_with_a_naive_model(
-        commits in prop::collection::vec(prop::collection::vec((0..12_usize, prop::collection::vec(any_variant(), 0..5)), 1..5), 12),
+        commits in prop::collection::vec(prop::collection::vec(any_product(), 1..5), 12),
         queries in prop::collection::vec(any_query(), 20),
     ) {
         let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
@@ -236,8 +243,9 @@ proptest! {
         writer.set_parents(parents.collect()).unwrap();
         let mut catalog = Catalog::new();
         for changes in commits {
-            for (group, variants) in changes {
-                change(&mut writer, &mut catalog, group, variants);
+            for (number, product) in changes {
+                replace(&mut writer, &product);
+                catalog.insert(number, product);
             }
             writer.commit("").unwrap();
             queries.iter().for_each(|query| check(&writer.snapshot(), &catalog, query));
@@ -247,9 +255,9 @@ proptest! {
 
 #[test]
 fn many_values_are_cut_and_many_hits_are_paged() {
-    let numbered = |id: usize| Variant {
+    let numbered = |id: usize| Product {
         attributes: vec![attribute("serial", &format!("{id:04}"))],
-        ..variant(
+        ..product(
             id * 7_919 % 3_000,
             &(id * 7_919 % 3_000).to_string(),
             "Nail",
@@ -262,7 +270,7 @@ fn many_values_are_cut_and_many_hits_are_paged() {
     );
     let all = Query {
         limit: 200,
-        ..query(Mode::Storefront, "")
+        ..query("")
     };
     assert!(
         all_items(&index, all.clone())
@@ -291,19 +299,16 @@ fn a_facet_shows_the_most_common_spelling_and_orders_sizes() {
     let sizes = [
         "l", "L", "L", "One size", "One size", "One size", "One size", "XL", "s", "M", "m", "m",
     ];
-    let shirt = |(id, size): (usize, &&str)| Variant {
+    let shirt = |(id, size): (usize, &&str)| Product {
         attributes: vec![attribute(if id == 0 { "size" } else { "Size" }, size)],
-        ..variant(id, size, "Shirt", "")
+        ..product(id, size, "Shirt", "")
     };
     let mut shirts: Vec<_> = sizes.iter().enumerate().map(shirt).collect();
-    shirts.extend((20..25).map(|id| Variant {
-        status: "draft".to_owned(),
-        ..shirt((id, &"xl"))
-    }));
+    shirts.extend((20..25).map(|id| draft(shirt((id, &"xl")))));
     let query = Query {
         facets: vec!["*".to_owned()],
         attributes: [("SIZE".to_owned(), ["l".to_owned()].into())].into(),
-        ..query(Mode::Storefront, "")
+        ..query("")
     };
     let results = index_with(Analyzer::default(), &shirts)
         .search(&query)
@@ -327,23 +332,70 @@ fn a_facet_shows_the_most_common_spelling_and_orders_sizes() {
 }
 
 #[test]
-fn featured_groups_come_first_on_all_pages_and_obey_filters() {
+fn the_spellings_of_a_name_are_one_filter_and_one_facet() {
+    let shirt = |id: usize, name: &str, value: &str| Product {
+        attributes: vec![attribute(name, value)],
+        ..product(id, value, "Shirt", "")
+    };
+    let shirts = [
+        shirt(1, "Größe", "M"),
+        shirt(2, "größe", "L"),
+        shirt(3, "Größe", "XL"),
+    ];
+    let filters = [("größe", "m"), ("GRÖße", "l"), ("Größe", "xs")];
+    let mut query = Query {
+        attributes: filters
+            .map(|(name, value)| (name.to_owned(), [value.to_owned()].into()))
+            .into(),
+        facets: vec!["größe".to_owned(), "Größe".to_owned()],
+        ..query("")
+    };
+    let index = index_with(Analyzer::default(), &shirts);
+    let results = index.search(&query).unwrap();
+    assert_eq!(items(&results), ["L", "M"]);
+    let missing = FilterValue::Attribute("Größe".to_owned(), "xs".to_owned());
+    assert_eq!(results.unmatched, [missing].into());
+    let [facet] = &results.facets[..] else {
+        panic!("{results:?}")
+    };
+    let values = facet
+        .values
+        .iter()
+        .map(|value| (&*value.value, value.count, value.is_selected));
+    assert_eq!(
+        values.collect::<Vec<_>>(),
+        [
+            ("xs", 0, true),
+            ("M", 1, true),
+            ("L", 1, true),
+            ("XL", 1, false)
+        ]
+    );
+
+    for names in 2..=MAX_FILTERS + 1 {
+        query
+            .attributes
+            .insert(format!("other {names}"), ["yes".to_owned()].into());
+        assert_eq!(index.search(&query).is_ok(), names <= MAX_FILTERS);
+    }
+}
+
+#[test]
+fn featured_products_come_first_on_all_pages_and_obey_filters() {
     let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
     for (id, slug) in ["a", "b", "c", "d", "e"].into_iter().enumerate() {
-        let product = Variant {
-            price: id as i64,
-            ..variant(id, slug, "Mug", "")
-        };
-        writer.add(Some(slug), &[product]).unwrap();
+        let mut mug = product(id, slug, "Mug", "");
+        mug.variants[0].price = id as i64;
+        writer.add(&mug).unwrap();
     }
     writer.commit("").unwrap();
     for (price_min, expected) in [(None, "caedb"), (Some(1), "cedb")] {
         let query = Query {
             sort: Sort::Featured,
-            featured: Featured::new(&["c", "gone", "a"].map(str::to_owned)),
+            featured: Featured::new(&[2, 99, 0].map(Uuid::from_u128)),
             price_min,
             limit: 1,
-            ..query(Mode::Storefront, "")
+            ..query("")
         };
         assert_eq!(all_items(&writer.snapshot(), query).concat(), expected);
     }
@@ -354,14 +406,13 @@ fn a_draft_is_like_a_product_that_does_not_exist() {
     let index = |slugs: &[&str]| {
         let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
         for (id, slug) in slugs.iter().copied().enumerate() {
-            let status = if slug == "secret" { "draft" } else { "active" };
-            let product = Variant {
-                status: status.to_owned(),
+            let mug = Product {
                 categories: vec![slug.to_owned()],
                 attributes: vec![attribute(slug, "yes"), attribute("kind", slug)],
-                ..variant(id, slug, "Mug", "")
+                ..product(id, slug, "Mug", "")
             };
-            writer.add(Some(slug), &[product]).unwrap();
+            let mug = if slug == "secret" { draft(mug) } else { mug };
+            writer.add(&mug).unwrap();
         }
         writer.commit("").unwrap();
         writer.snapshot()
@@ -372,7 +423,7 @@ fn a_draft_is_like_a_product_that_does_not_exist() {
         facets: ["secret", "kind", "category", "*"]
             .map(str::to_owned)
             .into(),
-        ..query(Mode::Storefront, "")
+        ..query("")
     };
     let results = with_draft.search(&all).unwrap();
     assert_eq!(items(&results), ["c", "b", "a"]);
@@ -417,26 +468,30 @@ fn shortcuts_for_large_results_agree_with_a_naive_model() {
     let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
     let mut ids = 1..;
     let mut lamps = Vec::new();
-    for group in 0..60_usize {
-        let variants = ids.by_ref().take(group * 37 % 150 + 1).map(|id: usize| {
-            let (name, description) = match id * 7_919 % 211 {
-                0 => ("Lamp", ""),
-                1 => ("Lamps", ""),
-                2..6 => ("Shade", "For a lamp"),
-                _ => ("Chair", ""),
+    for number in 0..60_usize {
+        // A SKU ranks like the name, so the variants of one product are in different tiers.
+        let variants = ids.by_ref().take(number * 37 % 150 + 1).map(|id: usize| {
+            let (word, description) = match id * 7_919 % 211 {
+                0 => ("lamp", ""),
+                1 => ("lamps", ""),
+                2..6 => ("shade", "For a lamp"),
+                _ => ("chair", ""),
             };
             Variant {
                 price: (id * 104_729 % 9_973) as i64,
-                ..variant(id, &id.to_string(), &format!("Old {name}"), description)
+                description: description.to_owned(),
+                ..variant(&format!("{word} {id}"))
             }
         });
-        let variants: Vec<_> = variants.collect();
-        let found = variants
-            .iter()
-            .filter(|variant| variant.name != "Old Chair");
-        lamps.extend(found.map(|variant| (group, variant.price)));
-        writer.add(Some(&group.to_string()), &variants).unwrap();
-        if group % 25 == 9 {
+        let old = Product {
+            variants: variants.collect(),
+            ..product(number, "", "Old", "")
+        };
+        let variants = old.variants.iter();
+        let found = variants.filter(|variant| !variant.sku.starts_with("chair"));
+        lamps.extend(found.map(|variant| (number, variant.price)));
+        writer.add(&old).unwrap();
+        if number % 25 == 9 {
             writer.commit("").unwrap();
         }
     }
@@ -445,13 +500,16 @@ fn shortcuts_for_large_results_agree_with_a_naive_model() {
         index
             .search(&Query {
                 limit,
-                ..query(Mode::Storefront, "lamp")
+                ..query("lamp")
             })
             .unwrap()
     };
     let all = search(100);
-    let groups: BTreeSet<_> = lamps.iter().map(|(group, _)| group).collect();
-    assert_eq!((all.total, all.hits.len()), (groups.len(), groups.len()));
+    let products: BTreeSet<_> = lamps.iter().map(|(number, _)| number).collect();
+    assert_eq!(
+        (all.total, all.hits.len()),
+        (products.len(), products.len())
+    );
     let prices: BTreeSet<_> = lamps.iter().map(|(_, price)| *price).collect();
     let range = all.prices.as_ref().unwrap();
     assert_eq!(
@@ -460,5 +518,22 @@ fn shortcuts_for_large_results_agree_with_a_naive_model() {
     );
     for limit in 1..all.total {
         assert_eq!(items(&search(limit)), items(&all)[..limit]);
+    }
+}
+
+#[test]
+fn a_product_that_is_replaced_before_a_commit_has_only_its_new_item() {
+    let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
+    for item in ["old ", "new "] {
+        let shirt = Product {
+            item: item.to_owned(),
+            variants: vec![variant("S"), variant("M")],
+            ..product(1, "shirt", "Shirt", "")
+        };
+        replace(&mut writer, &shirt);
+    }
+    writer.commit("").unwrap();
+    for (text, item) in [("shirt", "new S"), ("M", "new M")] {
+        assert_eq!(all_items(&writer.snapshot(), query(text)), [item]);
     }
 }

@@ -3,59 +3,47 @@
 use std::convert::Infallible;
 
 use serde_json::Value;
-use stanchion_search::{Analyzer, Mode, Query, Sort, Variant};
+use stanchion_search::{Analyzer, Product, Query, Sort};
 use stanchion_testkit::data::retail_products;
 use stanchion_testkit::relevance;
 
-use crate::index::{found, index_with, items, query, similar, variant};
+use crate::index::{found, index_with, items, product, query, similar};
 
-/// Successful queries of each shop at rank 1 and up to rank 10, if all words are required, and for a storefront. Raise the numbers when
-/// the search improves.
-const REACHED: [(Mode, [(usize, usize); 5]); 2] = [
-    (
-        Mode::Exact,
-        [(18, 19), (18, 18), (18, 18), (19, 19), (19, 20)],
-    ),
-    (
-        Mode::Storefront,
-        [(18, 19), (18, 18), (20, 20), (20, 20), (19, 20)],
-    ),
-];
+/// Successful queries of each shop at rank 1 and up to rank 10. Raise the numbers when the search improves.
+const REACHED: [(usize, usize); 5] = [(18, 19), (18, 18), (20, 20), (20, 20), (19, 20)];
 
 /// Converts the lines of an import. The item of each product is its name.
-fn variants(products: &[Value]) -> Vec<Variant> {
-    let convert = |(id, product): (usize, &Value)| {
-        let text = |field: &str| product[field].as_str().unwrap();
-        Variant {
-            categories: vec![text("category").to_owned()],
-            item: text("name").into(),
-            ..variant(id, text("sku"), text("name"), text("description"))
-        }
+fn convert(lines: &[Value]) -> Vec<Product> {
+    let convert_line = |(id, line): (usize, &Value)| {
+        let text = |field: &str| line[field].as_str().unwrap();
+        let sku = line["variants"][0]["sku"].as_str().unwrap();
+        let mut new = product(id, sku, text("name"), text("description"));
+        new.categories = vec![line["categories"][0].as_str().unwrap().to_owned()];
+        new.variants[0].item = text("name").into();
+        new
     };
-    products.iter().enumerate().map(convert).collect()
+    lines.iter().enumerate().map(convert_line).collect()
 }
 
 #[tokio::test]
 async fn relevance_does_not_fall() {
-    for (mode, reached) in REACHED {
-        for (shop, (at_1, at_10)) in relevance::own_shops().into_iter().zip(reached) {
-            assert_eq!((shop.products.len(), shop.queries.len()), (40, 20));
-            let language = serde_json::from_value(shop.language.into()).unwrap();
-            let index = index_with(
-                Analyzer::new(language, &[]).unwrap(),
-                &variants(&shop.products),
-            );
-            let search = async |text: &str| {
-                let results = index.search(&query(mode, text)).unwrap();
-                Ok::<_, Infallible>([items(&results), similar(&results)].concat())
-            };
-            let Ok(success) = shop.measure(search).await;
-            assert!(
-                success.at_1 >= at_1 && success.at_10 >= at_10,
-                "{mode:?}, {}: {success:?}",
-                shop.name
-            );
-        }
+    for (shop, (at_1, at_10)) in relevance::own_shops().into_iter().zip(REACHED) {
+        assert_eq!((shop.products.len(), shop.queries.len()), (40, 20));
+        let language = serde_json::from_value(shop.language.into()).unwrap();
+        let index = index_with(
+            Analyzer::new(language, &[]).unwrap(),
+            &convert(&shop.products),
+        );
+        let search = async |text: &str| {
+            let results = index.search(&query(text)).unwrap();
+            Ok::<_, Infallible>([items(&results), similar(&results)].concat())
+        };
+        let Ok(success) = shop.measure(search).await;
+        assert!(
+            success.at_1 >= at_1 && success.at_10 >= at_10,
+            "{}: {success:?}",
+            shop.name
+        );
     }
 }
 
@@ -63,16 +51,16 @@ async fn relevance_does_not_fall() {
 fn searches_of_real_products_agree_with_a_plain_scan() {
     let (_source, bytes) = retail_products();
     let lines = serde_json::Deserializer::from_slice(&bytes).into_iter();
-    let products = variants(&lines.collect::<Result<Vec<Value>, _>>().unwrap());
+    let products = convert(&lines.collect::<Result<Vec<Value>, _>>().unwrap());
     let index = index_with(Analyzer::default(), &products);
     // The second one is the start of a word that occurs in nearly all products.
     for word in [
         &products[0].name.rsplit(' ').next().unwrap().to_lowercase(),
         "an",
     ] {
-        let has_word = |product: &&Variant| {
+        let has_word = |product: &&Product| {
             let text = [
-                &*product.sku,
+                &*product.variants[0].sku,
                 &product.name,
                 &product.description,
                 &product.categories[0],
@@ -95,7 +83,7 @@ fn searches_of_real_products_agree_with_a_plain_scan() {
 fn searches_of_real_products_count_and_sort_only_complete_matches() {
     let (_source, bytes) = retail_products();
     let lines = serde_json::Deserializer::from_slice(&bytes).into_iter();
-    let products = variants(&lines.collect::<Result<Vec<Value>, _>>().unwrap());
+    let products = convert(&lines.collect::<Result<Vec<Value>, _>>().unwrap());
     let index = index_with(Analyzer::default(), &products);
     let mut filled = 0;
     for product in products.iter().step_by(products.len() / 100) {
@@ -105,18 +93,20 @@ fn searches_of_real_products_count_and_sort_only_complete_matches() {
             .filter(|word| word.chars().all(char::is_alphabetic))
             .collect();
         let text = words[words.len().saturating_sub(2)..].join(" ");
-        let by_name = |mode| Query {
+        let by_name = Query {
             sort: Sort::Name,
             limit: 24,
-            ..query(mode, &text)
+            ..query(&text)
         };
-        let [storefront, exact] =
-            [Mode::Storefront, Mode::Exact].map(|mode| index.search(&by_name(mode)).unwrap());
-        assert_eq!(
-            (storefront.total, items(&storefront)),
-            (exact.total, items(&exact)),
-            "{text}"
-        );
+        let storefront = index.search(&by_name).unwrap();
+        let lowercase = |names: Vec<String>| -> Vec<String> {
+            names.iter().map(|name| name.to_lowercase()).collect()
+        };
+        let mut complete = lowercase(found(&index, &text));
+        complete.sort();
+        assert_eq!(storefront.total, complete.len(), "{text}");
+        complete.truncate(24);
+        assert_eq!(lowercase(items(&storefront)), complete, "{text}");
         assert!(
             storefront.dropped.is_empty() && storefront.hits.len() + storefront.similar.len() <= 24,
             "{text}"

@@ -1,8 +1,8 @@
 //! Matching and ranking of words.
 
-use stanchion_search::{Analyzer, Language, Mode, Query, Sort, Variant};
+use stanchion_search::{Analyzer, Language, Query, Sort};
 
-use crate::index::{all_items, found, index, index_with, items, query, similar, variant};
+use crate::index::{all_items, draft, found, index, index_with, items, product, query, similar};
 
 #[test]
 fn all_words_must_occur_as_prefixes() {
@@ -145,7 +145,7 @@ fn better_matches_come_first_on_all_pages() {
     for limit in 1..=9 {
         let query = Query {
             limit,
-            ..query(Mode::Exact, "ring")
+            ..query("ring")
         };
         assert_eq!(all_items(&index, query).concat(), "ABCDEFGH");
     }
@@ -167,14 +167,9 @@ fn a_product_is_found_by_its_own_name_and_its_barcode() {
     }
     assert_eq!(found(&index, &long[5..].join(" ")), ["A"]);
     assert_eq!(found(&index, &format!("{japanese} ").repeat(100)), ["B"]);
-    let barcode = Some("96385074".to_owned());
-    let index = index_with(
-        Analyzer::default(),
-        &[Variant {
-            barcode,
-            ..variant(1, "E", "Tent", "")
-        }],
-    );
+    let mut tent = product(1, "E", "Tent", "");
+    tent.variants[0].barcode = Some("96385074".to_owned());
+    let index = index_with(Analyzer::default(), &[tent]);
     assert_eq!(found(&index, "96385074"), ["E"]);
 }
 
@@ -193,15 +188,11 @@ fn the_whole_text_of_html_is_indexed_without_its_markup() {
 
 #[test]
 fn only_unknown_words_are_corrected_and_only_to_words_of_visible_products() {
-    let draft = |id, name| Variant {
-        status: "draft".to_owned(),
-        ..variant(id, "DRAFT", name, "")
-    };
     let products = [
-        variant(1, "MH01-BLACK", "Wool hoodie", "waterproof, model 12345"),
-        variant(2, "B", "Leather boot", ""),
-        variant(3, "C", "Rubber boat", ""),
-        draft(4, "Secret hodie"),
+        product(1, "MH01-BLACK", "Wool hoodie", "waterproof, model 12345"),
+        product(2, "B", "Leather boot", ""),
+        product(3, "C", "Rubber boat", ""),
+        draft(product(4, "DRAFT", "Secret hodie", "")),
     ];
     let index = index_with(Analyzer::default(), &products);
     for (text, corrected) in [
@@ -218,7 +209,7 @@ fn only_unknown_words_are_corrected_and_only_to_words_of_visible_products() {
         ("MH01-BLAK", None),
         ("secrat", None),
     ] {
-        let results = index.search(&query(Mode::Storefront, text)).unwrap();
+        let results = index.search(&query(text)).unwrap();
         assert_eq!(
             results.corrected.values().next().map(String::as_str),
             corrected,
@@ -226,7 +217,6 @@ fn only_unknown_words_are_corrected_and_only_to_words_of_visible_products() {
         );
         assert!(corrected.is_none() || results.total > 0, "{text}");
     }
-    assert!(found(&index, "hodie").is_empty());
 }
 
 #[test]
@@ -241,7 +231,7 @@ fn partial_matches_only_fill_the_first_page() {
         ("SOAP", "Soap to take away", ""),
     ]);
     let search = |change: fn(&mut Query)| {
-        let mut query = query(Mode::Storefront, "arsenal jersey away");
+        let mut query = query("arsenal jersey away");
         change(&mut query);
         let results = index.search(&query).unwrap();
         assert!(results.dropped.is_empty());
@@ -286,15 +276,12 @@ fn without_a_complete_match_the_rare_words_are_kept_on_all_pages() {
         let mut products: Vec<_> = products
             .iter()
             .enumerate()
-            .map(|(id, product)| variant(100 - id, product.0, product.1, product.2))
+            .map(|(id, (sku, name, text))| product(100 - id, sku, name, text))
             .collect();
-        products.extend((0..5).map(|id| Variant {
-            status: "draft".to_owned(),
-            ..variant(id, "DRAFT", "Trex board", "")
-        }));
+        products.extend((0..5).map(|id| draft(product(id, "DRAFT", "Trex board", ""))));
         index_with(Analyzer::default(), &products)
     };
-    let first = query(Mode::Storefront, "trex board for");
+    let first = query("trex board for");
     let results = shop(2).search(&first).unwrap();
     assert_eq!(
         (items(&results).concat(), similar(&results).concat()),
@@ -337,7 +324,7 @@ fn neighbors_and_whole_numbers_rank_first() {
         ("12", ""),
     ] {
         assert_eq!(
-            items(&index.search(&query(Mode::Storefront, text)).unwrap()).join(" "),
+            items(&index.search(&query(text)).unwrap()).join(" "),
             expected,
             "{text}"
         );
@@ -377,7 +364,7 @@ fn compounds_and_word_forms_follow_the_language() {
         let analyzer = Analyzer::new(Language::new(language).unwrap(), &[]).unwrap();
         let index = index_with(
             analyzer,
-            &[variant(1, "X", name, ""), variant(2, "Y", "-", name)],
+            &[product(1, "X", name, ""), product(2, "Y", "-", name)],
         );
         for search in hits.split_whitespace() {
             assert_eq!(found(&index, search), ["X", "Y"], "{language}: {search}");
@@ -394,7 +381,7 @@ fn only_the_last_word_is_likely_to_be_a_prefix() {
         ("KIT", "Rainbow kit", "light"),
         ("CAPE", "Cape", "for light rain"),
     ]);
-    let search = |text| items(&index.search(&query(Mode::Storefront, text)).unwrap());
+    let search = |text| items(&index.search(&query(text)).unwrap());
     assert_eq!(search("light rain"), ["KIT", "CAPE"]);
     assert_eq!(search("rain light"), ["CAPE", "KIT"]);
 }
@@ -404,7 +391,7 @@ fn a_cursor_keeps_its_corrections_when_the_catalog_changes() {
     let mut products = vec![("A", "Red hoodie", ""), ("B", "Yellow hoodie", "")];
     let first = Query {
         limit: 1,
-        ..query(Mode::Storefront, "hodie")
+        ..query("hodie")
     };
     let after = index(&products).search(&first).unwrap().next;
     products.push(("C", "The famous blue Hodie", ""));
@@ -431,7 +418,7 @@ fn synonyms_match_in_both_directions() {
     let products = names
         .iter()
         .enumerate()
-        .map(|(id, name)| variant(id, &format!("S{id}"), name, ""));
+        .map(|(id, name)| product(id, &format!("S{id}"), name, ""));
     let index = index_with(analyzer, &products.collect::<Vec<_>>());
     assert_eq!(found(&index, "couches"), ["S0", "S1"]);
     assert_eq!(found(&index, "sofa"), ["S0", "S1"]);
@@ -451,6 +438,6 @@ proptest::proptest! {
     fn no_text_is_rejected(text in ".{0,80}|[a-c0-2 ,.'\"&é½]{0,40}") {
         static INDEX: std::sync::OnceLock<stanchion_search::Snapshot> = std::sync::OnceLock::new();
         let index = INDEX.get_or_init(|| index(&[("A", "abca 1,000 in", "cabba")]));
-        index.search(&query(Mode::Storefront, &text)).unwrap();
+        index.search(&query(&text)).unwrap();
     }
 }

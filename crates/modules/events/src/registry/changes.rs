@@ -6,7 +6,7 @@ use serde::Deserialize;
 use stanchion_brokers::Endpoint;
 use stanchion_guard::Name;
 use stanchion_store::Tx;
-use stanchion_web::auth::Caller;
+use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::json::not_null;
 use stanchion_web::{Problem, ProblemKind};
 use utoipa::ToSchema;
@@ -67,24 +67,27 @@ impl Registry {
         let old = record.and_then(|record| Some((record.id.clone(), record.definition()?)));
         let is_new = old.is_none();
         let origin = new_origin.or_else(|| Some(old.as_ref()?.1.origin.clone()));
-        let (id, created_by, kept) = match old {
+        let (id, created_by, kept, reveals_drafts) = match old {
             Some((id, old)) => {
                 Types::known(&old.types).authorize(caller)?;
                 let kept = old.secrets(&host.store, &id);
                 let is_same = old.types == types.names() && old.window == window;
                 let keeps_url =
                     |secrets: &Secrets| input.url.as_ref().is_none_or(|url| *url == secrets.url);
-                if is_same && kept.as_ref().is_some_and(keeps_url) {
+                let has_same_url = kept.as_ref().is_some_and(keeps_url);
+                if is_same && has_same_url {
                     return Ok((false, None));
                 }
-                (id, old.created_by, kept)
+                let reveals_drafts = still_reveals_drafts(&old, has_same_url, caller)?;
+                (id, old.created_by, kept, reveals_drafts)
             }
             None if record.is_some_and(|record| record.is_held) => {
                 return Err(conflict(CONFIGURED));
             }
             None => {
                 require_room(&records, &caller.key())?;
-                (host.ids.next().to_string(), caller.key(), None)
+                let is_editor = caller.scopes.allows(Scope::CatalogWrite);
+                (host.ids.next().to_string(), caller.key(), None, is_editor)
             }
         };
         let url = input.url.or_else(|| Some(kept.as_ref()?.url.clone()));
@@ -100,6 +103,7 @@ impl Registry {
             types: types.names(),
             window,
             created_by,
+            reveals_drafts,
             origin,
             sealed: secrets.seal(&host.store, &id),
         };
@@ -204,6 +208,24 @@ impl Registry {
         let records = Record::lock_all(&mut tx).await?;
         Ok((tx, records))
     }
+}
+
+/// Decides whether a changed subscription names the slugs of drafts. It never gains them, because whoever has chosen its URL reads the
+/// events, whatever the scopes of later callers.
+fn still_reveals_drafts(
+    old: &Definition,
+    has_same_url: bool,
+    caller: &Caller,
+) -> Result<bool, Problem> {
+    if has_same_url || caller.scopes.allows(Scope::CatalogWrite) {
+        return Ok(old.reveals_drafts);
+    }
+    // Events that were set aside already contain their slugs, and would go to the new URL, whatever the types are by now.
+    if old.reveals_drafts {
+        let detail = "the webhook may get the slugs of drafts, so changing its URL requires the scope catalog:write";
+        return Err(forbidden(Scope::CatalogWrite).detail(detail));
+    }
+    Ok(false)
 }
 
 /// Returns the id and the definition of a subscription of the API.

@@ -155,6 +155,9 @@ pub(crate) async fn get_subscription(
 /// the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories, `stock:read` for
 /// stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the response with the secret
 /// was lost, rotate the secret.
+///
+/// Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a webhook
+/// requires that scope too.
 #[utoipa::path(put, path = "/v1/subscriptions/{name}", tag = "events", params(InPath), request_body = WebhookInput,
     responses(
         (status = 201, description = "Created", body = StoredSubscription),

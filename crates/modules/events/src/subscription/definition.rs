@@ -19,6 +19,9 @@ pub(crate) struct Definition {
     pub(crate) types: Vec<String>,
     pub(crate) window: u16,
     pub(crate) created_by: String,
+    /// Whether events name the slugs of drafts. The creator, and everyone who has set the URL since, had `catalog:write`.
+    #[serde(default)]
+    pub(crate) reveals_drafts: bool,
     /// The part of the URL that responses show.
     pub(crate) origin: String,
     /// The encrypted [`Secrets`].
@@ -41,6 +44,7 @@ impl Definition {
             types: Types::all().names(),
             window: DEFAULT_WINDOW,
             created_by: "unknown".to_owned(),
+            reveals_drafts: false,
             origin: String::new(),
             sealed: String::new(),
         })

@@ -1,13 +1,14 @@
 //! The work of the server that holds the lease: read the change feed, send, and move the cursor.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::{Histogram, histogram};
 use stanchion_brokers::Sender;
-use stanchion_catalog::{Catalog, CatalogError};
+use stanchion_catalog::{Catalog, CatalogError, Variant};
 use stanchion_store::StoreError;
+use stanchion_store::feed::{Change, Entry};
 use stanchion_web::Host;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -322,15 +323,24 @@ async fn read_page(
         .gap
         .map(|at| item(spec.encoder.gap(incarnation, at), 0, at));
     let mut items: Vec<_> = gap.into_iter().collect();
-    for entry in &page.entries {
-        if let Some(r#type) = spec.types.of(&entry.change)
-            && !is_false_warning(host, r#type, &entry.change.key).await?
-        {
-            let event = spec
-                .encoder
-                .of_entry(&host.store, r#type, incarnation, entry);
-            items.push(item(event.await?, entry.seq, entry.at));
+    let wanted: Vec<(&str, &Entry)> = page
+        .entries
+        .iter()
+        .filter_map(|entry| Some((spec.types.of(&entry.change)?, entry)))
+        .collect();
+    let skus = wanted.iter().filter_map(|(_, entry)| sku_of(&entry.change));
+    let skus: Vec<&str> = skus.collect();
+    let variants = read_variants(host, &skus).await?;
+    for (r#type, entry) in wanted {
+        let variant = sku_of(&entry.change).and_then(|sku| variants.get(sku));
+        if variant.is_some_and(|variant| is_false_warning(r#type, variant)) {
+            continue;
         }
+        let product_id = variant.map(|variant| variant.product_id);
+        let event = spec
+            .encoder
+            .of_entry(&host.store, r#type, incarnation, entry, product_id);
+        items.push(item(event.await?, entry.seq, entry.at));
     }
     Ok(Some(Page {
         items,
@@ -342,15 +352,32 @@ async fn read_page(
     }))
 }
 
-/// Whether an event would announce low or sold-out stock of a product that is always available.
-async fn is_false_warning(host: &Host, r#type: &str, sku: &str) -> Result<bool, StoreError> {
-    if !matches!(r#type, "stock.low" | "stock.backorder" | "stock.out") {
-        return Ok(false);
+/// Returns the SKU of a change of stock.
+fn sku_of(change: &Change) -> Option<&str> {
+    let topics = [stanchion_stock::TOPIC, stanchion_stock::SHORTAGE_TOPIC];
+    topics
+        .contains(&&*change.topic)
+        .then_some(change.key.as_str())
+}
+
+/// Reads the variants that have these SKUs now.
+async fn read_variants(host: &Host, skus: &[&str]) -> Result<HashMap<String, Variant>, StoreError> {
+    if skus.is_empty() {
+        return Ok(HashMap::new());
     }
     let catalog = Catalog::new(&host.store, host.ids.clone());
-    match catalog.products_by_sku(&[sku], usize::MAX).await {
-        Err(CatalogError::Store(error)) if error.is_transient() => Err(error),
+    let found = match catalog.variants_by_sku(skus, false).await {
+        Err(CatalogError::Store(error)) if error.is_transient() => return Err(error),
         // A damaged product must not stop the subscription.
-        found => Ok(matches!(found.as_deref(), Ok([Some(product)]) if !product.track_stock)),
-    }
+        found => found.unwrap_or_default(),
+    };
+    let variants = found.into_iter().flatten().map(|found| found.variant);
+    Ok(variants
+        .map(|variant| (variant.fields.sku.clone(), variant))
+        .collect())
+}
+
+/// Whether an event would announce low or sold-out stock of a variant that is always available.
+fn is_false_warning(r#type: &str, variant: &Variant) -> bool {
+    matches!(r#type, "stock.low" | "stock.backorder" | "stock.out") && !variant.fields.track_stock
 }

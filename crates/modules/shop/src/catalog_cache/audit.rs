@@ -1,17 +1,16 @@
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use metrics::{Counter, counter};
 use stanchion_kernel::Uuid;
-use stanchion_store::Store;
 
-use super::CatalogCache;
+use super::{CachedProduct, CatalogCache};
 
 /// Number of cached reads for each compared one.
 const INTERVAL: u64 = 1_000;
 
 /// Compares some cached products with the database, and evicts those that differ. The cause is a manual change or a bug.
 pub(super) struct Auditor {
-    store: Store,
     reads: AtomicU64,
     is_running: AtomicBool,
     current: Counter,
@@ -25,11 +24,10 @@ impl std::fmt::Debug for Auditor {
 }
 
 impl Auditor {
-    pub(super) fn new(store: Store) -> Self {
+    pub(super) fn new() -> Self {
         let audits =
             |result: &'static str| counter!("stanchion_cache_audits_total", "result" => result);
         Self {
-            store,
             reads: AtomicU64::new(0),
             is_running: AtomicBool::new(false),
             current: audits("current"),
@@ -59,7 +57,7 @@ impl CatalogCache {
                         tracing::error!(%id, "a cached product is older than the database");
                         cache.evict(&vec![id].into());
                         // Redis and the other servers may have the same value, and only the feed reaches them.
-                        if let Err(error) = Self::purge(&cache.auditor.store, Some(id)).await {
+                        if let Err(error) = Self::purge(&cache.store, Some(id)).await {
                             tracing::warn!(%id, %error, "cannot purge an outdated product");
                         }
                     }
@@ -70,14 +68,16 @@ impl CatalogCache {
         }
     }
 
-    /// Whether the cached product has the content in the database; `None` if it is not cached any more, or has changed during the
-    /// comparison.
+    /// Whether the cached page has the content in the database; `None` if it is not cached any more, or has changed during the comparison.
     pub(super) async fn audit(&self, id: Uuid) -> Option<bool> {
-        let before = self.load(id, None).await.ok()?;
-        // All changes up to `before` are applied now.
-        self.invalidator.catch_up().await.ok()?;
         let cached = self.products.peek(&id)?;
-        let after = self.load(id, None).await.ok()?;
-        (before == after).then_some(cached == after)
+        let loaded = self.load(id, None).await.ok()?;
+        // Each change that the load has seen now removes the entry. Equal content would prove less, because a stock level can change and
+        // change back without a new revision.
+        self.invalidator.catch_up().await.ok()?;
+        let present = self.products.peek(&id)?;
+        let is_same_entry = cached.as_ref().map(Arc::as_ptr) == present.as_ref().map(Arc::as_ptr);
+        let content = |page: Arc<CachedProduct>| (page.json.clone(), page.has_private_parts);
+        is_same_entry.then_some(cached.map(content) == loaded.map(content))
     }
 }

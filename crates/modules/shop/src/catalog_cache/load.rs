@@ -14,8 +14,10 @@ use stanchion_web::auth::Caller;
 use stanchion_web::{Problem, ProblemKind, guard};
 use tokio::sync::mpsc;
 
+use super::follow::Forgotten;
 use super::{CachedProduct, CatalogCache, Freshness};
-use crate::problems::from_catalog;
+use crate::page::{ProductPage, Reader};
+use crate::problems::to_problem;
 
 /// Number of concurrent loads of the policy `through`. It is below the lowest concurrency limit of reads, so that clients find a slot.
 const THROUGH_LOADS: usize = 32;
@@ -25,6 +27,7 @@ const MAX_WAIT: Duration = Duration::from_millis(250);
 const MAX_WAIT_FOR_LATEST: Duration = Duration::from_secs(1);
 
 type LoadedProduct = Result<Option<Arc<CachedProduct>>, Problem>;
+type LoadedId = Result<Option<Uuid>, Problem>;
 
 impl CatalogCache {
     /// Reads a value. `if_error` is the requirement for a stale one, which replaces a failed or slow load; `None` forbids it.
@@ -87,33 +90,59 @@ impl CatalogCache {
         }
     }
 
-    /// Loads changed products in the order of their changes.
-    pub(super) async fn load_changed(&self, mut changed: mpsc::Receiver<Uuid>) -> Infallible {
-        let load = |id| async move {
-            let _next_reader_tries_again = self.products.warm(&id, || self.load(id, None)).await;
+    /// Loads changed pages and slugs in the order of their changes.
+    pub(super) async fn load_changed(&self, mut changed: mpsc::Receiver<Forgotten>) -> Infallible {
+        let load = |key| async move {
+            let _next_reader_tries_again = match key {
+                Forgotten::Page(id) => self.products.warm(&id, || self.load(id, None)).await,
+                Forgotten::Slug(slug) => self.slugs.warm(&slug, || self.load_id(&slug, None)).await,
+            };
         };
         let changed = stream::poll_fn(|context| changed.poll_recv(context));
         changed.for_each_concurrent(THROUGH_LOADS, load).await;
         std::future::pending().await
     }
 
-    /// Reads a product from the database within the concurrency limit of reads.
+    /// Reads the shopper's view of a page from the database within the concurrency limit of reads.
     pub(super) fn load(
         &self,
         id: Uuid,
         caller: Option<&Caller>,
     ) -> impl Future<Output = LoadedProduct> + Send + use<> {
-        self.admitted(Class::Reads, caller, self.query(id))
+        self.admitted(Class::Reads, caller, self.query(id, Reader::Shopper))
     }
 
-    pub(super) fn query(&self, id: Uuid) -> impl Future<Output = LoadedProduct> + Send + use<> {
+    /// Reads a page from the database without taking a slot.
+    pub(crate) fn query(
+        &self,
+        id: Uuid,
+        reader: Reader,
+    ) -> impl Future<Output = LoadedProduct> + Send + use<> {
         let catalog = self.catalog.clone();
+        let stock = self.stock.clone();
         async move {
-            let product = catalog.product(id).await;
-            let product =
-                product.and_then(|product| product.as_ref().map(CachedProduct::new).transpose());
-            Ok(product.map_err(|error| from_catalog(&error))?.map(Arc::new))
+            let Some(product) = catalog.product(id).await.map_err(to_problem)? else {
+                return Ok(None);
+            };
+            let page = ProductPage::read(&catalog, &stock, &product, reader).await;
+            let cached = page.and_then(|page| CachedProduct::new(product, &page));
+            Ok(Some(Arc::new(cached.map_err(to_problem)?)))
         }
+    }
+
+    /// Finds the product of a slug in the database within the concurrency limit of reads.
+    pub(super) fn load_id(
+        &self,
+        slug: &str,
+        caller: Option<&Caller>,
+    ) -> impl Future<Output = LoadedId> + Send + use<> {
+        self.admitted(Class::Reads, caller, self.query_id(slug))
+    }
+
+    pub(super) fn query_id(&self, slug: &str) -> impl Future<Output = LoadedId> + Send + use<> {
+        let catalog = self.catalog.clone();
+        let slug = slug.to_owned();
+        async move { catalog.resolve_slug(&slug).await.map_err(to_problem) }
     }
 
     /// Runs a query in a slot of its class. The slot belongs to the returned future, which the cache runs to its end in a task of its

@@ -1,18 +1,16 @@
 //! Eviction after a write that the change feed cannot deliver.
 
-use std::collections::HashSet;
-
 use stanchion_catalog::Product;
 use stanchion_kernel::Uuid;
 
-use super::{CatalogCache, ListKey};
+use super::CatalogCache;
 
 /// The products that a write has changed.
 #[derive(Clone, Debug)]
 pub struct Written {
     /// Their ids; `None` if they are unknown, so that any cached product may be outdated.
     pub ids: Option<Vec<Uuid>>,
-    /// Their slug afterwards, if the write can have added them to its group.
+    /// The slug of the written product afterwards, if the write can have changed it.
     pub slug: Option<String>,
 }
 
@@ -24,7 +22,7 @@ impl From<Vec<Uuid>> for Written {
     }
 }
 
-/// One product that stays in its group or leaves it; `None` for unknown products.
+/// One product that gets no new slug; `None` for unknown products.
 impl From<Option<Uuid>> for Written {
     fn from(id: Option<Uuid>) -> Self {
         let ids = id.map(|id| vec![id]);
@@ -37,32 +35,23 @@ impl From<&Product> for Written {
     fn from(product: &Product) -> Self {
         Self {
             ids: Some(vec![product.id]),
-            slug: product.slug.clone(),
+            slug: Some(product.fields.slug.clone()),
         }
     }
 }
 
 impl CatalogCache {
-    /// Removes the written products with their old and new groups. Any list may depend on them, so all lists become stale.
+    /// Removes the written products and their new slug. Any list may depend on them, so all lists become stale.
     pub(super) fn evict(&self, written: &Written) {
         match &written.ids {
             Some(ids) => ids.iter().for_each(|id| self.products.evict(id)),
             None => self.products.forget_all(),
         }
         self.lists.make_stale();
-        // The write can have changed stock, too, and not every caller knows the new slug.
-        self.groups.make_stale();
-        let ids: HashSet<Uuid> = written.ids.iter().flatten().copied().collect();
-        self.groups.evict_where(|key, group| {
-            matches!(key, ListKey::Group { slug, .. } if Some(slug) == written.slug.as_ref())
-                || ids_in(&group.json).any(|id| ids.contains(&id))
-        });
+        // Not every caller knows the new slug.
+        self.slugs.make_stale();
+        if let Some(slug) = &written.slug {
+            self.slugs.evict(slug);
+        }
     }
-}
-
-/// Finds the ids in a document, so that a write need not read the old slug of its product. Other ids, such as those of images, match no
-/// product.
-fn ids_in(json: &[u8]) -> impl Iterator<Item = Uuid> {
-    let values = str::from_utf8(json).unwrap_or_default().split(r#""id":""#);
-    values.filter_map(|rest| rest.get(..36)?.parse().ok())
 }

@@ -45,19 +45,17 @@ impl Images {
             self.jobs.requeue(&[job.id], None).await?;
         }
         let mut tx = self.store.begin().await?;
-        let current = self.catalog.lock_image(&mut tx, image).await?;
+        let mut locked = self.catalog.lock_images_with(&mut tx, image).await?;
+        let current = locked.get_mut(image)?;
         let is_stuck = current.state != ImageState::Ready
             && matches!(state, Some(State::Cancelled | State::Completed));
         if current.state == ImageState::Failed && !is_stuck {
-            let pending = ImageState::Pending;
-            self.catalog
-                .settle_image(Some(&mut tx), image, pending, current.renditions)
-                .await?;
+            current.state = ImageState::Pending;
             if state.is_none() {
                 self.jobs.enqueue_all(Some(&mut tx), vec![job]).await?;
             }
         }
-        tx.commit().await?;
+        self.commit(tx, locked).await?;
         Ok(!is_stuck)
     }
 }

@@ -1,9 +1,9 @@
-//! The job `image.import`, which adds a file from the inbox or from a URL to a product.
+//! The job `image.import`, which adds a file from the inbox or from a URL to the product of a variant.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::{CatalogError, ImageEdit, ImagePatch, ListQuery, Status};
+use stanchion_catalog::{ImageEdit, ImagePatch, LockedImages, Variant, check_sku, normalize_sku};
 use stanchion_jobs::{Backoff, Context, Failure, Jitter, Job, Policy, Weight};
 use stanchion_kernel::Uuid;
 
@@ -21,7 +21,7 @@ pub struct ImportImage;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ImportArgs {
-    /// SKU of the product.
+    /// SKU of a variant. The image is added to its product, and is linked to the variant if the product has several.
     pub sku: String,
     /// Location of the file.
     #[serde(flatten, deserialize_with = "key_or_url")]
@@ -93,38 +93,52 @@ impl Images {
         let edit = ImageEdit::new(ImagePatch { alt, position }).map_err(|_| {
             Failure::permanent("`alt` must have at most 1,000 printable characters, and `position` must be from 0 to 1,000,000")
         })?;
-        let query = ListQuery {
-            sku: Some(sku.clone()),
-            statuses: Status::ALL.to_vec(),
-            ..ListQuery::default()
-        };
-        let found = match self.catalog.list(&query).await {
-            Err(CatalogError::InvalidQuery(reason)) => return Err(Failure::permanent(reason)),
-            found => found?,
-        };
-        let Some(product) = found.items.first() else {
-            let reason = format!("no product has the SKU {sku:?} yet");
+        let sku = normalize_sku(sku);
+        if check_sku(&sku).is_err() {
+            return Err(Failure::permanent(format!("{sku:?} is not a valid SKU")));
+        }
+        let mut found = self.catalog.variants_by_sku(&[&sku], false).await?;
+        let Some(found) = found.pop().flatten() else {
+            let reason = format!("no variant has the SKU {sku:?} yet");
             return Err(Failure::Error(reason.into()));
         };
+        let variant = &found.variant;
         match file {
-            ImportFile::Key(key) => self.import_file(product.id, &key, edit, context).await,
-            ImportFile::Url(url) => self.import_url(product.id, &url, edit).await,
+            ImportFile::Key(key) => self.import_file(variant, &key, &edit, context).await,
+            ImportFile::Url(url) => self.import_url(variant, &url, &edit).await,
         }
     }
 
-    async fn import_url(&self, product: Uuid, url: &str, edit: ImageEdit) -> Result<(), Failure> {
-        let (_guard, shared) = match self.known(url).await? {
+    async fn import_url(
+        &self,
+        variant: &Variant,
+        url: &str,
+        edit: &ImageEdit,
+    ) -> Result<(), Failure> {
+        let product = variant.product_id;
+        let (_guard, rendered) = match self.known(url).await? {
             (guard, Some(known)) => (guard, known),
             (guard, None) => (guard, self.store_url(product, url).await?),
         };
         let add = async {
             let mut tx = self.store.begin().await?;
-            let image = self.add_shared(&mut tx, product, &shared, false).await?;
-            self.catalog.edit_image(Some(&mut tx), image, edit).await?;
-            Ok(tx.commit().await?)
+            let mut locked = self.catalog.lock_images(&mut tx, product).await?;
+            let image = self
+                .add_rendered(&mut tx, &mut locked, &rendered, false)
+                .await?;
+            locked.edit(image, edit)?;
+            link_if_several(&mut locked, variant.id, image);
+            self.commit(tx, locked).await
         };
         let added = self.products.write(add, |()| Some(product));
         added.await.map_err(failure)
+    }
+}
+
+/// Links an image to a variant, unless that is the only one: the image then shows the product as a whole.
+pub(super) fn link_if_several(locked: &mut LockedImages, variant: Uuid, image: Uuid) {
+    if locked.product().variants.len() > 1 {
+        locked.link(variant, image);
     }
 }
 

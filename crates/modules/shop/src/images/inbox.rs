@@ -11,40 +11,41 @@ mod names;
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, TryStreamExt as _};
-use stanchion_catalog::ImageEdit;
+use stanchion_catalog::{ImageEdit, InboxFile, LockedImages, Variant};
 use stanchion_jobs::{Context, Failure, Job as _};
 use stanchion_kernel::Uuid;
 use stanchion_store::Tx;
-use stanchion_store::objects::{Inbox, Objects, ObjectsError};
+use stanchion_store::objects::{Inbox, ObjectsError};
 
-use self::folder::{Folder, OldImage};
+use self::folder::OldImage;
 pub use self::names::is_ignored;
-use super::import::failure;
-use super::shared::Shared;
+use super::import::{failure, link_if_several};
+use super::rendered::Rendered;
 use super::{Images, ImportImage, source_of};
 use crate::ShopError;
 
-/// Largest number of files of a product that have the same bytes.
+/// Largest number of files of a variant that have the same bytes.
 const MAX_COPIES: usize = 100;
 
 /// A file that has been read and rendered.
 struct File<'a> {
     key: &'a str,
+    variant: Uuid,
     content_hash: [u8; 32],
-    shared: Shared,
+    rendered: Rendered,
     /// Id of the last import of this key before the file was read.
     last_import: Option<Uuid>,
-    /// Files with the same bytes that have left the inbox. Their image would otherwise keep its old place after a rename.
+    /// Files of the variant with the same bytes that have left the inbox. Their image would otherwise keep its old place after a rename.
     renamed: Vec<String>,
 }
 
 impl Images {
-    /// Gives a product the present content of a file. An earlier image of that file stays until the new one is rendered.
+    /// Gives a variant's product the present content of a file. An earlier image of that file stays until the new one is rendered.
     pub(super) async fn import_file(
         &self,
-        product: Uuid,
+        variant: &Variant,
         key: &str,
-        edit: ImageEdit,
+        edit: &ImageEdit,
         context: &Context,
     ) -> Result<(), Failure> {
         let Some(inbox) = &self.settings.inbox else {
@@ -52,7 +53,8 @@ impl Images {
             return Err(Failure::Error(reason.into()));
         };
         let _slot = self.slot("inbox", "").map_err(failure)?;
-        let folder = Folder(self.catalog.inbox_images(None, product).await?);
+        let product = variant.product_id;
+        let before = self.catalog.stored_images(product).await?;
         let bytes = match inbox.read(key).await {
             Err(ObjectsError::NotFound) => {
                 let reason = format!("`media.inbox` has no file {key:?}");
@@ -63,29 +65,33 @@ impl Images {
         let upload = self.receive(ImportImage::KIND, product, bytes).await;
         let upload = upload.map_err(failure)?;
         let content_hash = *upload.hash.as_bytes();
-        let renamed = renamed(inbox, folder.former_names(key, content_hash)).await?;
+        let former_names = folder::former_names(&before, key, variant.id, content_hash);
+        let renamed = renamed(inbox, former_names).await?;
         // Sync tools upload unchanged files again, and variants share their photos. Neither is rendered twice.
         let source = source_of(&format!("inbox:{}", upload.hash));
         let _lock = self.downloads.sources.lock(&source).await;
-        let shared = match self.find_shared(&source).await? {
-            Some(shared) => shared,
+        let rendered = match self.find_rendered(&source).await? {
+            Some(rendered) => rendered,
             None => self.store_rendered(&upload, source).await?,
         };
         let file = File {
             key,
+            variant: variant.id,
             content_hash,
-            shared,
-            last_import: folder.last_import(key),
+            rendered,
+            last_import: folder::last_import(&before, key),
             renamed,
         };
         let write = async {
             let mut tx = self.store.begin().await?;
-            let is_current = self.record_file(&mut tx, product, &file, edit).await?;
-            if is_current {
-                context.complete(&mut tx).await?;
-                tx.commit().await?;
+            let mut locked = self.catalog.lock_images(&mut tx, product).await?;
+            if folder::last_import(&locked.images, key) != file.last_import {
+                return Ok(false);
             }
-            Ok(is_current)
+            self.record_file(&mut tx, &mut locked, &file, edit).await?;
+            context.complete(&mut tx).await?;
+            self.commit(tx, locked).await?;
+            Ok(true)
         };
         let is_current = self.products.write(write, |_| Some(product)).await;
         if is_current.map_err(failure)? {
@@ -95,45 +101,36 @@ impl Images {
         }
     }
 
-    /// Adds or replaces the image of a file, and sorts the gallery. Returns `false` if another job has imported the file meanwhile.
+    /// Adds or replaces the image of a file, and sorts the gallery.
     async fn record_file(
         &self,
         tx: &mut Tx,
-        product: Uuid,
+        locked: &mut LockedImages,
         file: &File<'_>,
-        edit: ImageEdit,
-    ) -> Result<bool, ShopError> {
-        let catalog = &self.catalog;
-        let before = catalog.lock_product(tx, product).await?.images;
-        let stored = catalog.inbox_images(Some(tx), product).await?;
-        let mut folder = Folder(stored.clone());
-        if folder.last_import(file.key) != file.last_import {
-            return Ok(false);
-        }
-        folder.keep_chosen_order();
-        let (old, place) = folder.overwrite(file.key, file.content_hash, &before);
+        edit: &ImageEdit,
+    ) -> Result<(), ShopError> {
+        folder::keep_chosen_order(&mut locked.images);
+        let former_links = folder::links(&locked.images);
+        let (old, place) = folder::overwrite(&mut locked.images, file.key, file.content_hash);
         // The old image goes first, to make room in a full gallery.
-        match old {
+        match &old {
             OldImage::Stays => {}
-            OldImage::Removed(old) => {
-                catalog.remove_image(Some(tx), old).await?;
-                Objects::release(tx, old).await?;
-            }
-            OldImage::Moved(old, to) => {
-                catalog
-                    .edit_image(Some(tx), old, ImageEdit::moving_to(&to))
-                    .await?;
-            }
+            OldImage::Removed(old) => locked.remove(*old),
+            OldImage::Moved(old, to) => locked.edit(*old, &ImageEdit::moving_to(to))?,
         }
-        let id = self.add_shared(tx, product, &file.shared, false).await?;
-        let is_sorted = place.as_ref().is_none_or(|place| place.is_sorted);
-        let origin = folder.origin(id, file.content_hash, is_sorted);
-        if let Some(place) = place {
-            if before.iter().all(|image| image.id != id) {
-                catalog
-                    .edit_image(Some(tx), id, ImageEdit::moving_to(&place))
-                    .await?;
-            } else {
+        let count = locked.images.len();
+        let id = self.add_rendered(tx, locked, &file.rendered, false).await?;
+        let is_new = locked.images.len() > count;
+        if is_new && let Some(place) = &place {
+            locked.edit(id, &ImageEdit::moving_to(place))?;
+        }
+        let origin = &mut locked.get_mut(id)?.inbox;
+        if is_new {
+            // `sort` sets the real position.
+            origin.sorted_position = place.is_none_or(|place| place.is_sorted).then_some(0);
+        } else {
+            origin.is_upload |= origin.files.is_empty();
+            if let Some(place) = place {
                 origin.displaced.insert(file.key.to_owned(), place);
             }
         }
@@ -141,17 +138,28 @@ impl Images {
             origin.files.remove(key);
             origin.displaced.remove(key);
         }
-        origin
-            .files
-            .insert(file.key.to_owned(), self.jobs.next_id().0);
+        let imported = InboxFile {
+            import: self.jobs.next_id().0,
+            variant: file.variant,
+        };
+        origin.files.insert(file.key.to_owned(), imported);
         if edit.has_position() {
             origin.sorted_position = None;
         }
-        folder.sort(&catalog.edit_image(Some(tx), id, edit).await?.images);
-        let mut changed = folder.0;
-        changed.retain(|image| !stored.contains(image));
-        catalog.put_inbox_images(tx, product, changed).await?;
-        Ok(true)
+        locked.edit(id, edit)?;
+        folder::sort(&mut locked.images);
+
+        if let OldImage::Removed(old) = old {
+            locked.pass_links(old, id);
+        }
+        // An old image that stays for the files of other variants no longer shows this one.
+        for &(variant, image) in former_links.difference(&folder::links(&locked.images)) {
+            if image != id {
+                locked.unlink(variant, image);
+            }
+        }
+        link_if_several(locked, file.variant, id);
+        Ok(())
     }
 }
 
@@ -167,7 +175,7 @@ async fn renamed(inbox: &Inbox, former_names: Vec<String>) -> Result<Vec<String>
         }
     }
     if copies >= MAX_COPIES {
-        let reason = format!("the product already has {MAX_COPIES} copies of this file");
+        let reason = format!("the variant already has {MAX_COPIES} copies of this file");
         return Err(Failure::permanent(reason));
     }
     Ok(renamed)

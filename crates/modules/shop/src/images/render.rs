@@ -246,7 +246,7 @@ impl Images {
     ) -> Result<bool, Failure> {
         let mut tx = self.store.begin().await?;
         context.hold(&mut tx).await?;
-        let exists = match self.catalog.lock_image(&mut tx, image).await {
+        let exists = match self.catalog.lock_images_with(&mut tx, image).await {
             Ok(_) => true,
             Err(CatalogError::NotFound) => false,
             Err(error) => return Err(error.into()),
@@ -271,14 +271,12 @@ impl Images {
     ) -> Result<(), Failure> {
         let mut tx = self.store.begin().await?;
         context.complete(&mut tx).await?;
-        match self.catalog.lock_image(&mut tx, image).await {
-            Ok(current) => {
-                let renditions = merged(current.renditions, &files, task.encoding);
-                let ready = ImageState::Ready;
-                let updated = self
-                    .catalog
-                    .settle_image(Some(&mut tx), image, ready, renditions);
-                updated.await?;
+        match self.catalog.lock_images_with(&mut tx, image).await {
+            Ok(mut locked) => {
+                let current = locked.get_mut(image)?;
+                current.state = ImageState::Ready;
+                merge(&mut current.renditions, &files, task.encoding);
+                self.catalog.save_images(&mut tx, locked).await?;
                 let next = self.next_job(image, task, context)?;
                 let next = next.into_iter().collect();
                 self.jobs.enqueue_all(Some(&mut tx), next).await?;
@@ -310,11 +308,7 @@ impl Images {
 }
 
 /// Replaces the renditions of one encoding. The result has JPEG before WebP, and wide renditions before narrow ones.
-fn merged(
-    mut renditions: Vec<Rendition>,
-    files: &[(RenderedFile, ObjectKey)],
-    encoding: Encoding,
-) -> Vec<Rendition> {
+fn merge(renditions: &mut Vec<Rendition>, files: &[(RenderedFile, ObjectKey)], encoding: Encoding) {
     renditions.retain(|rendition| rendition.format != format_name(encoding));
     renditions.extend(
         files
@@ -322,7 +316,6 @@ fn merged(
             .map(|(file, key)| published(file.rendition, file.bytes, key)),
     );
     renditions.sort_by(|a, b| (&a.format, b.width).cmp(&(&b.format, a.width)));
-    renditions
 }
 
 /// Describes a stored rendition for clients.

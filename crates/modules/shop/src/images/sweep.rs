@@ -95,18 +95,16 @@ impl Images {
 
     async fn fail(&self, image: Uuid) -> Result<(), ShopError> {
         let mut tx = self.store.begin().await?;
-        let current = match self.catalog.lock_image(&mut tx, image).await {
-            Ok(current) if current.state == ImageState::Pending => current,
-            Ok(_) | Err(CatalogError::NotFound) => return Ok(()),
-            Err(error) => return Err(error.into()),
+        let mut locked = match self.catalog.lock_images_with(&mut tx, image).await {
+            Err(CatalogError::NotFound) => return Ok(()),
+            locked => locked?,
         };
-        let failed = ImageState::Failed;
-        let renditions = current.renditions;
-        let updated = self
-            .catalog
-            .settle_image(Some(&mut tx), image, failed, renditions);
-        updated.await?;
-        tx.commit().await?;
+        let current = locked.get_mut(image)?;
+        if current.state != ImageState::Pending {
+            return Ok(());
+        }
+        current.state = ImageState::Failed;
+        self.commit(tx, locked).await?;
         tracing::warn!(%image, "an image has failed because its job ended without a result");
         Ok(())
     }

@@ -3,7 +3,9 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
-use stanchion_catalog::{CatalogError, Image, ImageEdit, ImageState, NewImage};
+use stanchion_catalog::{
+    CatalogError, FieldError, Image, ImageEdit, ImageState, LockedImages, Original,
+};
 use stanchion_jobs::{JobId, Traceparent};
 use stanchion_kernel::Uuid;
 use stanchion_media::{ContentHash, Extent, Hasher, ImageInfo, Key, MediaError, PREFIX_BYTES};
@@ -22,45 +24,33 @@ use crate::ShopError;
 pub struct Upload {
     /// Alternative text and position, which also apply if the product has the image already.
     pub edit: ImageEdit,
+    /// Id of a variant that the image shows.
+    pub variant: Option<Uuid>,
     pub(super) directory: TempDir,
     pub(super) hash: ContentHash,
     pub(super) bytes: u64,
     pub(super) probed: ImageInfo,
 }
 
-/// Describes an original as an image without ids.
-pub(super) fn new_image(hash: ContentHash, bytes: u64, probed: &ImageInfo) -> NewImage {
-    NewImage {
+/// Describes an original that has no source.
+pub(super) fn describe(hash: ContentHash, bytes: u64, probed: &ImageInfo) -> Original {
+    Original {
         content_hash: *hash.as_bytes(),
         media_type: probed.format.media_type().to_owned(),
         bytes: i64::try_from(bytes).unwrap_or(i64::MAX),
         width: probed.upright().width.into(),
         height: probed.upright().height.into(),
-        ..NewImage::default()
+        source: None,
     }
 }
 
 impl Images {
-    /// Stores an image of a product and enqueues its rendering. The job has the returned id of the image.
-    ///
-    /// A second upload of the same bytes returns the id of the existing image, and starts it again if it has failed.
-    ///
-    /// # Errors
-    /// `NotFound` for an unknown product, [`ShopError::SwitchedOff`], [`ShopError::TooManyImages`], [`ShopError::Media`],
-    /// [`ShopError::Undecodable`], [`ShopError::File`], [`ShopError::OriginalDeleted`], errors of `bytes`, of the object store and of
-    /// the database.
-    pub async fn upload<E: From<ShopError>>(
-        &self,
-        product: Uuid,
-        bytes: BoxStream<'_, Result<Bytes, E>>,
-        trace: Option<Traceparent>,
-    ) -> Result<Uuid, E> {
-        let upload = self.receive("", product, bytes).await?;
-        Ok(self.add(product, &[upload], trace).await?[0])
-    }
-
     /// Writes an image to the working directory and checks it. A wrong header ends the upload after the first megabyte.
     /// While checks wait for memory, they take turns by `sender`, so that one API key cannot block the others.
+    ///
+    /// # Errors
+    /// `NotFound` for an unknown product, [`ShopError::SwitchedOff`], [`ShopError::Media`], [`ShopError::Undecodable`],
+    /// [`ShopError::File`], and errors of `bytes`.
     pub async fn receive<E: From<ShopError>>(
         &self,
         sender: &str,
@@ -97,6 +87,7 @@ impl Images {
         let probed = self.check(sender, directory.path(), hash, length).await?;
         Ok(Upload {
             edit: ImageEdit::default(),
+            variant: None,
             directory,
             hash,
             bytes: length,
@@ -121,6 +112,10 @@ impl Images {
     /// Stores the originals, then adds all images to the product in one transaction. Returns their ids in the same order.
     ///
     /// A known image keeps its id, and starts again if it has failed. It is replaced if its job was cancelled or completed.
+    /// The job that renders an image has the image's id.
+    ///
+    /// # Errors
+    /// [`ShopError::TooManyImages`], [`ShopError::OriginalDeleted`], and errors of the object store and of the database.
     pub async fn add(
         &self,
         product: Uuid,
@@ -145,11 +140,13 @@ impl Images {
                 .await?;
         }
         let mut tx = self.store.begin().await?;
+        let mut locked = self.catalog.lock_images(&mut tx, product).await?;
         let mut recorded = Vec::new();
         for upload in uploads {
-            recorded.push(self.record(&mut tx, product, upload, trace.clone()).await?);
+            let record = self.record(&mut tx, &mut locked, upload, trace.clone());
+            recorded.push(record.await?);
         }
-        tx.commit().await?;
+        self.commit(tx, locked).await?;
         let mut ids = Vec::new();
         for (upload, (mut id, may_have_failed)) in uploads.iter().zip(recorded) {
             // An earlier copy in the same call may have replaced the image.
@@ -163,68 +160,61 @@ impl Images {
                     .restart(id, self.first_job(id, upload.hash, trace.clone())?)
                     .await?
             {
-                let mut tx = self.store.begin().await?;
-                self.catalog.remove_image(Some(&mut tx), id).await?;
-                let (new, _) = self.record(&mut tx, product, upload, trace.clone()).await?;
-                Objects::release(&mut tx, id).await?;
-                tx.commit().await?;
-                id = new;
+                id = self.replace(id, upload, trace.clone()).await?;
             }
             ids.push(id);
         }
         Ok(ids)
     }
 
+    /// Replaces an image whose job cannot run again. The new one shows the same variants.
+    async fn replace(
+        &self,
+        old: Uuid,
+        upload: &Upload,
+        trace: Option<Traceparent>,
+    ) -> Result<Uuid, ShopError> {
+        let mut tx = self.store.begin().await?;
+        let mut locked = self.catalog.lock_images_with(&mut tx, old).await?;
+        locked.remove(old);
+        let (new, _) = self.record(&mut tx, &mut locked, upload, trace).await?;
+        locked.pass_links(old, new);
+        self.commit(tx, locked).await?;
+        Ok(new)
+    }
+
+    /// Adds an image with the reference to its original and its job. Returns its id, and whether it is known and not ready.
     async fn record(
         &self,
         tx: &mut Tx,
-        product: Uuid,
+        locked: &mut LockedImages,
         upload: &Upload,
         trace: Option<Traceparent>,
     ) -> Result<(Uuid, bool), ShopError> {
-        let image = new_image(upload.hash, upload.bytes, &upload.probed);
-        self.record_original(tx, product, image, &upload.edit, trace)
-            .await
-    }
-
-    /// Writes an image, the reference to its original and its job. Returns its id, and whether it is known and not ready.
-    pub(super) async fn record_original(
-        &self,
-        tx: &mut Tx,
-        product: Uuid,
-        image: NewImage,
-        edit: &ImageEdit,
-        trace: Option<Traceparent>,
-    ) -> Result<(Uuid, bool), ShopError> {
-        let JobId(id) = self.jobs.next_id();
-        let hash = ContentHash(image.content_hash);
-        let image = NewImage {
-            id,
-            product_id: product,
-            ..image
-        };
-        let added = self.catalog.add_image(Some(&mut *tx), image).await?;
-        if *edit != ImageEdit::default() {
-            let edit = edit.clone();
-            self.catalog
-                .edit_image(Some(&mut *tx), added.id, edit)
-                .await?;
+        let JobId(new_id) = self.jobs.next_id();
+        let original = describe(upload.hash, upload.bytes, &upload.probed);
+        let image = locked.add(new_id, original, false);
+        let id = image.id;
+        let is_ready = image.state == ImageState::Ready;
+        locked.edit(id, &upload.edit)?;
+        if let Some(variant) = upload.variant {
+            if locked.product().variant(variant).is_none() {
+                let message = "must be the id of one of this product's variants";
+                return Err(CatalogError::from(FieldError::new("/variant", message)).into());
+            }
+            locked.link(variant, id);
         }
-        let images = &added.product.images;
-        if added.id != id {
-            let is_ready = images
-                .iter()
-                .any(|image| image.id == added.id && image.state == ImageState::Ready);
-            return Ok((added.id, !is_ready));
+        if id != new_id {
+            return Ok((id, !is_ready));
         }
         let max = self.settings.max_per_product;
-        if images.len() > max {
+        if locked.images.len() > max {
             return Err(ShopError::TooManyImages { max });
         }
-        if !Objects::adopt(tx, id, &object_key(Key::Original(hash))?).await? {
+        if !Objects::adopt(tx, id, &object_key(Key::Original(upload.hash))?).await? {
             return Err(ShopError::OriginalDeleted);
         }
-        let job = self.first_job(id, hash, trace)?;
+        let job = self.first_job(id, upload.hash, trace)?;
         self.jobs.enqueue_all(Some(tx), vec![job]).await?;
         Ok((id, false))
     }
@@ -234,12 +224,17 @@ impl Images {
     /// # Errors
     /// `NotFound`, [`ShopError::SwitchedOff`], errors of the database.
     pub async fn edit(&self, image: Uuid, edit: ImageEdit) -> Result<Image, ShopError> {
-        let edit = async { Ok(self.catalog.edit_image(None, image, edit).await?) };
-        let product = self
-            .products
-            .write(edit, |product| Some(product.id))
-            .await?;
-        let mut images = self.catalog.published(product).images.into_iter();
+        let write = async {
+            let mut tx = self.store.begin().await?;
+            let mut locked = self.catalog.lock_images_with(&mut tx, image).await?;
+            let product = locked.product().id;
+            locked.edit(image, &edit)?;
+            self.commit(tx, locked).await?;
+            Ok(product)
+        };
+        let product = self.products.write(write, |product| Some(*product)).await?;
+        let product = self.catalog.stored_product(product).await?;
+        let mut images = product.into_iter().flat_map(|product| product.images);
         let edited = images.find(|other| other.id == image);
         Ok(edited.ok_or(CatalogError::NotFound)?)
     }
@@ -256,13 +251,14 @@ impl Images {
 
     async fn remove(&self, image: Uuid) -> Result<Uuid, ShopError> {
         let mut tx = self.store.begin().await?;
-        let product = self.catalog.remove_image(Some(&mut tx), image).await?;
-        Objects::release(&mut tx, image).await?;
-        tx.commit().await?;
+        let mut locked = self.catalog.lock_images_with(&mut tx, image).await?;
+        let product = locked.product().id;
+        locked.remove(image);
+        self.commit(tx, locked).await?;
         // A failure is harmless: the job finds no image and ends.
         if let Err(error) = self.jobs.job_store().cancel(JobId(image)).await {
             tracing::debug!(%error, %image, "cannot cancel the job of a deleted image");
         }
-        Ok(product.id)
+        Ok(product)
     }
 }

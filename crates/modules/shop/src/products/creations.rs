@@ -1,18 +1,19 @@
 //! Lets concurrent requests create their products in one transaction.
 //!
-//! A batch takes as many statements as a single product, and one commit. It expects the usual case, in which every SKU and every
+//! A batch takes as many statements as a single product, and one commit. It expects the usual case, in which every SKU, slug and
 //! idempotency key is new. If one is not, or another client holds a lock, the batch is rolled back and each request runs on its own, where
 //! it gets its own result. A bad request thus costs the others one wasted attempt, but cannot make them fail.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_catalog::{Catalog, NewProduct, Product};
+use stanchion_catalog::{Catalog, Product, Write};
 use stanchion_kernel::calls::{self, CallKind};
 use stanchion_store::idempotency::{IdempotencyKey, StoredResponse, store_responses};
 use stanchion_store::{Batcher, StoreError};
 use stanchion_web::Host;
 
+use super::save::stale;
 use crate::error::ShopError;
 
 /// Largest number of products in a transaction.
@@ -23,7 +24,7 @@ pub(super) type Respond = Arc<dyn Fn(&Product) -> Result<StoredResponse, ShopErr
 
 /// A product to create. With an idempotency key, its response is stored in the same transaction.
 pub(super) struct Creation {
-    pub(super) new: NewProduct,
+    pub(super) write: Write,
     pub(super) once: Option<(IdempotencyKey, Respond)>,
 }
 
@@ -67,14 +68,16 @@ async fn create_all(
     let mut tx = host.store.begin().await?;
     tx.shorten_lock_timeout().await?;
     let write = async {
-        let (new, once): (Vec<_>, Vec<_>) = batch
+        let (writes, once): (Vec<_>, Vec<_>) = batch
             .into_iter()
-            .map(|creation| (creation.new, creation.once))
+            .map(|creation| (creation.write, creation.once))
             .unzip();
-        let products = catalog.create_all(Some(&mut tx), new).await?;
+        let writes: Arc<[Write]> = writes.into();
+        let saved = catalog.write(Some(&mut tx), Arc::clone(&writes)).await?;
         let mut created = Vec::new();
         let mut responses = Vec::new();
-        for (product, once) in products.into_iter().zip(once) {
+        for ((write, saved), once) in writes.iter().zip(saved).zip(once) {
+            let product = write.applied_to(None, saved.ok_or_else(stale)?);
             let mut stored = None;
             if let Some((key, respond)) = once {
                 responses.push((key, stored.insert(respond(&product)?).clone()));

@@ -2,17 +2,19 @@
 
 use std::collections::HashSet;
 
-use stanchion_catalog::Product;
+use stanchion_catalog::{CatalogError, Precondition, Variant};
+use stanchion_kernel::Uuid;
 use stanchion_stock::{ReservationFilter, State, StockRow};
 use stanchion_web::auth::{Caller, Scope};
 
-use super::Products;
+use super::save::lock_bundles;
+use super::{Products, retried};
 use crate::error::ShopError;
 
 /// Number of orders that a deletion reads at once.
 const ORDER_PAGE: u32 = 1_000;
 
-/// Permission to write off units: those of a deleted product, or those that an earlier product has left at a product's new SKU.
+/// Permission to write off units: those of a deleted variant, or those that an earlier variant has left at a variant's new SKU.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WriteOff {
     /// The units are written off.
@@ -40,18 +42,48 @@ impl WriteOff {
 }
 
 impl Products {
-    /// Checks that no order is waiting for the bundles and untracked products among these. The stock refuses for all other products.
+    pub(super) async fn delete_with_stock(
+        &self,
+        id: Uuid,
+        precondition: &Precondition,
+        write_off: WriteOff,
+    ) -> Result<(), ShopError> {
+        let catalog = self.catalog();
+        let is_bundle = |variant: &Variant| !variant.fields.components.is_empty();
+        let read = catalog.stored_product(id).await?;
+        let read = read.ok_or(CatalogError::NotFound)?;
+        self.check_shipped(&read.variants).await?;
+        retried(|| async {
+            let mut tx = self.begin().await?;
+            if read.variants.iter().any(is_bundle) {
+                lock_bundles(&mut tx).await?;
+            }
+            let mut product = catalog.lock_product(&mut tx, id).await?;
+            precondition.check_unchanged(&product)?;
+            catalog.delete(&mut tx, &product).await?;
+            // A component cannot be deleted before its bundle.
+            product.variants.sort_by_key(|variant| !is_bundle(variant));
+            for variant in &product.variants {
+                let ended = self.stock().rename(&variant.fields.sku, None, &mut tx);
+                write_off.check(ended.await?)?;
+            }
+            tx.commit().await?;
+            self.forget_statuses(&product.variants);
+            Ok(())
+        })
+        .await
+    }
+
+    /// Checks that no order is waiting for the bundles and untracked variants among these. The stock refuses for all others.
     ///
     /// Their stock rows do not count orders, so this reads all unshipped ones, without a lock. An order that is confirmed meanwhile can
     /// still ship, because a line records its components.
-    pub(super) async fn check_shipped(
-        &self,
-        deleted: impl IntoIterator<Item = &Product>,
-    ) -> Result<(), ShopError> {
+    pub(super) async fn check_shipped(&self, deleted: &[Variant]) -> Result<(), ShopError> {
         let skus: HashSet<&str> = deleted
-            .into_iter()
-            .filter(|product| !product.track_stock || !product.components.is_empty())
-            .map(|product| product.sku.as_str())
+            .iter()
+            .map(|variant| &variant.fields)
+            .filter(|fields| !fields.track_stock || !fields.components.is_empty())
+            .map(|fields| fields.sku.as_str())
             .collect();
         if skus.is_empty() {
             return Ok(());

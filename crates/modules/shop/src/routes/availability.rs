@@ -5,7 +5,8 @@ use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::{Price, Product, normalize_sku};
+use stanchion_catalog::{FoundVariant, Image, OptionValues, Price, ProductLink, normalize_sku};
+use stanchion_kernel::Uuid;
 use stanchion_stock::{Line, MAX_QUANTITY};
 use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::extract::{Query, QueryParameters};
@@ -15,7 +16,6 @@ use utoipa::{IntoParams, ToSchema};
 use crate::availability::Supply;
 use crate::problems::to_problem;
 use crate::routes::visibility::can_read;
-use crate::search::SearchVariant;
 use crate::{Availability, Shop};
 
 /// Largest number of SKUs in a request.
@@ -28,30 +28,37 @@ const INVALID_QUANTITY: &str =
 /// Largest number of units of a SKU that a caller without `stock:read` may ask for. Otherwise a few requests would reveal any stock.
 const MAX_PUBLIC_UNITS: i64 = 10;
 
-/// Prices and availability of products.
+/// Prices and availability of variants.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct OfferList {
-    /// Products in the order of the request, without unknown SKUs.
+    /// Variants in the order of the request, without unknown SKUs.
     items: Vec<Offer>,
 }
 
-/// Price and availability of a product.
+/// Price and availability of a variant.
 #[derive(Serialize, ToSchema)]
 struct Offer {
     /// The SKU.
     sku: String,
+    /// Id of the variant.
+    variant_id: Uuid,
+    product: ProductLink,
+    /// The variant's value for each option.
+    #[schema(value_type = std::collections::BTreeMap<String, String>, example = json!({"Size": "M"}))]
+    options: OptionValues,
     price: Price,
     availability: Availability,
     /// With `quantity`: whether a new cart could reserve that many now, including backorders.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     can_order: Option<bool>,
-    /// The contents of a bundle, without the products that the caller cannot read.
+    /// The contents of a bundle, without the variants that the caller cannot read.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     components: Vec<Line>,
-    /// With `details=true`: the name, the options and the image that a line of a cart shows.
+    /// With `details=true`: the first ready image that shows the variant, or else the first one of its product.
     #[serde(skip_serializing_if = "Option::is_none")]
-    variant: Option<SearchVariant>,
+    #[schema(nullable = false)]
+    image: Option<Image>,
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -65,7 +72,7 @@ pub(crate) struct AvailabilityQuery {
     #[serde(default)]
     #[param(max_items = 100)]
     quantity: Vec<i64>,
-    /// Whether to include each item's `variant`, for a cart page
+    /// Whether to include each item's `image`, for a cart page
     #[serde(default)]
     details: bool,
 }
@@ -98,8 +105,8 @@ impl AvailabilityQuery {
 /// Get prices and availability, for example for a cart
 ///
 /// The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers without
-/// `catalog:write` see only active products. Each `quantity` is checked on its own, so only a reservation shows whether there is enough for
-/// a bundle and for one of its components together.
+/// `catalog:write` see only variants that are for sale. Each `quantity` is checked on its own, so only a reservation shows whether there is
+/// enough for a bundle and for one of its components together.
 #[utoipa::path(get, path = "/v1/availability", tag = "catalog",
     params(AvailabilityQuery),
     responses((status = 200, description = "Prices and availability", body = OfferList)))]
@@ -109,62 +116,43 @@ pub(crate) async fn get_availability(
     Query(query): Query<AvailabilityQuery>,
 ) -> Result<Response, Problem> {
     query.check()?;
-    let has_details = query.details;
     let skus: Vec<String> = query.sku.into_iter().map(normalize_sku).collect();
     let skus: Vec<&str> = skus.iter().map(String::as_str).collect();
-    let found = shop
-        .products
-        .catalog()
-        .products_by_sku(&skus, usize::MAX)
-        .await;
+    let catalog = shop.products.catalog();
+    let found = catalog.variants_by_sku(&skus, query.details).await;
     let found = found.map_err(to_problem)?.into_iter().enumerate();
-    let (mut products, quantities): (Vec<Product>, Vec<Option<i64>>) = found
-        .filter_map(|(at, product)| Some((product?, query.quantity.get(at).copied())))
-        .filter(|(product, _)| can_read(&caller, product.status))
-        .filter(|(product, _)| shop.products.catalog().check_readable(product).is_ok())
+    let (mut variants, quantities): (Vec<FoundVariant>, Vec<Option<i64>>) = found
+        .filter_map(|(at, found)| Some((found?, query.quantity.get(at).copied())))
+        .filter(|(found, _)| can_read(&caller, found.status()) && !found.is_unreadable)
         .unzip();
-    let updated = shop.products.catalog().update_prices(&mut products).await;
-    updated.map_err(to_problem)?;
-    let supply = Supply::of_products(&shop.products, &products)
-        .await
-        .map_err(to_problem)?;
-    if !caller.scopes.allows(Scope::StockRead) {
-        check_public(&supply, &products, &quantities)?;
-    }
-    // Only a read by id has the images.
-    let ids: Vec<_> = products
+    let update = catalog.update_prices(variants.iter_mut().map(|found| &mut found.variant));
+    update.await.map_err(to_problem)?;
+    let skus = variants
         .iter()
-        .filter(|_| has_details)
-        .map(|product| product.id)
-        .collect();
-    let detailed = if ids.is_empty() {
-        Vec::new()
-    } else {
-        shop.products
-            .catalog()
-            .products(&ids)
-            .await
-            .map_err(to_problem)?
-    };
-    let items = products
+        .map(|found| found.variant.fields.sku.clone());
+    let skus: Vec<String> = skus.collect();
+    let supply = Supply::read(catalog, shop.products.stock(), skus.clone()).await;
+    let supply = supply.map_err(to_problem)?;
+    if !caller.scopes.allows(Scope::StockRead) {
+        check_public(&supply, &skus, &quantities)?;
+    }
+    let items = variants
         .into_iter()
         .zip(quantities)
-        .map(|(product, quantity)| {
-            let detailed = detailed.iter().find(|other| other.id == product.id);
-            let detailed = detailed.map(|other| Product {
-                price: product.price.clone(),
-                ..other.clone()
-            });
-            let components = supply.components(&product.sku);
+        .map(|(found, quantity)| {
+            let components = supply.components(&found.variant.fields.sku);
             let readable = components
                 .filter(|(_, status)| status.is_some_and(|status| can_read(&caller, status)));
             Offer {
-                availability: supply.exact(&product),
-                can_order: quantity.map(|quantity| supply.can_order(&product, quantity)),
-                variant: detailed.map(|product| SearchVariant::new(&product, None)),
+                availability: supply.exact(&found.variant.fields),
+                can_order: quantity.map(|quantity| supply.can_order(&found, quantity)),
                 components: readable.map(|(component, _)| component.clone()).collect(),
-                sku: product.sku,
-                price: product.price,
+                sku: found.variant.fields.sku,
+                variant_id: found.variant.id,
+                product: found.product,
+                options: found.variant.fields.options,
+                price: found.variant.price,
+                image: found.image,
             }
         });
     let list = OfferList {
@@ -176,16 +164,16 @@ pub(crate) async fn get_availability(
 /// Rejects the quantities that reveal too much. One bundle of any size is allowed, because its `availability` reveals that already.
 fn check_public(
     supply: &Supply,
-    products: &[Product],
+    wanted: &[String],
     quantities: &[Option<i64>],
 ) -> Result<(), Problem> {
     let mut skus = Vec::new();
-    for (product, quantity) in products.iter().zip(quantities) {
-        let components = supply.components(&product.sku);
+    for (sku, quantity) in wanted.iter().zip(quantities) {
+        let components = supply.components(sku);
         let largest = components.map(|(component, _)| component.quantity).max();
         let max_quantity = (MAX_PUBLIC_UNITS / largest.unwrap_or(1).max(1)).max(1);
         if *quantity > Some(max_quantity) {
-            skus.push(product.sku.clone());
+            skus.push(sku.clone());
         }
     }
     if skus.is_empty() {

@@ -1,20 +1,16 @@
 //! Responses with lists from the cache of the server.
 
-use std::sync::Arc;
-
 use axum::response::Response;
 use bytes::Bytes;
 use stanchion_guard::Switch;
 use stanchion_web::auth::Caller;
-use stanchion_web::problem::{Problem, ProblemKind};
+use stanchion_web::problem::Problem;
 
 use super::caching::{CacheHeaders, with_status};
 use super::visibility::can_read_inactive;
-use crate::{Cached, CachedList, Freshness, ListKey, Shop, ShopError};
+use crate::{Freshness, ListKey, Shop, ShopError};
 
 /// Responds with a cached list, or loads it within the concurrency limit of lists. `key` must differ for callers who see different lists.
-///
-/// An empty document stands for `not-found`, so that it replaces the document of a deleted resource.
 pub(crate) async fn cached_list<F, E: Into<ShopError> + 'static>(
     shop: &Shop,
     caller: &Caller,
@@ -25,48 +21,19 @@ pub(crate) async fn cached_list<F, E: Into<ShopError> + 'static>(
 where
     F: Future<Output = Result<Bytes, E>> + Send + 'static,
 {
-    respond(
-        shop,
-        request,
-        &read_list(shop, caller, request, key, load).await?,
-    )
-}
-
-/// Like [`cached_list`], without the response.
-pub(super) async fn read_list<F, E: Into<ShopError> + 'static>(
-    shop: &Shop,
-    caller: &Caller,
-    request: &CacheHeaders,
-    key: &ListKey,
-    load: impl Fn() -> F,
-) -> Result<Cached<Arc<CachedList>>, Problem>
-where
-    F: Future<Output = Result<Bytes, E>> + Send + 'static,
-{
     let cache = shop.products.cache();
     cache.check_overload(key, caller)?;
     let freshness = freshness(shop, caller, request);
     // Boxed, so that the middleware does not copy the state of a load.
-    Box::pin(cache.list(key, freshness, Some(caller), load)).await
-}
-
-/// Responds with a list from the cache.
-pub(super) fn respond(
-    shop: &Shop,
-    request: &CacheHeaders,
-    found: &Cached<Arc<CachedList>>,
-) -> Result<Response, Problem> {
+    let found = Box::pin(cache.list(key, freshness, Some(caller), load)).await?;
     let list = &found.value;
-    if list.json.is_empty() {
-        return Err(ProblemKind::NOT_FOUND.into());
-    }
     let mut response = request.respond_weak(shop, list.hash, list.json.clone());
     response.extensions_mut().insert(list.compressed.clone());
     Ok(with_status(response, found.source))
 }
 
 /// Callers that write get lists with all changes that this server knows, and never stale ones.
-pub(super) fn freshness(shop: &Shop, caller: &Caller, request: &CacheHeaders) -> Freshness {
+fn freshness(shop: &Shop, caller: &Caller, request: &CacheHeaders) -> Freshness {
     let mitigations = &shop.host.guard.mitigations;
     match request.freshness {
         Some(_) if can_read_inactive(caller) => Freshness::Latest,

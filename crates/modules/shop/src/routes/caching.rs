@@ -17,6 +17,8 @@ use crate::{Freshness, Shop, Source};
 pub(super) const JSON: HeaderValue = HeaderValue::from_static("application/json");
 /// `Cache-Control` for callers with credentials. They revalidate each time, so that a browser shows a writer its own changes.
 pub(super) const PRIVATE: HeaderValue = HeaderValue::from_static("private, no-cache");
+/// `Cache-Control` for responses with `details`, which no cache may keep.
+pub(super) const NO_STORE: HeaderValue = HeaderValue::from_static("private, no-store");
 /// A cache must not give a public response to a caller with credentials, who may see more. A 304 has the same value as a 200.
 const VARIES_BY: HeaderValue = HeaderValue::from_static("authorization, accept-encoding");
 const CACHE_STATUS: HeaderName = HeaderName::from_static("cache-status");

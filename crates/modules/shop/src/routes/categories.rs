@@ -13,7 +13,7 @@ use utoipa::ToSchema;
 
 use super::cached_list::cached_list;
 use super::caching::CacheHeaders;
-use super::extract::CategoryName;
+use super::extract::CategoryKey;
 use super::visibility::can_read_inactive;
 use crate::problems::{CategoryProblems, DeleteCategoryProblems, EditProblems, to_problem};
 use crate::{ListKey, Shop, json};
@@ -21,11 +21,11 @@ use crate::{ListKey, Shop, json};
 /// List of categories.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct CategoryList {
-    /// Categories by name, at most 10,000.
+    /// Categories by key, at most 10,000.
     items: Vec<Category>,
 }
 
-/// List categories, sorted by name
+/// List categories, sorted by key
 ///
 /// Callers without `catalog:write` see only categories that contain an active product, directly or in a descendant, and only active
 /// products in `featured`.
@@ -55,31 +55,33 @@ pub(crate) async fn list_categories(
 
 /// Get a category
 ///
-/// You can pass the category's slug instead of its name. The response is not cached, so a storefront should list the categories instead.
-#[utoipa::path(get, path = "/v1/categories/{name}", tag = "catalog", params(CategoryName),
+/// You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront should list the
+/// categories instead.
+#[utoipa::path(get, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey),
     responses((status = 200, description = "The category", body = Category), CategoryProblems))]
 pub(crate) async fn get_category(
     State(shop): State<Arc<Shop>>,
-    CategoryName(name): CategoryName,
+    CategoryKey(key): CategoryKey,
     caller: Caller,
 ) -> Result<Json<Category>, Problem> {
     let categories = shop
         .products
         .catalog()
         .list_categories(can_read_inactive(&caller))
-        .await;
-    let matches = categories
-        .map_err(to_problem)?
-        .into_iter()
-        .filter(|category| category.name == name || category.slug == name);
-    let category = matches.max_by_key(|category| category.name == name);
+        .await
+        .map_err(to_problem)?;
+    // A slug leads to one category at most, so only a key can compete with it.
+    let matches = categories.into_iter().filter(|category| {
+        category.key == key || category.slug == key || category.old_slugs.contains(&key)
+    });
+    let category = matches.max_by_key(|category| category.key == key);
     Ok(Json(category.ok_or(ProblemKind::NOT_FOUND)?))
 }
 
 /// Create or replace a category
 ///
 /// Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing.
-#[utoipa::path(put, path = "/v1/categories/{name}", tag = "catalog", params(CategoryName),
+#[utoipa::path(put, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey),
     request_body(content = CategoryInput, description = "The category"),
     responses(
         (status = 200, description = "Replaced category", body = Category),
@@ -88,11 +90,11 @@ pub(crate) async fn get_category(
     ))]
 pub(crate) async fn replace_category(
     State(shop): State<Arc<Shop>>,
-    CategoryName(name): CategoryName,
+    CategoryKey(key): CategoryKey,
     body: Strict<serde_json::Value>,
 ) -> Result<(StatusCode, Json<Category>), Problem> {
     let edit = CategoryEdit::Replace(body.value);
-    let saved = shop.products.put_category(&name, edit).await?;
+    let saved = shop.products.put_category(&key, edit).await?;
     let status = if saved.is_new {
         StatusCode::CREATED
     } else {
@@ -104,29 +106,29 @@ pub(crate) async fn replace_category(
 /// Update some fields of a category
 ///
 /// The body is a JSON Merge Patch (RFC 7396). A new `parent` moves the category with its descendants, and changes no product.
-#[utoipa::path(patch, path = "/v1/categories/{name}", tag = "catalog", params(CategoryName),
+#[utoipa::path(patch, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey),
     request_body(content((CategoryInput = "application/merge-patch+json"), (CategoryInput = "application/json")),
         description = "Fields to change"),
     responses((status = 200, description = "Updated category", body = Category), EditProblems))]
 pub(crate) async fn update_category(
     State(shop): State<Arc<Shop>>,
-    CategoryName(name): CategoryName,
+    CategoryKey(key): CategoryKey,
     MergePatch(patch): MergePatch,
 ) -> Result<Json<Category>, Problem> {
     let edit = CategoryEdit::Patch(patch);
-    let saved = shop.products.put_category(&name, edit).await?;
+    let saved = shop.products.put_category(&key, edit).await?;
     Ok(Json(saved.category))
 }
 
 /// Delete an empty category
 ///
-/// It must have no subcategory, and no product may have it as its `category` or in its `collections`.
-#[utoipa::path(delete, path = "/v1/categories/{name}", tag = "catalog", params(CategoryName),
+/// It must have no subcategory, and no product may have it in its `categories`.
+#[utoipa::path(delete, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey),
     responses((status = 204, description = "Deleted"), DeleteCategoryProblems))]
 pub(crate) async fn delete_category(
     State(shop): State<Arc<Shop>>,
-    CategoryName(name): CategoryName,
+    CategoryKey(key): CategoryKey,
 ) -> Result<StatusCode, Problem> {
-    shop.products.delete_category(&name).await?;
+    shop.products.delete_category(&key).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
+use stanchion_catalog::{CATEGORY_TOPIC, IMAGE_TOPIC, ProductState};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{ClientPosition, Entry, Kind};
 use stanchion_web::auth::{Caller, Scope, forbidden};
@@ -11,7 +12,8 @@ use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::problems::{ChangeFeedProblems, ShopProblem};
+use super::visibility::can_read_inactive;
+use crate::problems::{ChangeFeedProblems, ShopProblem, to_problem};
 use crate::{Shop, Written};
 
 /// Maximum number of changes in a response.
@@ -28,7 +30,7 @@ const READ_INTERVAL: Duration = Duration::from_millis(2);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Topic {
-    /// Product; the key is its id.
+    /// Product with its variants and images; the key is its id.
     Product,
     /// Stock level; the key is the SKU. Reservations are announced only if they change the level between enough, low and sold out.
     Stock,
@@ -38,7 +40,7 @@ pub(crate) enum Topic {
     Job,
     /// Reservation; the key is its id.
     Reservation,
-    /// Category; the key is its name.
+    /// Category, identified by its `key`.
     Category,
     /// Stock that has become short, or shorter than it was; the key is the SKU.
     Shortage,
@@ -46,12 +48,12 @@ pub(crate) enum Topic {
 
 impl Topic {
     const ALL: [(&'static str, Self); 7] = [
-        (stanchion_catalog::backend::TOPIC, Self::Product),
+        (stanchion_catalog::TOPIC, Self::Product),
         (stanchion_stock::TOPIC, Self::Stock),
-        (stanchion_catalog::backend::IMAGE_TOPIC, Self::Image),
+        (IMAGE_TOPIC, Self::Image),
         (stanchion_jobs::TOPIC, Self::Job),
         (stanchion_stock::RESERVATION_TOPIC, Self::Reservation),
-        (stanchion_catalog::backend::CATEGORY_TOPIC, Self::Category),
+        (CATEGORY_TOPIC, Self::Category),
         (stanchion_stock::SHORTAGE_TOPIC, Self::Shortage),
     ];
 
@@ -99,6 +101,25 @@ pub(crate) struct ChangeView {
     #[schema(value_type = String, format = DateTime)]
     time: Timestamp,
     kind: ChangeKind,
+    /// For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
+    /// it, or could until this change.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    slug: Option<String>,
+    /// For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    former_slug: Option<String>,
+    /// For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    product_id: Option<Uuid>,
+}
+
+impl ChangeView {
+    fn sku(&self) -> Option<&str> {
+        matches!(self.topic, Topic::Stock | Topic::Shortage).then_some(self.key.as_str())
+    }
 }
 
 /// Page of changes.
@@ -178,7 +199,8 @@ async fn wait(
         position = page.next;
         let is_last = page.entries.len() < PAGE;
         let entries = page.entries.into_iter();
-        let items: Vec<ChangeView> = entries.filter_map(|entry| request.view(entry)).collect();
+        let view = |entry| request.view(entry, caller);
+        let mut items: Vec<ChangeView> = entries.filter_map(view).collect();
         // Changes of other topics are skipped without waiting.
         let longest = if is_last {
             request.wait
@@ -187,6 +209,7 @@ async fn wait(
         };
         let took = shop.host.clock.monotonic().saturating_sub(started);
         if !items.is_empty() {
+            add_product_ids(shop, &mut items).await?;
             // The client reads the changed products next.
             let ids = products(&items);
             let slug = None;
@@ -259,9 +282,15 @@ impl Request {
     }
 
     /// Returns a change if its topic was requested.
-    fn view(&self, entry: Entry) -> Option<ChangeView> {
-        let topic = Topic::named(&entry.change.topic)?;
-        self.topics.contains(&topic).then_some(ChangeView {
+    fn view(&self, entry: Entry, caller: &Caller) -> Option<ChangeView> {
+        let topic =
+            Topic::named(&entry.change.topic).filter(|topic| self.topics.contains(topic))?;
+        let state = ProductState::of(&entry.change);
+        let slugs = state
+            .as_ref()
+            .map(|state| state.slugs(can_read_inactive(caller)));
+        let (slug, former_slug) = slugs.unwrap_or_default();
+        Some(ChangeView {
             topic,
             key: entry.change.key,
             version: entry.change.version,
@@ -271,8 +300,25 @@ impl Request {
                 Kind::Updated => ChangeKind::Updated,
                 Kind::Deleted => ChangeKind::Deleted,
             },
+            slug: slug.map(str::to_owned),
+            former_slug: former_slug.map(str::to_owned),
+            product_id: None,
         })
     }
+}
+
+/// Looks up the products of SKUs. The stock knows nothing about products, so its entries do not name them.
+async fn add_product_ids(shop: &Shop, items: &mut [ChangeView]) -> Result<(), Problem> {
+    let skus: Vec<&str> = items.iter().filter_map(ChangeView::sku).collect();
+    if skus.is_empty() {
+        return Ok(());
+    }
+    let ids = shop.products.catalog().ids_of_skus(&skus).await;
+    let ids = ids.map_err(to_problem)?;
+    for item in items {
+        item.product_id = item.sku().and_then(|sku| ids.get(sku)).copied();
+    }
+    Ok(())
 }
 
 /// Returns the ids of the changed products; `None` if there is an image, because its change does not name its product.
@@ -280,7 +326,8 @@ fn products(items: &[ChangeView]) -> Option<Vec<Uuid>> {
     let id = |item: &ChangeView| match item.topic {
         Topic::Product => Some(item.key.parse().ok()),
         Topic::Image => Some(None),
-        Topic::Stock | Topic::Shortage | Topic::Job | Topic::Reservation | Topic::Category => None,
+        Topic::Stock => item.product_id.map(Some),
+        Topic::Shortage | Topic::Job | Topic::Reservation | Topic::Category => None,
     };
     items.iter().filter_map(id).collect()
 }

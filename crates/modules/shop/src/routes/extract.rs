@@ -2,7 +2,8 @@
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use stanchion_catalog::normalize_sku;
+use stanchion_catalog::{is_slug, normalize_sku};
+use stanchion_kernel::Uuid;
 use stanchion_stock::MAX_SKU;
 use stanchion_web::extract::named;
 use stanchion_web::problem::Problem;
@@ -22,19 +23,34 @@ impl<S: Send + Sync> FromRequestParts<S> for Sku {
     }
 }
 
-/// Slug in a path. An invalid slug returns `not-found`.
-pub(crate) struct Slug(pub(crate) String);
+/// The id or the slug of a product in a path. Anything else returns `not-found`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ProductRef {
+    Id(Uuid),
+    Slug(String),
+}
 
-impl<S: Send + Sync> FromRequestParts<S> for Slug {
+impl<S: Send + Sync> FromRequestParts<S> for ProductRef {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
-        let slug = named(parts, state, |slug| {
-            stanchion_catalog::is_slug(&slug).then_some(slug)
-        });
-        slug.await.map(Self)
+        let read = |text: String| match text.parse() {
+            Ok(id) => Some(Self::Id(id)),
+            Err(_) => is_slug(&text).then_some(Self::Slug(text)),
+        };
+        named(parts, state, read).await
     }
 }
+
+/// Describes the parameter of [`ProductRef`].
+#[derive(utoipa::IntoParams)]
+#[into_params(names("product"), parameter_in = Path)]
+#[expect(dead_code, reason = "it exists only for the OpenAPI document")]
+pub(crate) struct ProductPath(
+    /// Id of the product, or a slug that it has or had
+    #[param(min_length = 1, max_length = 200)]
+    String,
+);
 
 /// File name of a rendition in a path. An invalid name returns `not-found`.
 pub(crate) struct RenditionName(pub(crate) String);
@@ -54,19 +70,19 @@ impl<S: Send + Sync> FromRequestParts<S> for RenditionName {
     }
 }
 
-/// Name of a category in a path.
+/// Key of a category in a path.
 #[derive(utoipa::IntoParams)]
-#[into_params(names("name"), parameter_in = Path)]
-pub(crate) struct CategoryName(
-    /// Name of the category, with `%2F` for a slash
+#[into_params(names("key"), parameter_in = Path)]
+pub(crate) struct CategoryKey(
+    /// Key of the category, with `%2F` for a slash
     pub(crate) String,
 );
 
-impl<S: Send + Sync> FromRequestParts<S> for CategoryName {
+impl<S: Send + Sync> FromRequestParts<S> for CategoryKey {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
-        let name = named(parts, state, |name| (!name.contains('\0')).then_some(name));
-        name.await.map(Self)
+        let key = named(parts, state, |key| (!key.contains('\0')).then_some(key));
+        key.await.map(Self)
     }
 }

@@ -2,12 +2,10 @@
 
 pub(crate) mod create;
 pub(crate) mod delete;
-pub(crate) mod export;
 pub(crate) mod get;
-pub(crate) mod import;
 pub(crate) mod list;
-pub(crate) mod patch;
-pub(crate) mod prices;
-pub(crate) mod replace;
-mod representation;
+pub(crate) mod related;
+pub(super) mod representation;
+pub(super) mod schemas;
+pub(crate) mod update;
 pub(crate) mod view;

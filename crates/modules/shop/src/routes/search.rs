@@ -8,34 +8,33 @@ use axum::extract::State;
 use axum::response::Response;
 use serde::Serialize;
 use serde_json::value::RawValue;
-use stanchion_catalog::{Category, CategoryLink, currency};
-use stanchion_search::{FilterValue, Hit};
+use stanchion_catalog::{Category, CategoryLink, PriceRange, Status};
+use stanchion_search::FilterValue;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::Parameters;
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
-pub(super) use self::parameters::{SearchParameters, SortName};
+use self::parameters::{SearchParameters, SortName};
 use self::unmatched::SentFilters;
 pub(super) use self::unmatched::UnmatchedFilter;
 use super::caching::{CacheHeaders, with_status};
 use super::visibility::can_read_inactive;
-use crate::availability::Availability;
 use crate::problems::{SearchProblems, to_problem};
-use crate::search::{Found, LEVELS, Latest, SearchVariant};
+use crate::search::{Found, Latest, SearchItem};
 use crate::{Freshness, Shop, Source, json};
 
 /// A page of a search.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct SearchPage<'a> {
-    /// One item for each group of variants, in order.
-    #[schema(value_type = Vec<SearchItem<'static>>)]
+    /// Products in order.
+    #[schema(value_type = Vec<SearchItem>)]
     items: Vec<Box<RawValue>>,
     /// Number of items on all pages.
     total: usize,
     /// Products that meet the filters but lack one of the words in `q`, best first. They fill the first page up to `limit`, and are not
     /// counted in `total` or the facets.
-    #[schema(value_type = Vec<SearchItem<'static>>)]
+    #[schema(value_type = Vec<SearchItem>)]
     similar: Vec<Box<RawValue>>,
     /// The requested category, for the heading of its page. It is missing if the request has several, or if no active product is in it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -45,7 +44,7 @@ pub(crate) struct SearchPage<'a> {
     /// The requested facets. One for an attribute that no match has is empty.
     facets: Vec<Facet<'a>>,
     /// Price range of all matches, ignoring `price_min` and `price_max`; `null` if nothing matches.
-    price_range: Option<PriceRange<'a>>,
+    price_range: Option<PriceRange>,
     /// Words of `q` that no product contains, with the words that were used instead. Both are in lower case and without accents.
     corrected_words: Vec<Correction<'a>>,
     /// Words of `q` that were left out, because no product has all words.
@@ -61,42 +60,20 @@ struct SearchedCategory<'a> {
     link: CategoryLink,
     /// Its description.
     description: &'a str,
+    /// Its title for search engines, if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seo_title: Option<&'a str>,
+    /// Its description for search engines, if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seo_description: Option<&'a str>,
     /// Its ancestors from the top level down, for breadcrumbs.
     ancestors: Vec<CategoryLink>,
-}
-
-/// The best matching variant of a group, with a summary of all its matching variants.
-#[derive(Serialize, ToSchema)]
-pub(super) struct SearchItem<'a> {
-    // `None`, because the index has these fields as JSON already.
-    #[serde(flatten)]
-    #[schema(value_type = SearchVariant)]
-    variant: Option<SearchVariant>,
-    /// Prices of the matching variants.
-    price_range: PriceRange<'a>,
-    /// Best availability among the matching variants.
-    availability: Availability,
-}
-
-/// Lowest and highest price.
-#[derive(Serialize, ToSchema)]
-struct PriceRange<'a> {
-    /// Lowest price in minor units.
-    min: i64,
-    /// Highest price in minor units.
-    max: i64,
-    /// Lowest price as a decimal number, such as `19.00`.
-    min_decimal: String,
-    /// Highest price as a decimal number.
-    max_decimal: String,
-    /// ISO 4217 currency code.
-    currency: &'a str,
 }
 
 /// An attribute's values among the matches. The filter on this attribute is ignored, so that a shopper can select more values.
 #[derive(Serialize, ToSchema)]
 struct Facet<'a> {
-    /// Name of the attribute, or `category`.
+    /// Name of the attribute or option, or `category`.
     name: &'a str,
     /// The 100 most common values and the selected ones. Sizes and numbers are in their natural order, and other values by count.
     values: Vec<FacetValue<'a>>,
@@ -109,12 +86,15 @@ struct Facet<'a> {
 struct FacetValue<'a> {
     /// Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`, it is the most common one.
     value: &'a str,
-    /// Label of a category.
+    /// Name of a category, whose key is `value`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    label: Option<&'a str>,
+    name: Option<&'a str>,
     /// Slug of a category.
     #[serde(skip_serializing_if = "Option::is_none")]
     slug: Option<&'a str>,
+    /// Whether a category belongs in a storefront's menu.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    in_menu: Option<bool>,
     /// Whether the request filters by this value, in any spelling; missing if it does not.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     selected: bool,
@@ -131,32 +111,34 @@ struct Correction<'a> {
     to: &'a str,
 }
 
-/// Search the catalog for a storefront
+/// Search the catalog
 ///
-/// Returns active products, grouped by slug, with a total and facets. A product matches if a single variant meets all filters. Search does
-/// not need the database, and reflects each change within a second. For callers with `catalog:write`, the request waits until the index has
-/// all changes.
+/// Returns active products with a total and facets. A product matches if a single variant meets all filters. Search does not need the
+/// database, and reflects each change within a second. For callers with `catalog:write`, the request waits until the index has all changes.
+/// They also find drafts, archived products and disabled variants if they send `status` or `sku`.
 ///
 /// A filter value that no active product has is not an error. It matches nothing, and is named in `unmatched_filters`.
 #[utoipa::path(get, path = "/v1/search", tag = "catalog",
     params(
         ("q" = Option<String>, Query, description = "Search text. Typos are corrected, and words are dropped if no \
             product contains all of them"),
-        ("category" = Option<Vec<String>>, Query, description = "Up to 20 category names or slugs, combined with OR. Each \
+        ("category" = Option<Vec<String>>, Query, description = "Up to 20 category keys or slugs, combined with OR. Each \
             includes its descendants"),
         ("slug" = Option<Vec<String>>, Query, description = "Up to 100 current slugs, combined with OR"),
-        ("sku" = Option<Vec<String>>, Query, description = "Up to 100 exact SKUs, combined with OR. Variants of one group \
+        ("sku" = Option<Vec<String>>, Query, description = "Up to 100 exact SKUs, combined with OR. Variants of one product \
             share an item"),
-        ("attribute" = Option<Vec<String>>, Query, description = "Filters, each as `NAME:VALUE`. Values of one name combine with OR, \
-            different names with AND, and case is ignored; at most 8 names and 100 values"),
+        ("status" = Option<Vec<Status>>, Query, description = "Product statuses, combined with OR. Without `catalog:write`, only \
+            `active` matches anything"),
+        ("attribute" = Option<Vec<String>>, Query, description = "Attributes or options, each as `NAME:VALUE`. Values of one name \
+            combine with OR, different names with AND, and case is ignored; at most 8 names and 100 values"),
         ("price_min" = Option<i64>, Query, description = "Lowest price in minor units", minimum = 0),
         ("price_max" = Option<i64>, Query, description = "Highest price in minor units", minimum = 0),
         ("in_stock" = Option<bool>, Query, description = "With `true`, only variants that are available or on \
             backorder. With `false`, only those that are sold out"),
-        ("has_image" = Option<bool>, Query, description = "With `true`, only variants that have a ready image, \
-            either their own or another active variant's. With `false`, only those that have none"),
-        ("facet" = Option<Vec<String>>, Query, description = "Up to 16 facets to count: names of attributes, `category`, or `*` for \
-            the eight most common attributes of the matches"),
+        ("has_image" = Option<bool>, Query, description = "With `true`, only products that have a ready image. \
+            With `false`, only those that have none"),
+        ("facet" = Option<Vec<String>>, Query, description = "Up to 16 facets to count: names of attributes or options, `category`, \
+            or `*` for the eight most common attributes of the matches"),
         ("sort" = inline(Option<SortName>), Query, description = "Sort order; default `relevance` with `q`, otherwise \
             `featured` with one `category`, otherwise `newest`. `featured` needs exactly one `category`"),
         ("limit" = Option<u32>, Query, description = "Maximum number of items; default 24", minimum = 1, maximum = 200),
@@ -177,13 +159,12 @@ pub(crate) async fn search_products(
     request: CacheHeaders,
     parameters: Parameters,
 ) -> Result<Response, Problem> {
-    let parameters = SearchParameters::parse_storefront(parameters)?;
+    let parameters = SearchParameters::parse(parameters, can_read_inactive(&caller))?;
     parameters.check_switches(&shop)?;
     let SearchParameters {
         query,
         cursor,
         filters,
-        ..
     } = parameters;
     let search = &shop.search;
     let latest = need_for_latest(&caller, &request);
@@ -198,7 +179,7 @@ pub(crate) async fn search_products(
     })
 }
 
-pub(super) fn need_for_latest(caller: &Caller, request: &CacheHeaders) -> Latest {
+fn need_for_latest(caller: &Caller, request: &CacheHeaders) -> Latest {
     match request.freshness {
         _ if can_read_inactive(caller) => Latest::Required,
         Some(Freshness::Latest) => Latest::Required,
@@ -214,8 +195,8 @@ fn page<'a>(
 ) -> SearchPage<'a> {
     let Found { index, results, .. } = found;
     let link = |category: &Category| CategoryLink {
+        key: category.key.clone(),
         name: category.name.clone(),
-        label: category.label.clone(),
         slug: category.slug.clone(),
     };
     // A category without active products must look like one that does not exist.
@@ -233,6 +214,8 @@ fn page<'a>(
             SearchedCategory {
                 link: link(category),
                 description: &category.description,
+                seo_title: category.seo_title.as_deref(),
+                seo_description: category.seo_description.as_deref(),
                 ancestors,
             }
         });
@@ -243,8 +226,9 @@ fn page<'a>(
                 .flatten();
             FacetValue {
                 value: &value.value,
-                label: category.map(|category| category.label.as_str()),
+                name: category.map(|category| category.name.as_str()),
                 slug: category.map(|category| category.slug.as_str()),
+                in_menu: category.map(|category| category.in_menu),
                 selected: value.is_selected,
                 count: value.count,
             }
@@ -256,49 +240,20 @@ fn page<'a>(
         }
     });
     let corrected = results.corrected.iter();
-    let items = |hits: &[Hit]| {
-        hits.iter()
-            .filter_map(|hit| item(hit, &index.currency))
-            .collect()
-    };
     SearchPage {
-        items: items(&results.hits),
+        items: index.items(&results.hits),
         total: results.total,
-        similar: items(&results.similar),
+        similar: index.items(&results.similar),
         category,
-        unmatched_filters: filters.unmatched(|value| results.unmatched.contains(value)),
+        unmatched_filters: filters.unmatched(&results.unmatched),
         facets: facets.collect(),
         price_range: results
             .prices
-            .map(|range| PriceRange::new(range, &index.currency)),
+            .map(|range| PriceRange::new(range.min, range.max, &index.currency)),
         corrected_words: corrected
             .map(|(from, to)| Correction { from, to })
             .collect(),
         dropped_words: &results.dropped,
         next_cursor: found.next_cursor.clone(),
-    }
-}
-
-/// Joins the stored object of a variant and the object with the summary of its group.
-pub(super) fn item(hit: &Hit, currency: &str) -> Option<Box<RawValue>> {
-    let summary = SearchItem {
-        variant: None,
-        price_range: PriceRange::new(hit.prices, currency),
-        availability: LEVELS[usize::from(hit.availability).min(LEVELS.len() - 1)],
-    };
-    let summary = serde_json::to_string(&summary).ok()?;
-    let stored = hit.item.strip_suffix('}')?;
-    RawValue::from_string([stored, ",", &summary[1..]].concat()).ok()
-}
-
-impl<'a> PriceRange<'a> {
-    fn new(range: stanchion_search::PriceRange, currency: &'a str) -> Self {
-        Self {
-            min: range.min,
-            max: range.max,
-            min_decimal: currency::decimal(range.min, currency),
-            max_decimal: currency::decimal(range.max, currency),
-            currency,
-        }
     }
 }

@@ -27,7 +27,7 @@ impl Bundles {
         self.outdated.insert(sku);
     }
 
-    /// Notes that the level or the product of a SKU has changed, which may be a component.
+    /// Notes that the level or the variant of a SKU has changed, which may be a component.
     pub(super) fn sku_changed(&mut self, sku: &str) {
         self.outdated
             .extend(self.by_component.get(sku).into_iter().flatten().cloned());
@@ -46,7 +46,7 @@ impl Bundles {
             .collect::<Vec<_>>()
             .chunks(PAGE)
         {
-            let supply = Supply::read(products, skus.to_vec()).await?;
+            let supply = Supply::read(products.catalog(), products.stock(), skus.to_vec()).await?;
             for sku in skus {
                 for (component, _) in supply.components(sku) {
                     self.by_component

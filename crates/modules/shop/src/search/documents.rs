@@ -1,126 +1,153 @@
 //! Products as documents of the index.
+//!
+//! The index stores each item of a search as JSON, so that a search only has to copy it. The product's part is stored once, each variant's
+//! part separately, and a search adds the fields that depend on its filters:
+//!
+//! ```text
+//! {"id":…,"variant_count":3,    "images":[…],"variant":{…},    "price_range":{…},"availability":"low"}
+//! ```
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
+use serde_json::value::RawValue;
 use stanchion_catalog::{
-    Attributes, AttributesJson, Image, ImageState, Price, Product, Scalar, sort_key,
+    Attributes, Audience, ITEM_IMAGES, Image, PriceRange, Product, ProductItem, ProductSummary,
+    Scalar, Status, Variant, VariantView, sort_key,
 };
-use stanchion_kernel::Uuid;
-use stanchion_search::{Attribute, SearchError, Snapshot, Variant, Writer};
+use stanchion_search::{Attribute, Hit, SearchError, Writer};
 use utoipa::ToSchema;
 
 use crate::availability::Availability;
 
 /// The meaning of each availability in the index.
-pub(crate) const LEVELS: [Availability; 4] = [
+pub(super) const LEVELS: [Availability; 4] = [
     Availability::SoldOut,
     Availability::Backorder,
     Availability::Low,
     Availability::InStock,
 ];
+/// Status in the index of a disabled variant of an active product. Every other variant has its product's status.
+pub(crate) const DISABLED: &str = "disabled";
 
-/// The fields of a variant that a listing shows.
+/// A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants.
 #[derive(Serialize, ToSchema)]
-pub(crate) struct SearchVariant {
-    /// Id of the variant.
-    id: Uuid,
-    /// Its SKU.
-    sku: String,
-    /// Slug of its group, for `GET /v1/groups/{slug}`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    slug: Option<String>,
-    /// Its name.
-    name: String,
-    /// Name of its category.
-    category: String,
-    /// The price that a shopper pays now.
-    price: Price,
-    /// Names of the attributes that distinguish it from the other variants.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    options: Vec<String>,
-    /// Its attributes.
-    #[schema(value_type = Attributes)]
-    attributes: AttributesJson,
-    /// Its first image that is ready, or else that of another active variant.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    image: Option<Image>,
+pub(crate) struct SearchItem {
+    // The index has the other fields as JSON already.
+    #[serde(flatten)]
+    #[schema(value_type = ProductItem)]
+    item: MatchesPart,
+    /// Best availability among the matching variants.
+    availability: Availability,
 }
 
-/// Lists those of these products that have a slug in the index, with that slug.
-pub(super) fn slugs(snapshot: &Snapshot, ids: &[Uuid]) -> Result<Vec<(Uuid, String)>, SearchError> {
-    #[derive(Deserialize)]
-    struct Grouped {
-        id: Uuid,
-        slug: String,
+#[derive(Serialize)]
+struct ProductPart {
+    #[serde(flatten)]
+    summary: ProductSummary,
+    variant_count: usize,
+}
+
+#[derive(Serialize)]
+struct VariantPart {
+    images: Vec<Image>,
+    variant: VariantView,
+}
+
+#[derive(Serialize)]
+struct MatchesPart {
+    price_range: PriceRange,
+}
+
+/// Writes the fields of an object without its braces, followed by a comma.
+fn json_fields(part: &impl Serialize) -> String {
+    let object = serde_json::to_string(part).unwrap_or_default();
+    let fields = object.get(1..object.len().saturating_sub(1));
+    [fields.unwrap_or_default(), ","].concat()
+}
+
+impl SearchItem {
+    /// Returns the JSON of a hit.
+    pub(super) fn json(hit: &Hit, currency: &str) -> Option<Box<RawValue>> {
+        let price_range = PriceRange::new(hit.prices.min, hit.prices.max, currency);
+        let rest = Self {
+            item: MatchesPart { price_range },
+            availability: LEVELS[usize::from(hit.availability).min(LEVELS.len() - 1)],
+        };
+        let rest = serde_json::to_string(&rest).ok()?;
+        RawValue::from_string(["{", &*hit.item, &rest[1..]].concat()).ok()
     }
-    let items = snapshot.items(ids)?.into_iter();
-    let grouped = items.filter_map(|item| serde_json::from_str::<Grouped>(&item).ok());
-    Ok(grouped.map(|product| (product.id, product.slug)).collect())
 }
 
-/// Adds whole groups, whose variants follow each other, and products without a slug.
+/// Adds products with all their variants.
 pub(super) fn add(writer: &mut Writer, products: &[Product]) -> Result<(), SearchError> {
-    for group in products.chunk_by(|one, other| one.slug.is_some() && one.slug == other.slug) {
-        let mut active = group
-            .iter()
-            .filter(|product| product.status == stanchion_catalog::Status::Active);
-        let shared = active.find_map(image);
-        let variants: Vec<_> = group
-            .iter()
-            .zip(0..)
-            .map(|(product, position)| variant(product, position, shared))
-            .collect();
-        writer.add(group[0].slug.as_deref(), &variants)?;
+    for product in products {
+        writer.add(&to_indexed(product))?;
     }
     Ok(())
 }
 
-fn image(product: &Product) -> Option<&Image> {
-    product
-        .images
-        .iter()
-        .find(|image| image.state == ImageState::Ready)
-}
-
-impl SearchVariant {
-    pub(crate) fn new(product: &Product, shared_image: Option<&Image>) -> Self {
-        Self {
-            id: product.id,
-            sku: product.sku.clone(),
-            slug: product.slug.clone(),
-            name: product.name.clone(),
-            category: product.category.clone(),
-            price: product.price.clone(),
-            options: product.options.clone(),
-            attributes: product.attributes.clone(),
-            image: image(product).or(shared_image).cloned(),
-        }
+fn to_indexed(product: &Product) -> stanchion_search::Product {
+    let fields = &product.fields;
+    let images = product.ready_images();
+    let part = ProductPart {
+        summary: product.summary(Audience::Public),
+        variant_count: match product.variants_for(Audience::Public).count() {
+            // Only editors find such a product.
+            0 => product.variants.len(),
+            enabled => enabled,
+        },
+    };
+    let variants = product.variants.iter();
+    let variants = variants.map(|variant| to_indexed_variant(variant, fields.status, &images));
+    stanchion_search::Product {
+        id: product.id,
+        slug: fields.slug.clone(),
+        name: fields.name.clone(),
+        name_key: sort_key(&fields.name),
+        description: fields.description.clone(),
+        categories: fields.categories.clone(),
+        attributes: values(&fields.attributes).collect(),
+        has_image: !images.is_empty(),
+        item: json_fields(&part),
+        variants: variants.collect(),
     }
 }
 
-fn variant(product: &Product, position: i64, shared_image: Option<&Image>) -> Variant {
-    let item = SearchVariant::new(product, shared_image);
-    let attributes = product.attributes.parse().unwrap_or_default();
-    let attributes = attributes.iter().flat_map(|(name, value)| {
+fn to_indexed_variant(
+    variant: &Variant,
+    status: Status,
+    images: &[&Image],
+) -> stanchion_search::Variant {
+    let fields = &variant.fields;
+    let options = fields.options.iter().map(|(name, value)| Attribute {
+        name: name.clone(),
+        value: value.clone(),
+        is_text: true,
+    });
+    let status = match status {
+        Status::Active if !fields.enabled => DISABLED,
+        status => status.as_str(),
+    };
+    stanchion_search::Variant {
+        sku: fields.sku.clone(),
+        barcode: fields.barcode.clone(),
+        description: fields.description.clone(),
+        attributes: values(&fields.attributes).chain(options).collect(),
+        price: variant.price.amount,
+        status: status.to_owned(),
+        is_always_available: !fields.track_stock && fields.components.is_empty(),
+        item: json_fields(&VariantPart {
+            images: variant.pick_images(images, ITEM_IMAGES),
+            variant: variant.item(),
+        }),
+    }
+}
+
+fn values(attributes: &Attributes) -> impl Iterator<Item = Attribute> {
+    attributes.iter().flat_map(|(name, value)| {
         value.scalars().iter().map(move |scalar| Attribute {
             name: name.to_owned(),
             value: scalar.to_string(),
             is_text: matches!(scalar, Scalar::Text(_)),
         })
-    });
-    Variant {
-        item: serde_json::to_string(&item).unwrap_or_default(),
-        has_image: item.image.is_some(),
-        id: item.id,
-        sku: item.sku,
-        barcode: product.barcode.clone(),
-        name_key: sort_key(&item.name),
-        name: item.name,
-        description: product.description.clone(),
-        categories: [&[item.category][..], &product.collections].concat(),
-        attributes: attributes.collect(),
-        price: item.price.amount,
-        status: product.status.to_string(),
-        is_always_available: !product.track_stock && product.components.is_empty(),
-        position,
-    }
+    })
 }

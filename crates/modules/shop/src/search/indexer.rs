@@ -2,17 +2,14 @@
 //!
 //! The index is a cache of the database. After a gap in the feed, damage or a panic it is built again, while the old one keeps serving.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::fmt;
-use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use futures_util::TryStreamExt as _;
 use metrics::{counter, gauge};
-use stanchion_catalog::Product;
-use stanchion_catalog::backend::{CATEGORY_TOPIC, TOPIC};
+use stanchion_catalog::{CATEGORY_TOPIC, Product, TOPIC};
 use stanchion_kernel::Uuid;
 use stanchion_search::{Location, SearchError, Writer};
 use stanchion_stock::Level;
@@ -21,7 +18,8 @@ use stanchion_store::feed::{ClientPosition, Consumer, Page};
 use tokio::time::sleep;
 
 use super::bundles::Bundles;
-use super::{Categories, Index, Inner, LEVELS, documents};
+use super::documents::{self, LEVELS};
+use super::{Categories, Index, Inner};
 use crate::catalog_cache::{ALL, PURGE};
 use crate::error::ShopError;
 
@@ -33,9 +31,9 @@ const SAVE_INTERVAL: Duration = Duration::from_mins(1);
 const DAMAGE_INTERVAL: Duration = Duration::from_secs(10);
 /// Number of changes, or of stock levels, that are read at once.
 const PAGE: usize = 5_000;
-/// Number of products, and of groups, that are read at once.
+/// Largest number of products that are read at once, and the size in bytes from which a read returns fewer.
 const PRODUCTS: usize = 500;
-const GROUPS: usize = 10;
+const PRODUCT_BYTES: usize = 8 << 20;
 /// Number of products between two log lines of a build.
 const PROGRESS: usize = 20_000;
 
@@ -146,7 +144,7 @@ struct Indexer<'a> {
 
 /// Drops the writer on a blocking thread, which a stopping process does not wait for.
 ///
-/// When its writer is dropped, tantivy first indexes all queued documents. During a build these are up to 10,000 groups.
+/// When its writer is dropped, tantivy first indexes all queued documents. During a build these are up to 10,000 products.
 struct LastReference(Option<Arc<Mutex<Writer>>>);
 
 impl Drop for LastReference {
@@ -192,9 +190,11 @@ impl<'a> Indexer<'a> {
         let analyzer = search.analyzer.clone();
         let writer = blocking(move || Writer::create(&location, analyzer)).await?;
         let mut indexer = Self::new(search, writer, position.clone());
-        let mut chunks = pin!(search.products.catalog().scan());
+        let mut after = None;
         let mut built = 0;
-        while let Some(products) = chunks.try_next().await? {
+        loop {
+            let scanned = search.products.catalog().scan(after, &[]).await?;
+            let products = scanned.products;
             indexer.follow_currency(&products);
             built += products.len();
             if built % PROGRESS < products.len() {
@@ -204,6 +204,10 @@ impl<'a> Indexer<'a> {
                 .write(move |writer| documents::add(writer, &products))
                 .await?;
             search.state.send_modify(|state| state.built = built);
+            after = scanned.next;
+            if after.is_none() {
+                break;
+            }
         }
         indexer.commit(&position).await?;
         indexer.load_side_data().await?;
@@ -275,7 +279,7 @@ impl<'a> Indexer<'a> {
             }
         }
         let ids: Vec<_> = ids.into_iter().collect();
-        has_categories |= self.replace(&ids).await?;
+        self.replace(&ids).await?;
         if has_categories {
             self.load_categories().await?;
         }
@@ -289,62 +293,36 @@ impl<'a> Indexer<'a> {
         Ok(())
     }
 
-    /// Replaces products and their whole groups. Returns whether the featured products may have changed.
-    async fn replace(&mut self, ids: &[Uuid]) -> Result<bool, Failure> {
+    /// Replaces products by their present state. Deleted and unreadable ones leave the index.
+    async fn replace(&mut self, mut ids: &[Uuid]) -> Result<(), Failure> {
         let catalog = self.search.products.catalog();
-        let mut slugs = BTreeSet::new();
-        let mut affects_featured = false;
-        for ids in ids.chunks(PRODUCTS).map(<[_]>::to_vec) {
-            let mut products = catalog.products(&ids).await?;
+        while !ids.is_empty() {
+            let wanted = &ids[..ids.len().min(PRODUCTS)];
+            let found = catalog.stored_products(wanted, PRODUCT_BYTES).await?;
+            let (outdated, rest) = ids.split_at(found.len());
+            let outdated = outdated.to_vec();
+            ids = rest;
+            let mut products: Vec<Product> = found.into_iter().flatten().collect();
+            products.retain(|product| catalog.check_readable(product).is_ok());
             self.follow_currency(&products);
             // The status and `track_stock` of a component affect its bundles.
-            products
-                .iter()
-                .for_each(|product| self.bundles.sku_changed(&product.sku));
-            let mut grouped = HashMap::new();
-            products.retain_mut(|product: &mut Product| {
-                let slug = product.slug.take();
-                slug.map(|slug| grouped.insert(product.id, slug)).is_none()
-            });
-            let earlier = self.write(move |writer| {
-                ids.iter().for_each(|id| writer.remove(*id));
-                documents::add(writer, &products)?;
-                documents::slugs(&writer.snapshot(), &ids)
-            });
-            let earlier: HashMap<Uuid, String> = earlier.await?.into_iter().collect();
-            let mut ids = earlier.keys().chain(grouped.keys());
-            affects_featured |=
-                ids.any(|id| self.categories.depend_on(earlier.get(id), grouped.get(id)));
-            // The group that a variant has left may show its image.
-            slugs.extend(earlier.into_values().chain(grouped.into_values()));
-        }
-        for slugs in slugs
-            .into_iter()
-            .collect::<Vec<_>>()
-            .chunks(GROUPS)
-            .map(<[_]>::to_vec)
-        {
-            let names: Vec<&str> = slugs.iter().map(String::as_str).collect();
-            let variants = catalog.variants(&names).await?;
-            self.follow_currency(&variants);
+            for variant in products.iter().flat_map(|product| &product.variants) {
+                self.bundles.sku_changed(&variant.fields.sku);
+            }
             self.write(move |writer| {
-                slugs.iter().for_each(|slug| writer.remove_group(slug));
-                // A variant may have come from another group, with a change on a later page.
-                variants
-                    .iter()
-                    .for_each(|variant| writer.remove(variant.id));
-                documents::add(writer, &variants)
+                outdated.iter().for_each(|id| writer.remove(*id));
+                documents::add(writer, &products)
             })
             .await?;
         }
-        Ok(affects_featured)
+        Ok(())
     }
 
     /// Takes the currency from products that are being indexed. The feed does not announce a new currency, but it can change only while
     /// the shop has no products.
     fn follow_currency(&mut self, products: &[Product]) {
         if let Some(product) = products.first() {
-            self.currency.clone_from(&product.price.currency);
+            product.currency().clone_into(&mut self.currency);
         }
     }
 
@@ -426,7 +404,7 @@ impl<'a> Indexer<'a> {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .snapshot();
-        gauge!("stanchion_search_indexed_products").set(snapshot.variants() as f64);
+        gauge!("stanchion_search_indexed_variants").set(snapshot.variants() as f64);
         let index = Index {
             snapshot,
             categories: Arc::clone(&self.categories),

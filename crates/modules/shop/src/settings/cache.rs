@@ -8,7 +8,7 @@ use stanchion_kernel::settings::ServerUrl;
 section! {
     /// `[cache]`: the cache of products and lists in the memory of each server.
     [cache] CacheSection {
-        /// Maximum size of the cache in bytes; 0 disables it. A quarter is used for lists and groups.
+        /// Maximum size of the cache in bytes; 0 disables it. A quarter is used for lists and slugs.
         l1_bytes: u64 = 64 << 20, Integer(0..=1 << 40);
         /// When a changed product is loaded: with `aside`, on its next read; with `through`, immediately on every server.
         policy: CachePolicy = CachePolicy::Aside, Choice(&["aside", "through"]);

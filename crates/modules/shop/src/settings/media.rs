@@ -30,8 +30,8 @@ section! {
         max_bytes: u64 = ImageLimits::default().bytes, Integer(1_000..=1_000_000_000);
         /// Maximum number of pixels of an original; larger ones get 422.
         max_pixels: u64 = ImageLimits::default().pixels, Integer(1..=200_000_000);
-        /// Maximum number of images per product; adding another returns 409.
-        max_per_product: usize = 50, Integer(1..=1_000);
+        /// Maximum number of images per product, including those of its variants; adding another returns 409.
+        max_per_product: usize = 250, Integer(1..=1_000);
         /// Timeout for an upload. The response is 408 if the server spent most of that time waiting for the client, and 503 otherwise. A
         /// download by URL gets half of this time.
         upload_timeout_ms: u64 = 60_000, Integer(100..=3_600_000);

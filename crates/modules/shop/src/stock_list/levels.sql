@@ -1,17 +1,17 @@
--- The products with their available units and their `level`, which is the position of an `Availability`: at the location $1, or in the
--- whole shop if it is NULL. It repeats `Supply::exact`, so that the database can filter and sort. Uncounted products have no `available`.
+-- The variants with their available units and their `level`, which is the position of an `Availability`: at the location $1, or in the
+-- whole shop if it is NULL. It repeats `Supply::exact`, so that the database can filter and sort. Uncounted variants have no `available`.
 -- $11 is true for short SKUs only. In `elsewhere`, the empty key has the backorders, and the default location has the rest of the totals.
 WITH bundles AS (
     SELECT b.sku,
         min(CASE
             WHEN p.status = 'archived' THEN 0
-            WHEN NOT p.track_stock THEN NULL
+            WHEN NOT v.track_stock THEN NULL
             WHEN s.on_hand > s.reserved THEN (s.on_hand - s.reserved) / CAST(c.value ->> 'quantity' AS bigint)
             ELSE 0
         END) AS available,
         min(CASE
             WHEN p.status = 'archived' THEN 0
-            WHEN NOT p.track_stock THEN 3
+            WHEN NOT v.track_stock THEN 3
             WHEN s.on_hand - s.reserved >= CAST(c.value ->> 'quantity' AS bigint)
                 THEN CASE WHEN s.on_hand - s.reserved > s.low_stock THEN 3 ELSE 2 END
             WHEN s.on_hand - s.reserved + s.backorder_limit >= CAST(c.value ->> 'quantity' AS bigint) THEN 1
@@ -22,17 +22,19 @@ WITH bundles AS (
     CROSS JOIN LATERAL (SELECT value FROM jsonb_array_elements(b.components) LIMIT 16) AS c --? postgres
     INDEXED BY stanchion_stock_bundles CROSS JOIN json_each(b.components) AS c --? !postgres
     LEFT JOIN stanchion_stock.stock AS s ON s.sku = c.value ->> 'sku'
-    LEFT JOIN stanchion_catalog.products AS p ON p.sku = c.value ->> 'sku' AND p.deleted_at IS NULL
+    LEFT JOIN stanchion_catalog.variants AS v ON v.sku = c.value ->> 'sku'
+    LEFT JOIN stanchion_catalog.products AS p ON p.id = v.product_id
     -- Only a filter by level and an order by units need them, and a location has none.
     WHERE b.components IS NOT NULL AND $1 IS NULL AND ($2 IS NOT NULL OR $8 <> 0)
     GROUP BY b.sku
 ), units AS (
-    SELECT p.sku, p.status, p.name_key, p.barcode, s.low_stock, b.level AS bundle_level,
+    SELECT v.sku, p.name_key, v.barcode, s.low_stock, b.level AS bundle_level,
+        CASE WHEN p.status = 'active' AND NOT v.enabled THEN 'draft' ELSE p.status END AS status,
         CASE
             WHEN b.sku IS NOT NULL THEN b.available
             WHEN s.unsellable -> $1 IS NOT NULL THEN 0 --? postgres
             WHEN s.unsellable -> ('$."' || $1 || '"') IS NOT NULL THEN 0 --? !postgres
-            WHEN NOT p.track_stock THEN NULL
+            WHEN NOT v.track_stock THEN NULL
             WHEN $1 <> 'default' THEN
                 (s.elsewhere -> $1 -> 'on_hand')::bigint - (s.elsewhere -> $1 -> 'reserved')::bigint --? postgres
                 (s.elsewhere ->> ('$."' || $1 || '".on_hand')) - (s.elsewhere ->> ('$."' || $1 || '".reserved')) --? !postgres
@@ -42,11 +44,13 @@ WITH bundles AS (
         END AS available,
         -- A backorder has no location.
         $1 IS NULL AND s.on_hand - s.reserved + s.backorder_limit > 0 AS can_backorder
-    FROM stanchion_catalog.products AS p
-    INDEXED BY stanchion_catalog_products_by_sku_for_stock --? !postgres
-    LEFT JOIN stanchion_stock.stock AS s ON s.sku = p.sku
-    LEFT JOIN bundles AS b ON b.sku = p.sku
-    WHERE p.deleted_at IS NULL AND (NOT $11 OR s.shortage_version > 0) AND CASE
+    FROM stanchion_catalog.variants AS v
+    JOIN stanchion_catalog.products AS p ON p.id = v.product_id --? postgres
+    INDEXED BY stanchion_catalog_variants_by_sku_for_stock --? !postgres
+    CROSS JOIN stanchion_catalog.products AS p INDEXED BY stanchion_catalog_products_by_id_for_stock ON p.id = v.product_id --? !postgres
+    LEFT JOIN stanchion_stock.stock AS s ON s.sku = v.sku
+    LEFT JOIN bundles AS b ON b.sku = v.sku
+    WHERE (NOT $11 OR s.shortage_version > 0) AND CASE
         WHEN $1 IS NULL THEN true
         WHEN $1 = 'default' THEN s.components IS NULL AND (s.default_stocked
             OR coalesce(s.elsewhere - '', '{}') = '{}') --? postgres
@@ -64,7 +68,7 @@ WITH bundles AS (
         END) AS level
     FROM units
 ), matches AS (
-    -- $8 is 1 or -1 to sort by units, with uncounted products last, and $9 is true to sort by name.
+    -- $8 is 1 or -1 to sort by units, with uncounted variants last, and $9 is true to sort by name.
     SELECT sku, barcode, level,
         CASE WHEN $8 = 0 THEN 0 ELSE coalesce($8 * available, 2000000000000) END AS number,
         CASE WHEN $9 THEN name_key ELSE '' END AS name

@@ -2,7 +2,7 @@ use stanchion_shop::ShopError;
 use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
 use stanchion_web::idempotency::{KeyedResponse, OnceError, run_once};
 
-use crate::shop::{Shop, new_product};
+use crate::shop::{self, Shop, new_product};
 
 fn key(fingerprint: u8) -> IdempotencyKey {
     IdempotencyKey {
@@ -29,7 +29,7 @@ async fn create(
     fails: bool,
 ) -> Result<KeyedResponse, ShopError> {
     run_once(&shop.host, &key(fingerprint), async |tx| {
-        let created = shop.catalog.create(Some(tx), new_product(sku, "active"));
+        let created = shop::create(&shop.catalog, Some(tx), new_product(sku, "active"));
         created.await?;
         if fails {
             return Err(ShopError::TooManyImages { max: 0 });

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
-use stanchion_catalog::{CatalogError, Image, ImageState, Precondition, Product};
+use stanchion_catalog::{CatalogError, Image, ImageState, Product};
 use stanchion_guard::{Action, Origin, Switch};
 use stanchion_jobs::{JobId, State};
 use stanchion_kernel::Uuid;
@@ -20,7 +20,8 @@ async fn upload(shop: &Shop, product: Uuid, seed: u64) -> Result<Uuid, ShopError
     let (first, second) = bytes.split_at(bytes.len() / 2);
     let parts = [first, second].map(|part| Ok(Bytes::copy_from_slice(part)));
     let parts = stream::iter(parts).boxed();
-    shop.images.upload(product, parts, None).await
+    let upload = shop.images.receive::<ShopError>("", product, parts).await?;
+    Ok(shop.images.add(product, &[upload], None).await?[0])
 }
 
 async fn images(shop: &Shop, product: &Product) -> Vec<Image> {
@@ -87,14 +88,14 @@ async fn a_rejected_upload_leaves_no_file() {
     let shop = Shop::with(settings).await;
     let product = shop.product("A-1", "active").await;
     let unread = stream::poll_fn(|_| panic!("the upload is read")).boxed();
-    let unknown = shop.images.upload::<ShopError>(Uuid::nil(), unread, None);
+    let unknown = shop.images.receive::<ShopError>("", Uuid::nil(), unread);
     assert!(matches!(
         unknown.await,
         Err(ShopError::Catalog(CatalogError::NotFound))
     ));
 
     let endless = stream::repeat_with(|| Ok(Bytes::from_static(&[0xff; 10_000]))).boxed();
-    let large = shop.images.upload::<ShopError>(product.id, endless, None);
+    let large = shop.images.receive::<ShopError>("", product.id, endless);
     assert!(matches!(
         large.await,
         Err(ShopError::Media(MediaError::TooManyBytes {
@@ -148,8 +149,10 @@ async fn files_are_deleted_after_their_last_image() {
         shop.stored_files().len() == 1
     })
     .await;
-    let deleted = shop.catalog.delete(None, second.id, &Precondition::Exists);
-    deleted.await.unwrap();
+    let mut tx = shop.store.begin().await.unwrap();
+    let locked = shop.catalog.lock_product(&mut tx, second.id).await.unwrap();
+    shop.catalog.delete(&mut tx, &locked).await.unwrap();
+    tx.commit().await.unwrap();
     sweep_until(&shop, "no file is left", async || {
         shop.stored_files().is_empty()
     })
@@ -212,7 +215,7 @@ async fn an_upload_without_http_obeys_read_only_and_reaches_the_cache() {
     for seed in 1..=5 {
         upload(&shop, product.id, seed).await.unwrap();
         let stored = shop.catalog.product(product.id).await.unwrap().unwrap();
-        assert_eq!(read().await.value.unwrap().revision, stored.revision());
+        assert_eq!(read().await.value.unwrap().revision, stored.revision);
     }
 
     let origin = Origin {

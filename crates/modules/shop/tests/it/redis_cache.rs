@@ -1,16 +1,17 @@
 //! Servers that share products and lists through Redis. Each test has its own PostgreSQL, because values are not shared while
 //! transactions of other tests are running.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use serde_json::json;
-use stanchion_catalog::backend::{Edit, Precondition};
-use stanchion_catalog::{Catalog, ListQuery};
+use serde_json::{Value, json};
+use stanchion_catalog::{Catalog, EditKind, ListQuery, Precondition, Product, ProductEdit};
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_shop::{
     CacheSection, CatalogCache, Freshness, ListKey, Redis, RedisAddress, RedisConfig, Source,
 };
+use stanchion_stock::{Stock, StockConfig};
 use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{
     Postgres, PostgresOptions, Redis as RedisServer, RedisCluster, RedisOptions, Sentinels,
@@ -19,7 +20,7 @@ use stanchion_testkit::{
 use stanchion_web::{Host, HostConfig};
 use tokio::task::JoinSet;
 
-use crate::shop::{DEADLINE, new_product};
+use crate::shop::DEADLINE;
 
 struct Server {
     store: Store,
@@ -37,16 +38,26 @@ impl Server {
         let migrations = [
             stanchion_store::MIGRATIONS,
             stanchion_catalog::MIGRATIONS,
+            stanchion_stock::MIGRATIONS,
             stanchion_guard::MIGRATIONS,
         ];
         store.migrate(&migrations).await.unwrap();
         store.ready().await.unwrap();
-        let catalog = Catalog::new(&store, Ids::new(clock, entropy.clone()));
+        let ids = Ids::new(clock.clone(), entropy.clone());
+        let catalog = Catalog::new(&store, ids.clone());
+        let stock = Stock::new(&store, ids, clock, entropy.clone(), StockConfig::default());
         let section = CacheSection::default();
         let redis = Redis::new(config(place)).unwrap();
         let host = Host::open(store.clone(), HostConfig::default(), Default::default());
         let host = host.await.unwrap();
-        let cache = CatalogCache::new(&host, catalog.clone(), &entropy, &section, Some(&redis));
+        let cache = CatalogCache::new(
+            &host,
+            catalog.clone(),
+            stock,
+            &entropy,
+            &section,
+            Some(&redis),
+        );
         let mut follow = JoinSet::new();
         let followed = cache.clone();
         follow.spawn(async move {
@@ -65,18 +76,43 @@ impl Server {
         server
     }
 
+    /// Creates a product, or changes the `current` one.
+    async fn write(&self, current: Option<&Product>, document: Value) -> Uuid {
+        let kind = current.map_or(EditKind::Create, |_| EditKind::Patch);
+        let edit = ProductEdit::parse(document, kind).unwrap();
+        let input = edit.apply(current, &Precondition::Any).unwrap();
+        let write = self.catalog.prepare(current, input).unwrap().unwrap();
+        let id = write.id;
+        let saved = self.catalog.write(None, Arc::from([write])).await.unwrap();
+        assert!(saved[0].is_some());
+        self.cache.apply_write(Some(id)).await;
+        id
+    }
+
     async fn create(&self) -> Uuid {
         let sku = Uuid::from_bytes(Entropy::system().bytes()).to_string();
-        let product = self.catalog.create(None, new_product(&sku, "active")).await;
-        self.cache.apply_write(None).await;
-        product.unwrap().id
+        let product = json!({
+            "sku": sku, "slug": format!("lamp-{sku}"), "name": "Lamp", "categories": ["lamps"], "status": "active",
+            "regular_price": 100, "currency": "EUR",
+        });
+        self.write(None, product).await
+    }
+
+    async fn patch(&self, id: Uuid, patch: Value) {
+        let current = self.catalog.product(id).await.unwrap().unwrap();
+        self.write(Some(&current), patch).await;
     }
 
     async fn rename(&self, id: Uuid, name: &str) {
-        let edit = Edit::Patch(json!({ "name": name }));
-        let renamed = self.catalog.update(None, id, &Precondition::Exists, edit);
-        renamed.await.unwrap();
-        self.cache.apply_write(Some(id)).await;
+        self.patch(id, json!({"name": name})).await;
+    }
+
+    /// The product of a slug, and its source.
+    async fn resolve(&self, slug: &str) -> (Option<Uuid>, Source) {
+        let slug = slug.to_owned();
+        let found = self.cache.product_id(&slug, Freshness::Latest, None);
+        let found = found.await.unwrap();
+        (found.value, found.source)
     }
 
     /// JSON document of a product, and its source. The document of a missing product is empty.
@@ -91,7 +127,7 @@ impl Server {
 
     async fn list(&self, category: &str) -> Source {
         let query = ListQuery {
-            category: Some(category.to_owned()),
+            categories: vec![category.to_owned()],
             ..ListQuery::default()
         };
         let load = || async { Ok::<_, stanchion_shop::ShopError>(Bytes::from_static(b"{}")) };
@@ -235,6 +271,36 @@ async fn old_and_damaged_values_are_not_used() {
         let (json, _) = server.read(id, freshness).await;
         assert!(json.contains("\"New\""), "{json}");
         redis.command(&["COPY", "old", &key, "REPLACE"]).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL and Redis"]
+async fn servers_share_a_slug_until_another_product_takes_it() {
+    let postgres = Postgres::start(PostgresOptions::default()).await;
+    let (redis, place) = one_redis().await;
+    let [a, b] = two_servers(&postgres, &place).await;
+    let is_shared = || async {
+        let id = a.create().await;
+        let slug = format!("shared-{id}");
+        a.patch(id, json!({"slug": slug})).await;
+        a.resolve(&slug).await;
+        b.resolve(&slug).await == (Some(id), Source::Shared)
+    };
+    eventually("the servers share slugs", DEADLINE, is_shared).await;
+
+    let first = a.create().await;
+    let second = a.create().await;
+    a.patch(first, json!({"slug": "desk"})).await;
+    redis.command(&["FLUSHALL"]).await;
+    assert_eq!(a.resolve("desk").await.0, Some(first));
+    let key = new_key(&redis, &mut Vec::new()).await;
+    redis.command(&["COPY", &key, "old"]).await;
+    a.patch(first, json!({"slug": "table"})).await;
+    a.patch(second, json!({"slug": "desk"})).await;
+    for server in [&a, &b] {
+        redis.command(&["COPY", "old", &key, "REPLACE"]).await;
+        assert_eq!(server.resolve("desk").await.0, Some(second));
     }
 }
 

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use serde_json::json;
-use stanchion_catalog::{Edit, Precondition, Status};
+use stanchion_catalog::{Precondition, Status};
 use stanchion_shop::{Products, ShopError, ShopSettings};
 use stanchion_stock::{
     Adjust, Count, Counted, Lines, Refusal, Reservation, Reserve, Short, StockError,
@@ -65,7 +65,24 @@ async fn only_active_products_can_be_reserved() {
 }
 
 #[tokio::test]
-async fn a_sku_without_a_product_cannot_have_stock() {
+async fn a_disabled_variant_can_have_stock_but_cannot_be_reserved() {
+    let shop = Shop::open().await;
+    let product = shop.product("A-1", "active").await;
+    let disabled = json!({"sku": "A-2", "regular_price": 100, "enabled": false});
+    shop.patch(product.id, json!({"variants": [disabled]}))
+        .await;
+    for sku in ["A-1", "A-2"] {
+        add_stock(&shop, sku, 5).await.unwrap();
+    }
+    reserve(&shop, "A-1").await.unwrap();
+    assert_eq!(unserved(reserve(&shop, "A-2").await), Some(Status::Draft));
+    let enable = json!({"sku": "A-2", "enabled": true});
+    shop.patch(product.id, enable).await;
+    reserve(&shop, "A-2").await.unwrap();
+}
+
+#[tokio::test]
+async fn a_sku_without_a_variant_cannot_have_stock() {
     let shop = Shop::open().await;
     let rejected = add_stock(&shop, "A-1", 5).await;
     assert!(
@@ -73,7 +90,7 @@ async fn a_sku_without_a_product_cannot_have_stock() {
         "{rejected:?}"
     );
     assert_eq!(unserved(reserve(&shop, "A-1").await), None);
-    assert!(!shop.sales.has_product("A-1").await.unwrap());
+    assert_eq!(shop.catalog.statuses(&["A-1"]).await.unwrap(), [None]);
 }
 
 #[tokio::test]
@@ -111,8 +128,9 @@ async fn a_retry_gets_the_first_outcome_after_the_product_was_deleted() {
     let adjusted = shop.sales.adjust(adjust.clone()).await.unwrap();
     let reserved = shop.sales.reserve(reserve(key("reserve"))).await.unwrap();
 
-    let deleted = shop.catalog.delete(None, product.id, &Precondition::Exists);
-    deleted.await.unwrap();
+    let mut tx = shop.store.begin().await.unwrap();
+    shop.delete_in(&mut tx, product.id).await;
+    tx.commit().await.unwrap();
     shop.sales_clock.advance(Duration::from_millis(500));
     assert_eq!(shop.sales.adjust(adjust).await.unwrap(), adjusted);
     let retried = shop.sales.reserve(reserve(key("reserve"))).await;
@@ -127,11 +145,7 @@ async fn an_archived_product_can_be_reserved_for_half_a_second() {
     let product = shop.product("A-1", "active").await;
     add_stock(&shop, "A-1", 10).await.unwrap();
     reserve(&shop, "A-1").await.unwrap();
-    let archive = Edit::Patch(json!({"status": "archived"}));
-    let archived = shop
-        .catalog
-        .update(None, product.id, &Precondition::Exists, archive);
-    archived.await.unwrap();
+    shop.patch(product.id, json!({"status": "archived"})).await;
     shop.sales_clock.advance(Duration::from_millis(499));
     reserve(&shop, "A-1").await.unwrap();
     shop.sales_clock.advance(Duration::from_millis(1));
@@ -148,7 +162,7 @@ async fn units_that_arrive_after_the_product_was_deleted_are_refused() {
     let other = Products::new(&shop.host, &ShopSettings::default()).unwrap();
     let deleted = other.delete(
         product.id,
-        &Precondition::Exists,
+        &Precondition::Any,
         stanchion_shop::WriteOff::Allowed,
     );
     deleted.await.unwrap();
@@ -177,11 +191,7 @@ async fn a_product_can_be_sold_as_soon_as_it_is_created_or_activated() {
         let product = shop.product(status, status).await;
         add_stock(&shop, status, 5).await.unwrap();
         reserve(&shop, status).await.unwrap_err();
-        let activate = Edit::Patch(json!({"status": "active"}));
-        shop.catalog
-            .update(None, product.id, &Precondition::Exists, activate)
-            .await
-            .unwrap();
+        shop.patch(product.id, json!({"status": "active"})).await;
         reserve(&shop, status).await.unwrap();
     }
 }
@@ -202,10 +212,7 @@ async fn a_locked_product_delays_or_fails_only_its_own_count() {
     };
     let mut brief = lock("LATE").await;
     let _stuck = lock("STUCK").await;
-    let delete = shop
-        .catalog
-        .delete(Some(&mut brief), deleted, &Precondition::Exists);
-    delete.await.unwrap();
+    shop.delete_in(&mut brief, deleted).await;
     let has_row = async |sku| shop.stock.row(sku).await.unwrap().is_some();
     let others = async {
         eventually("the first count", DEADLINE, || has_row("FREE")).await;

@@ -1,15 +1,18 @@
 //! All services of a shop on a fresh database.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::json;
-use stanchion_catalog::{Catalog, NewProduct, Product, ProductInput};
+use serde_json::{Value, json};
+use stanchion_catalog::{
+    Catalog, CatalogError, EditKind, Precondition, Product, ProductEdit, ProductInput,
+};
 use stanchion_jobs::Jobs;
-use stanchion_kernel::{Clock, Entropy, ManualClock, Timestamp};
+use stanchion_kernel::{Clock, Entropy, ManualClock, Timestamp, Uuid};
 use stanchion_shop::{ImageSettings, Images, MediaSection, Products, Sales, ShopSettings};
 use stanchion_stock::Stock;
 use stanchion_store::objects::Objects;
-use stanchion_store::{Store, StoreConfig};
+use stanchion_store::{Store, StoreConfig, Tx};
 use stanchion_testkit::{SqliteFile, TempDir};
 use stanchion_web::{Host, HostConfig};
 
@@ -90,8 +93,24 @@ impl Shop {
 
     /// Creates a product with this SKU and status.
     pub(crate) async fn product(&self, sku: &str, status: &str) -> Product {
-        let created = self.catalog.create(None, new_product(sku, status));
+        let created = create(&self.catalog, None, new_product(sku, status));
         created.await.unwrap()
+    }
+
+    /// Applies a merge patch in the catalog alone, as if another server had done it.
+    pub(crate) async fn patch(&self, id: Uuid, patch: Value) {
+        let current = self.catalog.product(id).await.unwrap().unwrap();
+        let edit = ProductEdit::parse(patch, EditKind::Patch).unwrap();
+        let input = edit.apply(Some(&current), &Precondition::Any).unwrap();
+        let write = self.catalog.prepare(Some(&current), input).unwrap();
+        let saved = self.catalog.write(None, Arc::from([write.unwrap()])).await;
+        assert!(saved.unwrap()[0].is_some());
+    }
+
+    /// Deletes a product from the catalog alone, so that its stock stays.
+    pub(crate) async fn delete_in(&self, tx: &mut Tx, id: Uuid) {
+        let product = self.catalog.lock_product(tx, id).await.unwrap();
+        self.catalog.delete(tx, &product).await.unwrap();
     }
 
     /// Names of the files in the object store, without the one that contains its owner.
@@ -114,13 +133,23 @@ impl Shop {
     }
 }
 
-pub(crate) fn new_product(sku: &str, status: &str) -> NewProduct {
+pub(crate) fn new_product(sku: &str, status: &str) -> ProductInput {
     let product = json!({
-        "sku": sku, "name": "Lamp", "category": "lamps", "status": status,
+        "sku": sku, "name": "Lamp", "categories": ["lamps"], "status": status,
         "regular_price": 100, "currency": "EUR",
     });
-    let product: ProductInput = serde_json::from_value(product).unwrap();
-    product.check().unwrap()
+    ProductInput::from_json(product).unwrap()
+}
+
+/// Creates a product in the catalog alone, so that no cache is told.
+pub(crate) async fn create(
+    catalog: &Catalog,
+    tx: Option<&mut Tx>,
+    input: ProductInput,
+) -> Result<Product, CatalogError> {
+    let write = catalog.prepare(None, input)?.unwrap();
+    let mut saved = catalog.write(tx, Arc::from([write.clone()])).await?;
+    Ok(write.applied_to(None, saved.remove(0).unwrap()))
 }
 
 /// The default settings, except that uploads are not decoded, because the test binary cannot be started as the sandbox.

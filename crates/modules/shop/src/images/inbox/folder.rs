@@ -1,12 +1,13 @@
 //! Which file each image of a product comes from, and where it belongs in the gallery. No I/O.
+//!
+//! The functions get all images of a product, also those that have no file in the inbox.
 
-use stanchion_catalog::{Image, InboxImage, InboxOrigin, InboxPlace};
+use std::collections::BTreeSet;
+
+use stanchion_catalog::{InboxPlace, StoredImage};
 use stanchion_kernel::Uuid;
 
 use super::names::natural_order;
-
-/// All images of a product, also those that have no file in the inbox.
-pub(super) struct Folder(pub(super) Vec<InboxImage>);
 
 /// What becomes of the image of an overwritten file.
 pub(super) enum OldImage {
@@ -16,131 +17,107 @@ pub(super) enum OldImage {
     Moved(Uuid, InboxPlace),
 }
 
-impl Folder {
-    /// Returns the id of the last import of a file.
-    pub(super) fn last_import(&self, key: &str) -> Option<Uuid> {
-        let mut images = self.0.iter();
-        images.find_map(|image| image.origin.files.get(key).copied())
-    }
+/// Returns the id of the last import of a file.
+pub(super) fn last_import(images: &[StoredImage], key: &str) -> Option<Uuid> {
+    let file = images.iter().find_map(|image| image.inbox.files.get(key));
+    file.map(|file| file.import)
+}
 
-    /// Returns the files that have the same bytes, unless `key` is one of them already. It is a copy of those, or has been renamed.
-    pub(super) fn former_names(&self, key: &str, content_hash: [u8; 32]) -> Vec<String> {
-        let same = self
-            .0
-            .iter()
-            .filter(|image| image.content_hash == content_hash);
-        let same = same.filter(|image| !image.origin.files.contains_key(key));
-        same.flat_map(|image| image.origin.files.keys().cloned())
-            .collect()
-    }
+/// Returns the variant's files that have the same bytes, unless `key` has them already. It is a copy of those, or has been renamed.
+///
+/// The files of other variants do not count. A lifecycle rule may have deleted them, and those variants must keep the image.
+pub(super) fn former_names(
+    images: &[StoredImage],
+    key: &str,
+    variant: Uuid,
+    content_hash: [u8; 32],
+) -> Vec<String> {
+    images
+        .iter()
+        .filter(|image| image.original.content_hash == content_hash)
+        .filter(|image| !image.inbox.files.contains_key(key))
+        .flat_map(|image| &image.inbox.files)
+        .filter(|(_, file)| file.variant == variant)
+        .map(|(key, _)| key.clone())
+        .collect()
+}
 
-    /// Stops sorting the present images if a client has moved any of them. Later files are sorted among themselves.
-    pub(super) fn keep_chosen_order(&mut self) {
-        let was_moved = |image: &InboxImage| {
-            image
-                .origin
-                .sorted_position
-                .is_some_and(|at| at != image.position)
-        };
-        if self.0.iter().any(was_moved) {
-            for image in &mut self.0 {
-                image.origin.sorted_position = None;
-            }
+/// Returns the pairs of a variant and an image that comes from one of its files.
+pub(super) fn links(images: &[StoredImage]) -> BTreeSet<(Uuid, Uuid)> {
+    let mut links = BTreeSet::new();
+    for image in images.iter().filter(|image| !image.inbox.is_upload) {
+        let files = image.inbox.files.values();
+        links.extend(files.map(|file| (file.variant, image.id)));
+    }
+    links
+}
+
+/// Stops sorting the present images if a client has moved any of them. Later files are sorted among themselves.
+pub(super) fn keep_chosen_order(images: &mut [StoredImage]) {
+    let was_moved = |image: &StoredImage| {
+        let sorted = image.inbox.sorted_position;
+        sorted.is_some_and(|at| at != image.position)
+    };
+    if images.iter().any(was_moved) {
+        for image in images {
+            image.inbox.sorted_position = None;
         }
     }
+}
 
-    /// Takes a file with new bytes from its image. Returns the fate of that image, and the place that the file keeps.
-    pub(super) fn overwrite(
-        &mut self,
-        key: &str,
-        content_hash: [u8; 32],
-        gallery: &[Image],
-    ) -> (OldImage, Option<InboxPlace>) {
-        let is_outdated = |image: &InboxImage| {
-            image.content_hash != content_hash && image.origin.files.contains_key(key)
-        };
-        let Some(index) = self.0.iter().position(is_outdated) else {
-            return (OldImage::Stays, None);
-        };
-        let InboxImage { id, origin, .. } = &mut self.0[index];
-        let id = *id;
-        let present = gallery
-            .iter()
-            .find(|image| image.id == id)
-            .map(|image| InboxPlace {
-                alt: image.alt.clone(),
-                position: image.position,
-                is_sorted: origin.sorted_position.is_some(),
-            });
-        origin.files.remove(key);
-        let former = origin.displaced.remove(key);
-        if origin.is_upload {
-            return (OldImage::Stays, former);
-        }
-        if origin.files.is_empty() {
-            self.0.remove(index);
-            return (OldImage::Removed(id), former.or(present));
-        }
-        // The image belongs to the next file only if this one has owned it, and no plain copy is left.
-        if former.is_none()
-            && origin.files.len() == origin.displaced.len()
-            && let Some((_, place)) = origin.displaced.pop_first()
-        {
-            origin.sorted_position = place.is_sorted.then_some(place.position);
-            return (OldImage::Moved(id, place), present);
-        }
-        (OldImage::Stays, former)
+/// Takes a file with new bytes from its image. Returns the fate of that image, and the place that the file keeps.
+pub(super) fn overwrite(
+    images: &mut [StoredImage],
+    key: &str,
+    content_hash: [u8; 32],
+) -> (OldImage, Option<InboxPlace>) {
+    let outdated = images.iter_mut().find(|image| {
+        image.original.content_hash != content_hash && image.inbox.files.contains_key(key)
+    });
+    let Some(image) = outdated else {
+        return (OldImage::Stays, None);
+    };
+    let origin = &mut image.inbox;
+    let present = InboxPlace {
+        alt: image.alt.clone(),
+        position: image.position,
+        is_sorted: origin.sorted_position.is_some(),
+    };
+    origin.files.remove(key);
+    let former = origin.displaced.remove(key);
+    if origin.is_upload {
+        return (OldImage::Stays, former);
     }
-
-    /// Returns the origin of the image with these bytes, after adding the image if it is new.
-    pub(super) fn origin(
-        &mut self,
-        id: Uuid,
-        content_hash: [u8; 32],
-        is_sorted: bool,
-    ) -> &mut InboxOrigin {
-        let index = self.0.iter().position(|image| image.id == id);
-        let index = index.unwrap_or(self.0.len());
-        if let Some(known) = self.0.get_mut(index) {
-            known.origin.is_upload |= known.origin.files.is_empty();
-        } else {
-            // `sort` sets both positions.
-            self.0.push(InboxImage {
-                id,
-                content_hash,
-                position: 0,
-                origin: InboxOrigin {
-                    sorted_position: is_sorted.then_some(0),
-                    ..InboxOrigin::default()
-                },
-            });
-        }
-        &mut self.0[index].origin
+    if origin.files.is_empty() {
+        return (OldImage::Removed(image.id), former.or(Some(present)));
     }
+    // The image belongs to the next file only if this one has owned it, and no plain copy is left.
+    if former.is_none()
+        && origin.files.len() == origin.displaced.len()
+        && let Some((_, place)) = origin.displaced.pop_first()
+    {
+        origin.sorted_position = place.is_sorted.then_some(place.position);
+        return (OldImage::Moved(image.id, place), Some(present));
+    }
+    (OldImage::Stays, former)
+}
 
-    /// Lets the sorted images exchange the positions that they have in `gallery`, so that all other images keep theirs.
-    pub(super) fn sort(&mut self, gallery: &[Image]) {
-        for image in &mut self.0 {
-            let current = gallery.iter().find(|other| other.id == image.id);
-            image.position = current.map_or(image.position, |other| other.position);
-        }
-        let images = self.0.iter_mut();
-        let mut sorted: Vec<_> = images
-            .filter(|image| image.origin.sorted_position.is_some())
-            .collect();
-        let mut positions: Vec<_> = sorted.iter().map(|image| image.position).collect();
-        positions.sort_unstable();
-        sorted.sort_by_cached_key(|image| {
-            image
-                .origin
-                .files
-                .keys()
-                .map(|key| natural_order(key))
-                .min()
-        });
-        for (image, position) in sorted.into_iter().zip(positions) {
-            image.position = position;
-            image.origin.sorted_position = Some(position);
-        }
+/// Lets the sorted images exchange their positions, so that all other images keep theirs.
+///
+/// The file name counts before the directory. Each variant's first photo then stays ahead of a later one that it shares with others.
+pub(super) fn sort(images: &mut [StoredImage]) {
+    let mut sorted: Vec<_> = images
+        .iter_mut()
+        .filter(|image| image.inbox.sorted_position.is_some())
+        .collect();
+    let mut positions: Vec<_> = sorted.iter().map(|image| image.position).collect();
+    positions.sort_unstable();
+    sorted.sort_by_cached_key(|image| {
+        let keys = image.inbox.files.keys();
+        keys.map(|key| natural_order(key)).min()
+    });
+    for (image, position) in sorted.into_iter().zip(positions) {
+        image.position = position;
+        image.inbox.sorted_position = Some(position);
     }
 }

@@ -41,10 +41,11 @@ pub(super) enum Disposition {
 
 /// Lists the outdated images of a product.
 pub(super) fn outdated(list: &ImageList) -> Vec<Outdated> {
-    let is_lacking = |listed: &&ListedImage| !list.downloaded.contains_key(&listed.source);
+    let is_lacking = |listed: &&ListedImage| !list.applied.downloaded.contains_key(&listed.source);
     let lacking: Vec<_> = list.listed.iter().filter(is_lacking).collect();
     let is_version = |source: &str| {
-        list.downloaded
+        list.applied
+            .downloaded
             .keys()
             .any(|downloaded| is_same_file(downloaded, source))
     };
@@ -53,6 +54,7 @@ pub(super) fn outdated(list: &ImageList) -> Vec<Outdated> {
         .any(|listed| !listed.is_initial && !is_version(&listed.source));
     let judge = |image: Uuid| {
         let sources = list
+            .applied
             .downloaded
             .iter()
             .filter(|download| *download.1 == image);

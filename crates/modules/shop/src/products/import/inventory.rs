@@ -16,10 +16,11 @@ use std::collections::{HashMap, HashSet};
 use std::io;
 use std::iter::Peekable;
 
-use stanchion_catalog::shop_file::{
+use stanchion_importer::shop_file::{
     Format, Inventory, InventoryLevel, InventoryRow, Report, ShopFileError, Warning,
+    match_inventory,
 };
-use stanchion_catalog::{
+use stanchion_importer::{
     BadLine, ImportError, ImportEvent, ImportFailure, ImportReport, ImportSummary,
     ImportTarget as _, Reason,
 };
@@ -193,10 +194,8 @@ impl<'a> InventoryImport<'a> {
         let products = &self.target.products;
         let mut variants = Vec::<(String, Vec<_>)>::new();
         let mut indexes = HashMap::new();
-        for (row, sku) in rows
-            .iter()
-            .zip(products.catalog().match_inventory(rows).await?)
-        {
+        let skus = match_inventory(products.catalog(), rows).await?;
+        for (row, sku) in rows.iter().zip(skus) {
             match sku {
                 Ok(sku) => {
                     let at = *indexes.entry(sku.clone()).or_insert(variants.len());

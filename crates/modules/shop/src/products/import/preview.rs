@@ -2,7 +2,8 @@
 
 use std::collections::HashMap;
 
-use stanchion_catalog::{CatalogError, ImportError, ImportReport, ProductChange};
+use stanchion_catalog::CatalogError;
+use stanchion_importer::{ImportError, ImportReport, ProductChange};
 use stanchion_stock::{Count, Counted, DEFAULT_LOCATION, StockRow};
 
 use super::Target;
@@ -67,9 +68,9 @@ impl Target {
         if !nameless.is_empty() {
             let skus: Vec<_> = nameless.iter().map(|change| change.sku.as_str()).collect();
             let catalog = self.products.catalog();
-            let products = catalog.products_by_sku(&skus, usize::MAX).await?;
-            for (change, product) in nameless.into_iter().zip(products) {
-                change.name = product.map(|product| product.name).unwrap_or_default();
+            let variants = catalog.variants_by_sku(&skus, false).await?;
+            for (change, found) in nameless.into_iter().zip(variants) {
+                change.name = found.map(|found| found.product.name).unwrap_or_default();
             }
         }
         Ok(changes)

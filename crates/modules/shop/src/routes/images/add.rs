@@ -18,7 +18,7 @@ use stanchion_jobs::Traceparent;
 use stanchion_kernel::Uuid;
 use stanchion_web::auth::Caller;
 use stanchion_web::body::{self, BodyError, Drainable};
-use stanchion_web::extract::{Id, Query, QueryParameters, media_type};
+use stanchion_web::extract::{Query, QueryParameters, media_type};
 use stanchion_web::problem::{Problem, ProblemKind};
 use stanchion_web::trace_context::TraceText;
 use tokio::time::timeout;
@@ -26,6 +26,7 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::images::Upload;
 use crate::problems::{ImageProblems, ShopProblem, to_problem};
+use crate::routes::extract::ProductRef;
 use crate::{Shop, ShopError};
 use form::{Form, too_large};
 use sender::Sender;
@@ -78,6 +79,8 @@ pub(crate) struct UploadQuery {
     alt: Option<String>,
     /// Position of the first image; by default it follows the existing ones
     position: Option<u32>,
+    /// Id of a variant that the images show; they are added to its `image_ids`
+    variant: Option<Uuid>,
 }
 
 impl QueryParameters for UploadQuery {}
@@ -90,9 +93,9 @@ impl QueryParameters for UploadQuery {}
 ///
 /// With the media type `application/json` and the body `{"url": "https://…"}`, the server downloads the image before it responds.
 // `request_body` does not list JSON, because the clients of OpenAPI Generator would then declare every file as JSON.
-#[utoipa::path(post, path = "/v1/products/{id}/images", tag = "images",
+#[utoipa::path(post, path = "/v1/products/{product}/images", tag = "images",
     params(
-        ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),
+        ("product" = String, Path, description = "Id or slug of the product"),
         UploadQuery,
     ),
     request_body(
@@ -110,7 +113,7 @@ impl QueryParameters for UploadQuery {}
     ))]
 pub(crate) async fn create_image(
     State(shop): State<Arc<Shop>>,
-    Id(product): Id,
+    product: ProductRef,
     caller: Caller,
     trace: Option<Extension<TraceText>>,
     query: Result<Query<UploadQuery>, Problem>,
@@ -123,13 +126,19 @@ pub(crate) async fn create_image(
     let mut sender = Sender::new(&shop, &caller);
     let upload = async {
         // An invalid query fails here, so that the upload is counted and its body is drained.
-        let Query(UploadQuery { alt, position }) = query?;
+        let Query(UploadQuery {
+            alt,
+            position,
+            variant,
+        }) = query?;
+        let product = shop.products.resolve_for_write(&product).await?;
         let position = position.map(i64::from);
         let mut uploads = receive(&shop, &mut sender, product, &parts.headers, &body).await?;
         for (upload, index) in uploads.iter_mut().zip(0..) {
             let alt = alt.clone();
             let position = position.map(|first| first + index);
             upload.edit = ImageEdit::new(ImagePatch { alt, position }).map_err(to_problem)?;
+            upload.variant = variant;
         }
         Ok(shop.images.add(product, &uploads, trace).await?)
     };

@@ -10,7 +10,7 @@ use crate::problems::ImageNameProblems;
 
 /// Delete a product image
 ///
-/// The URLs of its renditions may keep working for a while.
+/// It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while.
 #[utoipa::path(delete, path = "/v1/images/{id}", tag = "images",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the image")),
     responses((status = 204, description = "Deleted"), ImageNameProblems))]

@@ -9,12 +9,12 @@ use stanchion_web::problem::{Problem, ProblemKind};
 
 use crate::Shop;
 use crate::problems::{ImageNameProblems, to_problem};
-use crate::routes::visibility::can_read;
+use crate::routes::visibility::can_read_inactive;
 
 /// Get a product image
 ///
-/// Callers without `catalog:write` see only the images of active products. `renditions` grows while the image is being
-/// processed: JPEG renditions come first, then WebP. A failed image has the reason in `failure`.
+/// Callers without `catalog:write` see only the images of public products, and none that shows only disabled variants. `renditions` grows
+/// while the image is being processed: JPEG renditions come first, then WebP. A failed image has the reason in `failure`.
 #[utoipa::path(get, path = "/v1/images/{id}", tag = "images",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the image")),
     responses((status = 200, description = "The image", body = Image), ImageNameProblems))]
@@ -29,11 +29,16 @@ pub(crate) async fn get_image(
         .product_of_image(id)
         .await
         .map_err(to_problem)?;
-    let product = product.filter(|product| can_read(&caller, product.status));
     let product = product.ok_or(ProblemKind::NOT_FOUND)?;
-    let mut images = product.images.into_iter();
-    let image = images.find(|image| image.id == id);
-    let mut image = image.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))?;
+    let is_wanted = |image: &&Image| image.id == id;
+    let image = if can_read_inactive(&caller) {
+        product.images.iter().find(is_wanted)
+    } else if product.is_public() {
+        product.public_images().find(is_wanted)
+    } else {
+        None
+    };
+    let mut image = image.ok_or(ProblemKind::NOT_FOUND)?.clone();
     if image.state == ImageState::Failed {
         image.failure = Some(shop.images.failure(id).await?);
     }

@@ -5,24 +5,28 @@ use axum::http::header::LOCATION;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
-use stanchion_catalog::{NewProduct, Product, ProductInput};
+use stanchion_catalog::{EditKind, Product, ProductEdit, ProductView};
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IdempotencyKey;
 use stanchion_web::extract::Strict;
 use stanchion_web::idempotency;
 use stanchion_web::problem::Problem;
 
-use super::representation::document;
-use crate::problems::{CreateProblems, to_problem};
+use super::representation::{document, permitted};
+use super::schemas::ProductInput;
+use crate::problems::CreateProblems;
 use crate::{Shop, ShopError};
 
 /// Create a product
+///
+/// List its variants in `variants`. A product with one variant can have that variant's fields at the top level instead, as in
+/// `{"name": "Lamp", "sku": "LAMP-1", "regular_price": 4900}`. Setting `stock` also requires the scope `stock:write`.
 ///
 /// With an `Idempotency-Key`, a retry returns the first response and does not create a second product.
 #[utoipa::path(post, path = "/v1/products", tag = "catalog", request_body = ProductInput,
     params(IdempotencyKey),
     responses(
-        (status = 201, description = "The product", body = Product, headers(
+        (status = 201, description = "The product", body = ProductView, headers(
             ("Location" = String, description = "URL of the new resource"),
             ("ETag" = String, description = "Current version of the product"),
         )),
@@ -35,9 +39,9 @@ pub(crate) async fn create_product(
     input: Strict<serde_json::Value>,
 ) -> Result<Response, Problem> {
     let key = idempotency::key(&caller, "POST /v1/products", None, &headers, &input.bytes)?;
-    let new = NewProduct::from_json(input.value).map_err(to_problem)?;
+    let edit = permitted(&caller, ProductEdit::parse(input.value, EditKind::Create))?;
     let Some(key) = key else {
-        let (headers, body) = created(&shop, &shop.products.create(new).await?)?;
+        let (headers, body) = created(&shop, &shop.products.create_from(&edit).await?)?;
         return Ok((StatusCode::CREATED, headers, body).into_response());
     };
     let shared = Arc::clone(&shop);
@@ -45,7 +49,7 @@ pub(crate) async fn create_product(
         let (headers, body) = created(&shared, product)?;
         Ok(idempotency::stored(StatusCode::CREATED, &headers, &body))
     };
-    idempotency::respond(shop.products.create_once(new, &key, respond).await?)
+    idempotency::respond(shop.products.create_once(&edit, &key, respond).await?)
 }
 
 fn created(shop: &Shop, product: &Product) -> Result<(HeaderMap, Bytes), ShopError> {

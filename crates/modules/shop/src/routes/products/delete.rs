@@ -4,30 +4,29 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IfMatch;
-use stanchion_web::extract::Id;
 use stanchion_web::problem::Problem;
 
 use super::representation::precondition;
 use crate::problems::DeleteProblems;
+use crate::routes::extract::{ProductPath, ProductRef};
 use crate::{Shop, WriteOff};
 
 /// Delete a product
 ///
-/// Its SKU can be used again. Its stock is written off, so a product that has units at any location also requires the scope `stock:write`.
-/// A product cannot be deleted while it is in a cart, in an unshipped order or in a bundle.
-#[utoipa::path(delete, path = "/v1/products/{id}", tag = "catalog",
-    params(
-        ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),
-        IfMatch,
-    ),
+/// Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they have not seen.
+/// The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location also requires the scope
+/// `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in a bundle of another product.
+#[utoipa::path(delete, path = "/v1/products/{product}", tag = "catalog",
+    params(ProductPath, IfMatch),
     responses((status = 204, description = "Deleted"), DeleteProblems))]
 pub(crate) async fn delete_product(
     State(shop): State<Arc<Shop>>,
-    Id(id): Id,
+    product: ProductRef,
     caller: Caller,
     headers: HeaderMap,
 ) -> Result<StatusCode, Problem> {
-    let precondition = precondition(&shop, &headers)?;
+    let precondition = precondition(&shop, &headers, None)?;
+    let id = shop.products.resolve_for_write(&product).await?;
     shop.products
         .delete(id, &precondition, WriteOff::of(&caller))
         .await?;

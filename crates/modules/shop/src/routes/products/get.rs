@@ -1,37 +1,64 @@
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::response::Response;
+use axum::http::StatusCode;
+use axum::http::header::{CACHE_CONTROL, LOCATION};
+use axum::response::{IntoResponse as _, Response};
+use percent_encoding::{AsciiSet, utf8_percent_encode};
+use serde::Deserialize;
 use stanchion_catalog::Product;
 use stanchion_guard::Class;
 use stanchion_kernel::Uuid;
-use stanchion_web::auth::Caller;
-use stanchion_web::extract::Id;
+use stanchion_web::CompressOnce;
+use stanchion_web::auth::{Caller, Scope, forbidden};
+use stanchion_web::extract::{Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
+use utoipa::IntoParams;
 
-use super::representation::{etag, for_writer, may_be_newer};
+use super::representation::{etag, may_be_newer};
+use crate::page::{ProductPage, Reader};
 use crate::problems::{ReadProblems, ShopProblem, to_problem};
-use crate::routes::caching::{CacheHeaders, with_status};
-use crate::routes::visibility::{can_read, can_read_inactive};
+use crate::routes::caching::{CacheHeaders, NO_STORE, with_status};
+use crate::routes::extract::{ProductPath, ProductRef};
+use crate::routes::visibility::can_read_inactive;
 use crate::{Cached, CachedProduct, Freshness, Shop, Source};
+
+/// The page of a product; `None` if there is no such product.
+type Found = Cached<Option<Arc<CachedProduct>>>;
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct PageQuery {
+    /// Whether to read from the database and, with `stock:read`, to add each variant's `locations`. Requires `catalog:write`
+    #[serde(default)]
+    details: bool,
+}
+
+impl QueryParameters for PageQuery {}
 
 /// Get a product
 ///
-/// Callers without `catalog:write` see only active products. The response may come from the server's cache, which reflects every write that
-/// this server has acknowledged. Send `Cache-Control: no-cache` to see writes made through other servers too. While the database is
-/// unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`. Only callers with `catalog:write` get
-/// `private_attributes` and `components`.
-#[utoipa::path(get, path = "/v1/products/{id}", tag = "catalog",
+/// The response has everything for a product page: variants, options, images, availability and breadcrumbs. Only callers with
+/// `catalog:write` get products that are not active, disabled variants, and private fields such as `cost`.
+///
+/// The response may come from the server's cache, which reflects every change of the product that this server has acknowledged.
+/// `availability` follows the stock within moments. Send `Cache-Control: no-cache` to see everything that any server has committed. While
+/// the database is unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`.
+#[utoipa::path(get, path = "/v1/products/{product}", tag = "catalog",
     params(
-        ("id" = stanchion_kernel::Uuid, Path, description = "Id of the product"),
+        ProductPath,
+        PageQuery,
         ("If-None-Match" = Option<String>, Header, description = "Entity tags of cached versions",
             pattern = r#"^(\*|(W/)?"[!#-~]*")$"#),
     ),
     responses(
-        (status = 200, description = "The product", body = Product, headers(
-            ("ETag" = String, description = "Current version of the product"),
+        (status = 200, description = "The product", body = ProductPage, headers(
+            ("ETag" = String, description = "Current version of the page. It works in `If-Match` even if the stock has changed since"),
             ("Cache-Control" = String, description = "Caching rules"),
             ("Cache-Status" = String, description = "How the server's cache was used (RFC 9211)"),
+        )),
+        (status = 301, description = "The product has a new slug, and no other product has taken the old one", headers(
+            ("Location" = String, description = "URL of the product"),
         )),
         (status = 304, description = "The cached version is current"),
         (status = 404, description = "Not found (`not-found`)", body = stanchion_web::problem::ProblemSchema,
@@ -40,54 +67,132 @@ use crate::{Cached, CachedProduct, Freshness, Shop, Source};
     ))]
 pub(crate) async fn get_product(
     State(shop): State<Arc<Shop>>,
-    Id(id): Id,
+    product: ProductRef,
     caller: Caller,
     request: CacheHeaders,
+    Query(query): Query<PageQuery>,
 ) -> Result<Response, Problem> {
-    let freshness = request.freshness.unwrap_or(Freshness::Known);
-    // Boxed, so that a hit does not copy the state of a load.
-    let load = |freshness| Box::pin(load(&shop, &caller, id, freshness));
-    let mut found = match shop.products.cache().try_product(id, freshness) {
-        Some(found) => found,
-        None => load(freshness).await?,
+    let found = if query.details {
+        Box::pin(read_details(&shop, &caller, &product)).await?
+    } else {
+        read(&shop, &caller, &request, &product).await?
     };
-    let is_latest = request.freshness.is_some() && !matches!(found.source, Source::Stale(_));
-    if !is_latest && let Some(known) = &request.known {
-        let revision = found.value.as_ref().map(|product| product.revision);
-        if may_be_newer(&shop, known, revision) {
-            found = load(Freshness::Latest).await?;
-        }
-    }
-    let is_private = can_read_inactive(&caller)
-        && found
-            .value
-            .as_ref()
-            .is_some_and(|product| product.has_private_fields);
-    if is_private {
-        found = Box::pin(read_for_writer(&shop, &caller, id)).await?;
-    }
-    let product = found
+    let page = found
         .value
-        .filter(|product| can_read(&caller, product.status));
-    let product = product.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))?;
-    let response = request.respond(&shop, etag(&shop, &product), product.json.clone());
+        .filter(|page| page.is_public || can_read_inactive(&caller))
+        .ok_or(ProblemKind::NOT_FOUND)?;
+    // A stale page can be older than the requested slug, and would then redirect from the new slug to the old one.
+    if has_moved(&product, &page) && !matches!(found.source, Source::Stale(_)) {
+        return Ok(redirect(&page.slug, query.details));
+    }
+    let tag = etag(&shop, page.revision, page.hash);
+    let is_large = CompressOnce::applies_to(&page.json);
+    let tag = if is_large { tag.weak() } else { tag };
+    let mut response = request.respond(&shop, tag, page.json.clone());
+    if is_large {
+        response.extensions_mut().insert(page.compressed.clone());
+    }
+    if query.details {
+        response.headers_mut().insert(CACHE_CONTROL, NO_STORE);
+    }
     Ok(with_status(response, found.source))
 }
 
-/// Reads a product through the cache. An unreadable one does not exist for a caller who may not see it.
-async fn load(
+/// Reads a page from the cache, unless the caller may know a newer one, or gets more than a cache may contain.
+async fn read(
+    shop: &Shop,
+    caller: &Caller,
+    request: &CacheHeaders,
+    product: &ProductRef,
+) -> Result<Found, Problem> {
+    let freshness = request.freshness.unwrap_or(Freshness::Known);
+    // Boxed, so that a hit does not copy the state of a load.
+    let load = |freshness| Box::pin(load(shop, caller, product, freshness));
+    let mut found = match try_cached(shop, product, freshness) {
+        Some(found) => found,
+        None => load(freshness).await?,
+    };
+    let is_stale = matches!(found.source, Source::Stale(_));
+    if is_stale || request.freshness.is_none() {
+        let page = found.value.as_deref();
+        let revision = page.map(|page| page.revision);
+        let known = request.known.as_ref();
+        if known.is_some_and(|known| may_be_newer(shop, known, revision)) {
+            found = load(Freshness::Latest).await?;
+        } else if !is_stale && page.is_some_and(|page| has_moved(product, page)) {
+            // The slug may be newer than the page. A server that is behind would then redirect from the new slug to the old one.
+            found = load(Freshness::LatestOrStale).await?;
+        }
+    }
+    if let Some(page) = &found.value
+        && page.has_private_parts
+        && can_read_inactive(caller)
+    {
+        return Box::pin(read_uncached(shop, caller, page.id, Reader::Editor)).await;
+    }
+    Ok(found)
+}
+
+/// Like [`load`], but returns `None` if the result needs the database.
+fn try_cached(shop: &Shop, product: &ProductRef, freshness: Freshness) -> Option<Found> {
+    let cache = shop.products.cache();
+    match product {
+        ProductRef::Id(id) => cache.try_product(*id, freshness),
+        ProductRef::Slug(slug) => {
+            let id = cache.try_product_id(slug, freshness)?;
+            Some(by_slug(id.source, cache.try_product(id.value?, freshness)?))
+        }
+    }
+}
+
+/// Reads a page through the cache.
+pub(super) async fn load(
+    shop: &Shop,
+    caller: &Caller,
+    product: &ProductRef,
+    freshness: Freshness,
+) -> Result<Found, Problem> {
+    let slug = match product {
+        ProductRef::Id(id) => return load_by_id(shop, caller, *id, freshness).await,
+        ProductRef::Slug(slug) => slug,
+    };
+    let cache = shop.products.cache();
+    let found = cache.product_id(slug, freshness, Some(caller)).await?;
+    let Some(id) = found.value else {
+        return Ok(Cached {
+            value: None,
+            source: found.source,
+        });
+    };
+    // Unless it has failed to read the feed, the lookup of the slug has caught up for the page too.
+    let has_caught_up = matches!(freshness, Freshness::Latest | Freshness::LatestOrStale)
+        && !matches!(found.source, Source::Stale(_) | Source::Bypassed);
+    if has_caught_up {
+        let page = load_by_id(shop, caller, id, Freshness::Known).await?;
+        if !matches!(page.source, Source::Stale(_)) {
+            return Ok(by_slug(found.source, page));
+        }
+    }
+    let page = load_by_id(shop, caller, id, freshness).await?;
+    Ok(by_slug(found.source, page))
+}
+
+/// Reads a page by its id. An unreadable product does not exist for a caller who may not see it.
+async fn load_by_id(
     shop: &Shop,
     caller: &Caller,
     id: Uuid,
     freshness: Freshness,
-) -> Result<Cached<Option<Arc<CachedProduct>>>, Problem> {
+) -> Result<Found, Problem> {
     let cache = shop.products.cache();
-    let backend = shop.products.catalog().backend();
+    let catalog = shop.products.catalog();
     match cache.product(id, freshness, Some(caller)).await {
-        Err(problem) if problem.kind() == ShopProblem::PRODUCT_UNREADABLE => {
-            let read = async move { backend.products(&[id]).await.map_err(to_problem) };
+        Err(problem)
+            if problem.kind() == ShopProblem::PRODUCT_UNREADABLE && !can_read_inactive(caller) =>
+        {
+            let read = async move { catalog.stored_product(id).await.map_err(to_problem) };
             let found = cache.admitted(Class::Reads, Some(caller), read).await?;
-            if found.iter().any(|product| can_read(caller, product.status)) {
+            if found.as_ref().is_some_and(Product::is_public) {
                 Err(problem)
             } else {
                 Err(ProblemKind::NOT_FOUND.into())
@@ -97,21 +202,54 @@ async fn load(
     }
 }
 
-/// Reads a product from the database, because no cache contains private attributes.
-async fn read_for_writer(
+/// Adds the source of a slug's id to its page. The response is a hit only if both are, and stale if either is.
+fn by_slug(slug: Source, page: Found) -> Found {
+    let source = match (slug, page.source) {
+        (Source::Stale(first), Source::Stale(second)) => Source::Stale(first.max(second)),
+        (Source::Stale(_), _) | (_, Source::Hit) => slug,
+        _ => page.source,
+    };
+    Cached { source, ..page }
+}
+
+async fn read_details(
+    shop: &Shop,
+    caller: &Caller,
+    product: &ProductRef,
+) -> Result<Found, Problem> {
+    if !can_read_inactive(caller) {
+        return Err(forbidden(Scope::CatalogWrite));
+    }
+    let resolve = async { shop.products.resolve(product).await.map_err(to_problem) };
+    let cache = shop.products.cache();
+    let id = cache.admitted(Class::Reads, Some(caller), resolve).await?;
+    read_uncached(shop, caller, id, Reader::of_details(caller)).await
+}
+
+/// Reads a page from the database, because no cache contains private fields.
+async fn read_uncached(
     shop: &Shop,
     caller: &Caller,
     id: Uuid,
-) -> Result<Cached<Option<Arc<CachedProduct>>>, Problem> {
-    let catalog = shop.products.catalog().clone();
-    let read = async move { catalog.product(id).await.map_err(to_problem) };
-    let read = shop
-        .products
-        .cache()
-        .admitted(Class::Reads, Some(caller), read);
-    let value = read.await?.as_ref().map(for_writer).transpose();
+    reader: Reader,
+) -> Result<Found, Problem> {
+    let cache = shop.products.cache();
+    let read = cache.admitted(Class::Reads, Some(caller), cache.query(id, reader));
     Ok(Cached {
-        value: value.map_err(to_problem)?.map(Arc::new),
+        value: read.await?,
         source: Source::Bypassed,
     })
+}
+
+/// Whether the request names a slug that the product does not have any more.
+fn has_moved(product: &ProductRef, page: &CachedProduct) -> bool {
+    matches!(product, ProductRef::Slug(slug) if *slug != page.slug)
+}
+
+/// The URL is relative, so that it also works behind a proxy with a prefix. Browsers must not keep it, because a product can take the slug.
+fn redirect(slug: &str, details: bool) -> Response {
+    let query = if details { "?details=true" } else { "" };
+    let location = format!("{}{query}", utf8_percent_encode(slug, &AsciiSet::EMPTY));
+    let headers = [(LOCATION, &*location), (CACHE_CONTROL, "private, no-cache")];
+    (StatusCode::MOVED_PERMANENTLY, headers).into_response()
 }

@@ -1,317 +1,237 @@
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use futures_util::TryFutureExt as _;
-use serde::Serialize;
-use stanchion_catalog::{Catalog, CatalogError, ListQuery, Product, Sort, Status};
-use stanchion_guard::Class;
+use serde::{Deserialize, Serialize};
+use stanchion_catalog::{
+    Audience, Catalog, CatalogError, ListQuery, Product, ProductItem, Sort, Status,
+};
+use stanchion_guard::{Class, Switch};
+use stanchion_kernel::Uuid;
 use stanchion_web::auth::{Caller, Scope, forbidden};
-use stanchion_web::extract::Parameters;
+use stanchion_web::extract::{PageSize, Query, QueryParameters};
 use stanchion_web::problem::{Problem, ProblemKind};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
-use crate::problems::{SearchProblems, to_problem};
-use crate::routes::cached_list::{cached_list, freshness, respond};
-use crate::routes::caching::{CacheHeaders, JSON, with_status};
-use crate::routes::search::{SearchParameters, SortName, UnmatchedFilter, need_for_latest};
-use crate::routes::visibility::{can_read, can_read_inactive};
-use crate::search::Latest;
-use crate::{ListKey, Shop, ShopError, Source, json};
+use crate::availability::Supply;
+use crate::page::{PageVariant, Reader, skus};
+use crate::problems::{PageProblems, to_problem};
+use crate::routes::cached_list::cached_list;
+use crate::routes::caching::{CacheHeaders, JSON, NO_STORE, with_status};
+use crate::routes::search::UnmatchedFilter;
+use crate::routes::visibility::can_read_inactive;
+use crate::{ListKey, Products, Shop, Source, json};
 
 /// A page of products.
-#[derive(Default, Serialize, ToSchema)]
-pub(crate) struct ProductPage {
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ProductList {
     /// Products in order. A page can have fewer than `limit` products even if more pages follow.
-    items: Vec<Product>,
+    items: Vec<ListedProduct>,
     /// `cursor` for the next page; `null` on the last page.
     next_cursor: Option<String>,
-    /// Each `category`, `attribute` and `sku` of the request that no product has, whatever the text and the other filters. Only products
-    /// with a requested status that the caller may see count.
+    /// Each `category`, `id`, `sku` and `slug` of the request that no product has, whatever the other filters. Only products with a
+    /// requested status that the caller may see count.
     unmatched_filters: Vec<UnmatchedFilter>,
 }
 
-impl ProductPage {
-    /// Writes the page as JSON. With `details` it has private fields, so no cache may get it.
-    fn to_json(&self, details: bool) -> Result<Bytes, CatalogError> {
-        #[derive(Serialize)]
-        struct Detailed<'a, T> {
-            items: Vec<T>,
-            next_cursor: Option<&'a str>,
-            unmatched_filters: &'a [UnmatchedFilter],
+/// A product in a list, with all its variants on request.
+#[derive(Serialize, ToSchema)]
+struct ListedProduct {
+    #[serde(flatten)]
+    item: ProductItem,
+    /// With `details=true`: all variants by position, with their private fields.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    variants: Option<Vec<PageVariant>>,
+}
+
+/// Sort order of a list of products.
+#[derive(Clone, Copy, Default, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+enum ProductOrder {
+    #[default]
+    Newest,
+    Name,
+    #[serde(rename = "-name")]
+    NameDescending,
+    Popular,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ProductsQuery {
+    /// Maximum number of products; default 50
+    #[serde(default)]
+    #[param(inline)]
+    limit: PageSize,
+    /// `next_cursor` of the previous page; requires the same query
+    cursor: Option<String>,
+    /// Up to 200 product ids
+    #[serde(default)]
+    id: Vec<Uuid>,
+    /// Up to 200 current slugs
+    #[serde(default)]
+    slug: Vec<String>,
+    /// Up to 200 exact SKUs. A product matches if one of its variants does
+    #[serde(default)]
+    sku: Vec<String>,
+    /// Up to 20 category keys or slugs; each includes its descendants
+    #[serde(default)]
+    category: Vec<String>,
+    /// One or more product statuses
+    #[serde(default)]
+    status: Vec<Status>,
+    /// Sort order; default `newest`
+    #[serde(default)]
+    #[param(inline)]
+    sort: ProductOrder,
+    /// Whether to add each product's `private_attributes` and all its `variants`, with their availability and, with `stock:read`, their
+    /// `locations`. Requires `catalog:write`, and bypasses all caches
+    #[serde(default)]
+    details: bool,
+}
+
+impl QueryParameters for ProductsQuery {}
+
+impl ProductsQuery {
+    fn into_list_query(self, caller: &Caller) -> ListQuery {
+        let is_requested = |status: &Status| self.status.contains(status);
+        ListQuery {
+            statuses: Status::ALL.into_iter().filter(is_requested).collect(),
+            ids: sorted_set(self.id),
+            slugs: sorted_set(self.slug),
+            skus: sorted_set(self.sku),
+            categories: sorted_set(self.category),
+            public_only: !can_read_inactive(caller),
+            sort: Some(match self.sort {
+                ProductOrder::Newest => Sort::Newest,
+                ProductOrder::Name => Sort::Name,
+                ProductOrder::NameDescending => Sort::NameDescending,
+                ProductOrder::Popular => Sort::Popular,
+            }),
+            limit: Some(self.limit.get()),
+            cursor: self.cursor,
         }
-        if !details {
-            return json(self);
-        }
-        json(&Detailed {
-            items: self
-                .items
-                .iter()
-                .map(Product::with_private_fields)
-                .collect(),
-            next_cursor: self.next_cursor.as_deref(),
-            unmatched_filters: &self.unmatched_filters,
-        })
     }
 }
 
-/// List or search products
+/// Sorts the values of a filter and removes duplicates, so that equal requests share a cached list.
+fn sorted_set<T: Ord>(mut values: Vec<T>) -> Vec<T> {
+    values.sort_unstable();
+    values.dedup();
+    values
+}
+
+/// List products
+///
+/// Repeat a filter to accept any of its values. A value that no product has is not an error. It matches nothing, and is named in
+/// `unmatched_filters`. To filter by text, attributes or price, use `GET /v1/search`.
 ///
 /// Pagination is stable: a product that does not change is returned exactly once, even if other products are written between two pages.
-/// With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early after about 1 MB.
-/// Callers without `catalog:write` see only active products, and their page may lack changes made in the last `cache.list_ms`, unless they
-/// send `Cache-Control: no-cache`.
-///
-/// A filter value that no product has is not an error. It matches nothing, and is named in `unmatched_filters`.
+/// With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early if its products are
+/// large. Callers without `catalog:write` see only active products, and their page may lack changes made in the last `cache.list_ms`,
+/// unless they send `Cache-Control: no-cache`.
 #[utoipa::path(get, path = "/v1/products", tag = "catalog",
-    params(
-        ("limit" = Option<u32>, Query, description = "Maximum number of products; default 50", minimum = 1, maximum = 200),
-        ("cursor" = Option<String>, Query, description = "`next_cursor` of the previous page; requires the same query"),
-        ("q" = Option<String>, Query, description = "Search text. All words must match; in a longer text, only the \
-            16 most selective words are used. An empty text lists all products"),
-        ("sku" = Option<String>, Query, description = "Exact SKU; the page has one product at most"),
-        ("category" = Option<String>, Query, description = "Category name or slug; includes its descendants and \
-            collections"),
-        ("status" = Option<Vec<Status>>, Query, description = "One or more product statuses"),
-        ("attribute" = Option<Vec<String>>, Query, description = "Required attributes, each as `NAME:VALUE`; at most 8 with \
-            different names. `attr.NAME=VALUE` has the same meaning"),
-        ("has_image" = Option<bool>, Query, description = "With `true`, only variants that have a ready image, \
-            either their own or another active variant's. With `false`, only those that have none"),
-        ("sort" = inline(Option<SortName>), Query, description = "Sort order; default `relevance` with `q`, otherwise `newest`"),
-        ("details" = Option<bool>, Query, description = "Whether to add the private fields: `cost`, a sale that is not in effect, \
-            private attributes and components. Requires `catalog:write`, and bypasses all caches"),
-    ),
+    params(ProductsQuery),
     responses(
-        (status = 200, description = "Page of results", body = ProductPage, headers(
+        (status = 200, description = "Page of results", body = ProductList, headers(
             ("ETag" = String, description = "Hash of the body; send it in `If-None-Match` to get 304 if nothing has changed"),
             ("Cache-Control" = String, description = "Caching rules"),
             ("Cache-Status" = String, description = "How the server's cache was used (RFC 9211)"),
         )),
-        SearchProblems,
+        PageProblems,
     ))]
 pub(crate) async fn list_products(
     State(shop): State<Arc<Shop>>,
     caller: Caller,
     request: CacheHeaders,
-    parameters: Parameters,
+    Query(query): Query<ProductsQuery>,
 ) -> Result<Response, Problem> {
-    let mut parameters = SearchParameters::of_list(parameters)?;
-    let details = parameters.details;
-    if details && !can_read_inactive(&caller) {
-        return Err(forbidden(Scope::CatalogWrite));
+    let details = query.details;
+    let query = query.into_list_query(&caller);
+    if query.sort == Some(Sort::Popular) {
+        shop.host.guard.require_default(&Switch::SortPopular)?;
     }
-    parameters.check_switches(&shop)?;
-    let query = &mut parameters.query;
-    let is_requested =
-        |status: &Status| query.statuses.is_empty() || query.statuses.contains(&status.to_string());
-    let statuses = Status::ALL.into_iter().filter(is_requested);
-    let statuses: Vec<Status> = statuses
-        .filter(|status| can_read(&caller, *status))
-        .collect();
-    if statuses.is_empty() {
-        let nothing = ProductPage {
-            unmatched_filters: parameters.filters.unmatched(|_| true),
-            ..ProductPage::default()
-        };
-        return Ok(request.respond_uncached(&shop, json(&nothing).map_err(to_problem)?));
-    }
-    if !query.text.is_empty()
-        || !query.attributes.is_empty()
-        || query.has_image.is_some()
-        || query.sort == stanchion_search::Sort::Featured
-    {
-        query.statuses = statuses.iter().map(Status::to_string).collect();
-        if details {
-            shop.search.catch_up(Latest::Required).await?;
-            return respond_with_details(&shop, &caller, read_hits(Arc::clone(&shop), parameters))
-                .await;
-        }
-        return search(&shop, &caller, &request, &parameters).await;
-    }
-    let query = ListQuery {
-        sku: parameters.filters.get("sku"),
-        category: parameters.filters.get("category"),
-        statuses,
-        sort: Some(sort_of(query.sort)),
-        limit: Some(query.limit as u32),
-        cursor: parameters.cursor,
-    };
-    let load = || read_page(shop.products.catalog().clone(), query.clone(), details);
     if details {
-        return respond_with_details(&shop, &caller, load()).await;
+        return respond_with_details(&shop, &caller, query).await;
     }
-    cached_list(
-        &shop,
-        &caller,
-        &request,
-        &ListKey::Products(query.clone()),
-        load,
-    )
-    .await
+    let key = ListKey::Products(query.clone());
+    let load = || read_page(shop.products.clone(), query.clone(), Reader::Shopper);
+    cached_list(&shop, &caller, &request, &key, load).await
 }
 
 /// Responds with a page that has private fields. It takes a slot like any other list, but no cache may contain it.
 async fn respond_with_details(
     shop: &Shop,
     caller: &Caller,
-    load: impl Future<Output = Result<Bytes, ShopError>> + Send + 'static,
+    query: ListQuery,
 ) -> Result<Response, Problem> {
-    let load =
-        shop.products
-            .cache()
-            .admitted(Class::Lists, Some(caller), load.map_err(Problem::from));
+    if !can_read_inactive(caller) {
+        return Err(forbidden(Scope::CatalogWrite));
+    }
+    let read = read_page(shop.products.clone(), query, Reader::of_details(caller));
+    let cache = shop.products.cache();
+    let load = cache.admitted(Class::Lists, Some(caller), read.map_err(to_problem));
     // A task keeps its slot if the client disconnects.
     let page = tokio::spawn(load)
         .await
         .map_err(|_| ProblemKind::INTERNAL)??;
-    let response = (
-        [(CONTENT_TYPE, JSON)],
-        [(CACHE_CONTROL, "private, no-store")],
-        page,
-    );
+    let response = ([(CONTENT_TYPE, JSON), (CACHE_CONTROL, NO_STORE)], page);
     Ok(with_status(response.into_response(), Source::Bypassed))
 }
 
-/// Reads a page from the database.
-async fn read_page(catalog: Catalog, query: ListQuery, details: bool) -> Result<Bytes, ShopError> {
+/// Reads a page from the database. `reader` decides only about the fields; the query selects the products.
+async fn read_page(
+    products: Products,
+    query: ListQuery,
+    reader: Reader,
+) -> Result<Bytes, CatalogError> {
+    let catalog = products.catalog();
     let page = catalog.list(&query).await?;
-    // A product on the page has matched every filter, so only an empty page needs further queries.
-    let unmatched_filters = if page.items.is_empty() {
-        unmatched_filters(&catalog, query).await?
+    let supply = if reader == Reader::Shopper {
+        None
     } else {
-        Vec::new()
+        let skus = page.items.iter().flat_map(skus).collect();
+        Some(Supply::read(catalog, products.stock(), skus).await?)
     };
-    let page = ProductPage {
-        items: page.items,
+    let unmatched_filters = unmatched_filters(catalog, query, &page.items).await?;
+    let show = |product: &Product| {
+        let mut item = product.item()?;
+        let variants = supply.as_ref().map(|supply| {
+            item.summary = product.summary(Audience::Editor);
+            PageVariant::list(product, supply, reader)
+        });
+        Some(ListedProduct { item, variants })
+    };
+    json(&ProductList {
+        items: page.items.iter().filter_map(show).collect(),
         next_cursor: page.next_cursor,
         unmatched_filters,
-    };
-    Ok(page.to_json(details)?)
+    })
 }
 
-/// Tries each filter alone. The statuses still apply, so that a draft looks like a product that does not exist.
+/// Lists the values of the filters that match no product.
 async fn unmatched_filters(
     catalog: &Catalog,
-    query: ListQuery,
+    mut left: ListQuery,
+    page: &[Product],
 ) -> Result<Vec<UnmatchedFilter>, CatalogError> {
-    let any = ListQuery {
-        statuses: query.statuses,
-        limit: Some(1),
-        ..ListQuery::default()
-    };
-    let by_category = ListQuery {
-        category: query.category.clone(),
-        ..any.clone()
-    };
-    let by_sku = ListQuery {
-        sku: query.sku.clone(),
-        ..any
-    };
+    // A product does not name the ancestors and slugs of its categories, so the page proves only a single category.
+    if left.categories.len() == 1 && !page.is_empty() {
+        left.categories.clear();
+    }
+    catalog.remove_matched(&mut left).await?;
     let mut unmatched = Vec::new();
-    for (name, value, alone) in [
-        ("category", query.category, by_category),
-        ("sku", query.sku, by_sku),
-    ] {
-        let Some(value) = value else { continue };
-        let found = catalog.list(&alone).await?;
-        if found.items.is_empty() && found.next_cursor.is_none() {
-            unmatched.push(UnmatchedFilter {
-                name: name.to_owned(),
-                value,
-            });
-        }
-    }
-    Ok(unmatched)
-}
-
-fn sort_of(sort: stanchion_search::Sort) -> Sort {
-    use stanchion_search::Sort::{
-        Featured, Name, NameDescending, Newest, Popular, Price, PriceDescending, Relevance,
-    };
-    match sort {
-        Name => Sort::Name,
-        NameDescending => Sort::NameDescending,
-        Price => Sort::Price,
-        PriceDescending => Sort::PriceDescending,
-        Newest | Relevance | Featured => Sort::Newest,
-        Popular => Sort::Popular,
-    }
-}
-
-/// Responds with a page that the search index selects. The cache may store it only if the index has all changes that the cache knows.
-async fn search(
-    shop: &Arc<Shop>,
-    caller: &Caller,
-    request: &CacheHeaders,
-    parameters: &SearchParameters,
-) -> Result<Response, Problem> {
-    let latest = need_for_latest(caller, request);
-    let accepts_lag = latest != Latest::Required;
-    let cache = shop.products.cache();
-    let read = || {
-        let hits = read_hits(Arc::clone(shop), parameters.clone());
-        cache.admitted(Class::Lists, Some(caller), hits.map_err(Problem::from))
-    };
-    // The wait for the index needs no database, so it must not hold a slot.
-    let load = || {
-        let search = shop.search.clone();
-        let read = read();
-        async move {
-            search.catch_up(latest).await?;
-            read.await
-        }
-    };
-    let key = ListKey::Search {
-        fingerprint: parameters.query.fingerprint(),
-        filters: parameters.filters.parameters().cloned().collect(),
-        limit: parameters.query.limit,
-        cursor: parameters.cursor.clone(),
-    };
-    let found = Box::pin(cache.list_with(&key, freshness(shop, caller, request), load)).await;
-    let max_lag = Duration::from_secs(shop.settings.cache.stale_if_error_seconds);
-    match (found, accepts_lag.then(|| shop.search.age())) {
-        // During a large import, and on a standby, shoppers get the products that the index has so far.
-        (Err(problem), Some(lag))
-            if problem.kind() == ProblemKind::UNAVAILABLE && lag <= max_lag =>
-        {
-            // A task keeps its slot if the client disconnects.
-            let page = tokio::spawn(read()).await.map_err(|_| problem)??;
-            Ok(with_status(
-                request.respond_uncached(shop, page),
-                Source::Stale(lag),
-            ))
-        }
-        (found, _) => respond(shop, request, &found?),
-    }
-}
-
-/// Reads the hits of a search from the database, without those that have been deleted or hidden since.
-async fn read_hits(shop: Arc<Shop>, parameters: SearchParameters) -> Result<Bytes, ShopError> {
-    let SearchParameters {
-        mut query,
-        cursor,
-        filters,
-        details,
-    } = parameters;
-    let search = &shop.search;
-    let cursor = cursor.as_deref();
-    let index = search.index().await?;
-    let (results, mut next_cursor) = search.find(&index, query.clone(), cursor, ()).await?;
-    let ids: Vec<_> = results.hits.iter().map(|hit| hit.id).collect();
-    let products = shop.products.catalog().page_of(&ids).await?;
-    if products.len() < ids.len() {
-        query.limit = products.len();
-        (_, next_cursor) = search.find(&index, query.clone(), cursor, ()).await?;
-    }
-    let is_visible = |product: &Product| query.statuses.contains(&product.status.to_string());
-    let items = products.into_iter().flatten().filter(is_visible).collect();
-    let page = ProductPage {
-        items,
-        next_cursor,
-        unmatched_filters: filters.unmatched(|value| results.unmatched.contains(value)),
-    };
-    Ok(page.to_json(details)?)
+    unmatched.extend(left.categories.into_iter().map(|key| ("category", key)));
+    unmatched.extend(left.ids.iter().map(|id| ("id", id.to_string())));
+    unmatched.extend(left.skus.into_iter().map(|sku| ("sku", sku)));
+    unmatched.extend(left.slugs.into_iter().map(|slug| ("slug", slug)));
+    let filters = unmatched.into_iter().map(|(name, value)| UnmatchedFilter {
+        name: name.to_owned(),
+        value,
+    });
+    Ok(filters.collect())
 }

@@ -3,24 +3,35 @@
 use axum::http::HeaderMap;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG};
 use bytes::Bytes;
-use stanchion_catalog::{CatalogError, Precondition, Product, Revision};
-use stanchion_kernel::Timestamp;
+use serde::Serialize;
+use stanchion_catalog::{Audience, CatalogError, Precondition, Product, ProductEdit, Revision};
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::conditional::{ETag, Tags, body_hash, required_if_match};
 use stanchion_web::problem::Problem;
 
+use crate::problems::to_problem;
 use crate::routes::caching::{JSON, PRIVATE};
-use crate::{CachedProduct, Shop, ShopError, json};
+use crate::{Shop, ShopError, json};
 
-/// Entity tag of a product: the incarnation of the database, the version, the time of the change, and the hash of the body.
-pub(super) fn etag(shop: &Shop, product: &CachedProduct) -> ETag {
-    let incarnation = shop.host.store.incarnation();
-    let version = product.revision.version;
-    let hash = product.hash;
-    let at = product.revision.updated_at.as_micros();
-    ETag::new(format_args!("{incarnation:x}.{version:x}.{at:x}.{hash:x}"))
+/// Entity tag of a product: the incarnation of the database, the revision, and the hash of the body. `If-None-Match` compares all of it,
+/// whereas `If-Match` ignores the hash, which also changes with the stock.
+pub(crate) fn etag(shop: &Shop, revision: Revision, hash: u64) -> ETag {
+    etag_of(shop, None, revision, hash)
 }
 
-/// Parses an entity tag and ignores its hash; `None` if it is invalid or belongs to another incarnation of the database.
+/// Like [`etag`]. The tag of a variant ends with its id, because its reader has not seen the rest of the product.
+pub(crate) fn etag_of(shop: &Shop, variant: Option<Uuid>, revision: Revision, hash: u64) -> ETag {
+    let incarnation = shop.host.store.incarnation();
+    let version = revision.version;
+    let at = revision.updated_at.as_micros();
+    let id = variant.map(|id| format!(".{id}")).unwrap_or_default();
+    ETag::new(format_args!(
+        "{incarnation:x}.{version:x}.{at:x}.{hash:x}{id}"
+    ))
+}
+
+/// Parses the entity tag of a product and ignores its hash; `None` if it is invalid or belongs to another incarnation of the database.
 fn revision(shop: &Shop, opaque: &str) -> Option<Revision> {
     let mut parts = opaque.split('.');
     let incarnation = u64::from_str_radix(parts.next()?, 16).ok()?;
@@ -46,41 +57,62 @@ pub(super) fn may_be_newer(shop: &Shop, tags: &Tags, current: Option<Revision>) 
     })
 }
 
-/// Reads the precondition of a change from `If-Match`.
+/// Reads the precondition of a change from `If-Match`. It accepts the tags of the product, and those of `variant`.
 ///
 /// # Errors
 /// `precondition-required` without `If-Match`, `bad-request` if it is malformed.
-pub(super) fn precondition(shop: &Shop, headers: &HeaderMap) -> Result<Precondition, Problem> {
+pub(crate) fn precondition(
+    shop: &Shop,
+    headers: &HeaderMap,
+    variant: Option<Uuid>,
+) -> Result<Precondition, Problem> {
+    let id = variant.map(|id| format!(".{id}")).unwrap_or_default();
     Ok(match required_if_match(headers)? {
-        Tags::Any => Precondition::Exists,
-        tags => Precondition::OneOf(
+        Tags::Any => Precondition::Any,
+        tags => Precondition::Read(
             tags.listed()
                 .into_iter()
                 .flatten()
-                .filter_map(|tag| revision(shop, tag))
+                .filter_map(|tag| revision(shop, tag.strip_suffix(id.as_str()).unwrap_or(tag)))
                 .collect(),
         ),
     })
 }
 
-/// Writes a product with its private attributes. The hash, and so the entity tag, differs from that of the public document.
-pub(super) fn for_writer(product: &Product) -> Result<CachedProduct, CatalogError> {
-    let json = json(&product.with_private_fields())?;
-    Ok(CachedProduct {
-        hash: body_hash(&json),
-        json,
-        revision: product.revision(),
-        status: product.status,
-        has_private_fields: product.has_private_fields(),
-    })
+/// Checks that a parsed document sets quantities only if the caller may change the stock.
+pub(crate) fn permitted(
+    caller: &Caller,
+    edit: Result<ProductEdit, CatalogError>,
+) -> Result<ProductEdit, Problem> {
+    let edit = edit.map_err(to_problem)?;
+    if edit.stocks().next().is_some() && !caller.scopes.allows(Scope::StockWrite) {
+        return Err(forbidden(Scope::StockWrite));
+    }
+    Ok(edit)
 }
 
-/// Returns the headers and the body of the response to a write, which contains the private attributes.
+/// Returns the headers and the body of the response to a write of a product.
 pub(super) fn document(shop: &Shop, product: &Product) -> Result<(HeaderMap, Bytes), ShopError> {
-    let document = for_writer(product)?;
+    written(
+        shop,
+        &product.view(Audience::Editor),
+        None,
+        product.revision,
+    )
+}
+
+/// Returns the headers and the body of the response to any write.
+pub(crate) fn written(
+    shop: &Shop,
+    view: &impl Serialize,
+    variant: Option<Uuid>,
+    revision: Revision,
+) -> Result<(HeaderMap, Bytes), ShopError> {
+    let body = json(view)?;
     let mut headers = HeaderMap::new();
     headers.insert(CONTENT_TYPE, JSON);
-    headers.insert(ETAG, etag(shop, &document).header());
+    let tag = etag_of(shop, variant, revision, body_hash(&body));
+    headers.insert(ETAG, tag.header());
     headers.insert(CACHE_CONTROL, PRIVATE);
-    Ok((headers, document.json))
+    Ok((headers, body))
 }

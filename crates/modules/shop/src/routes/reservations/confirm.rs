@@ -32,7 +32,7 @@ pub(crate) struct ConfirmInput {
 /// Confirm a reservation
 ///
 /// Call this after the payment. The units no longer expire, and stay on hand until you fulfill the reservation. An expired cart is confirmed
-/// if its products are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating the request is safe, even
+/// if its variants are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating the request is safe, even
 /// after the order has shipped. With `If-Match`, nothing is sold if the cart has changed since you read it; its expiry is no such change.
 #[utoipa::path(post, path = "/v1/reservations/{id}/confirm", tag = "stock", request_body = Option<ConfirmInput>,
     params(

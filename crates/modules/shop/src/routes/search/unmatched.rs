@@ -1,6 +1,6 @@
 //! The field `unmatched_filters`, which tells a client why a valid request has found nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use stanchion_search::FilterValue;
@@ -15,35 +15,25 @@ pub(crate) struct UnmatchedFilter {
     pub(crate) value: String,
 }
 
-/// The names and values of a request's filters as they were sent, each with the values that it accepts. `attribute=size:1.50` accepts both
-/// a text and a number in a list of products.
-#[derive(Clone, Default)]
-pub(crate) struct SentFilters(BTreeMap<(String, String), Vec<FilterValue>>);
+/// The names and values of a request's filters as they were sent, each with the value that the index looks up.
+#[derive(Default)]
+pub(super) struct SentFilters(BTreeMap<(String, String), FilterValue>);
 
 impl SentFilters {
-    pub(super) fn add(&mut self, name: &str, value: &str, accepted: Vec<FilterValue>) {
-        self.0.insert((name.to_owned(), value.to_owned()), accepted);
+    pub(super) fn add(&mut self, name: &str, value: &str, wanted: FilterValue) {
+        self.0.insert((name.to_owned(), value.to_owned()), wanted);
     }
 
-    /// Iterates over the names and values.
-    pub(crate) fn parameters(&self) -> impl Iterator<Item = &(String, String)> {
-        self.0.keys()
+    /// Counts the different values of a parameter.
+    pub(super) fn count(&self, name: &str) -> usize {
+        self.0.keys().filter(|(sent, _)| sent == name).count()
     }
 
-    /// Returns the value of a parameter that occurs at most once.
-    pub(crate) fn get(&self, wanted: &str) -> Option<String> {
-        let found = self.parameters().find(|(name, _)| name == wanted);
-        found.map(|(_, value)| value.clone())
-    }
-
-    /// Lists the filters that accept only unmatched values, ordered by name and value.
-    pub(crate) fn unmatched(
-        &self,
-        is_unmatched: impl Fn(&FilterValue) -> bool,
-    ) -> Vec<UnmatchedFilter> {
+    /// Lists the filters with one of these values, ordered by name and value.
+    pub(super) fn unmatched(&self, unmatched: &BTreeSet<FilterValue>) -> Vec<UnmatchedFilter> {
         self.0
             .iter()
-            .filter(|(_, accepted)| accepted.iter().all(&is_unmatched))
+            .filter(|(_, wanted)| unmatched.contains(*wanted))
             .map(|((name, value), _)| UnmatchedFilter {
                 name: name.clone(),
                 value: value.clone(),

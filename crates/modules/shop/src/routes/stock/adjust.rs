@@ -54,7 +54,7 @@ pub(crate) struct AdjustmentInput {
         (status = 200, description = "New stock level", body = StockView, headers(
             ("ETag" = String, description = "Current version of the stock level"),
         )),
-        (status = 404, description = "No product has this SKU (`not-found`)", body = stanchion_web::problem::ProblemSchema,
+        (status = 404, description = "No variant has this SKU (`not-found`)", body = stanchion_web::problem::ProblemSchema,
             content_type = "application/problem+json"),
         StockProblems,
     ))]

@@ -9,7 +9,8 @@ use axum::extract::{Request, State};
 use axum::response::Response;
 use futures_util::stream::{self, StreamExt as _};
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::{Line, Lines, Reason, check_sku, normalize_sku};
+use stanchion_catalog::{check_sku, normalize_sku};
+use stanchion_importer::{Line, Lines, Reason};
 use stanchion_kernel::json::{self, JsonError};
 use stanchion_stock::{COUNT_CHUNK, Count, Counted, Refusal, Timestamp};
 use stanchion_web::auth::Caller;
@@ -25,7 +26,7 @@ use utoipa::ToSchema;
 
 use crate::Shop;
 use crate::problems::CountProblems;
-use crate::routes::products::import::{JsonLines, line, ndjson, problem};
+use crate::routes::catalog::import::{JsonLines, line, ndjson, problem};
 use first_attempt::FirstAttempt;
 
 /// Number of lines of the response that wait for a slow client. Each can quote a whole line of the request.
@@ -76,7 +77,7 @@ pub(crate) enum CountLine {
 pub(crate) enum CountReason {
     /// The line is not a valid count. Contains the reason.
     Invalid(String),
-    /// No product has the SKU.
+    /// No variant has the SKU.
     UnknownSku,
     /// No location has the code.
     UnknownLocation,
@@ -86,7 +87,7 @@ pub(crate) enum CountReason {
     Bundle,
     /// The location does not have the `expected` units.
     Conflict(PresentStock),
-    /// Another client of the database has locked the product or its stock.
+    /// Another client of the database has locked the variant or its stock.
     Locked,
 }
 

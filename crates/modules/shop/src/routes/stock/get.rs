@@ -12,14 +12,14 @@ use crate::routes::extract::Sku;
 
 /// Get a SKU's stock level
 ///
-/// The stock level of a product without any stock movement is 0.
+/// The stock level of a variant without any stock movement is 0.
 #[utoipa::path(get, path = "/v1/stock/{sku}", tag = "stock",
     params(("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64)),
     responses(
         (status = 200, description = "Stock level", body = StockView, headers(
             ("ETag" = String, description = "Current version of the stock level"),
         )),
-        (status = 404, description = "No product has this SKU (`not-found`)", body = stanchion_web::problem::ProblemSchema,
+        (status = 404, description = "No variant has this SKU (`not-found`)", body = stanchion_web::problem::ProblemSchema,
             content_type = "application/problem+json"),
     ))]
 pub(crate) async fn get_stock(
@@ -31,7 +31,7 @@ pub(crate) async fn get_stock(
     if let Some(view) = found?.pop().flatten() {
         return Ok(view.respond(&shop));
     }
-    // The row of an earlier product remains without units.
+    // The row of an earlier variant remains without units.
     let row = shop.products.stock().row(&sku).await.map_err(to_problem)?;
     let row = row.filter(|row| row.locations().next().is_some());
     Ok(StockView::from(row.ok_or(ProblemKind::NOT_FOUND)?).respond(&shop))

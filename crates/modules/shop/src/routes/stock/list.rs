@@ -39,7 +39,7 @@ pub(crate) struct StockPage {
 pub(crate) struct StockListQuery {
     /// Only SKUs with this availability
     state: Option<Availability>,
-    /// Only products with this status
+    /// Only variants whose product has this status. A disabled variant of an active product counts as `draft`
     status: Option<Status>,
     /// Whether to list only SKUs with a `shortage`, at any of their locations
     #[serde(default)]
@@ -69,8 +69,9 @@ impl QueryParameters for StockListQuery {}
 
 /// List stock levels
 ///
-/// A product that has never received stock is sold out, and one that does not track its stock is always in stock. Callers without
-/// `catalog:write` see only active products. If you sort by units, a SKU whose stock changes between two pages can be skipped or repeated.
+/// A variant that has never received stock is sold out, and one that does not track its stock is always in stock. Callers without
+/// `catalog:write` see only variants that are for sale. If you sort by units, a SKU whose stock changes between two pages can be skipped or
+/// repeated.
 #[utoipa::path(get, path = "/v1/stock", tag = "stock",
     params(StockListQuery),
     responses((status = 200, description = "Page of results", body = StockPage)))]
@@ -145,7 +146,7 @@ async fn is_location(shop: &Shop, code: &str) -> Result<bool, Problem> {
     Ok(all.iter().any(|location| location.code == code))
 }
 
-/// Stands in for a SKU that is not UTF-8, and so cannot be looked up. Any other missing product has just been deleted.
+/// Stands in for a SKU that is not UTF-8, and so cannot be looked up. Any other missing variant has just been deleted.
 fn damaged(sku: String) -> Option<StockView> {
     let is_damaged = sku.contains(char::REPLACEMENT_CHARACTER);
     is_damaged.then(|| {

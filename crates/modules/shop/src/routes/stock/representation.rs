@@ -1,10 +1,8 @@
 //! The JSON form of a stock level, and its entity tag.
 
-use std::collections::HashMap;
-
 use axum::response::Response;
 use serde::Serialize;
-use stanchion_catalog::{Product, Status};
+use stanchion_catalog::{FoundVariant, OptionValues, ProductLink};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_stock::{Line, StockRow, Units};
 use stanchion_store::idempotency::IdempotencyKey;
@@ -19,7 +17,7 @@ use crate::routes::replay::once_in_stock;
 use crate::routes::visibility::can_read;
 use crate::{Availability, Shop, ShopError};
 
-/// Number of products that are read at once. Each can be large.
+/// Number of variants that are read at once. Each can be large.
 const CHUNK: usize = 50;
 
 /// The stock level of a SKU.
@@ -28,15 +26,31 @@ const CHUNK: usize = 50;
 pub(crate) struct StockView {
     /// The SKU.
     sku: String,
-    /// The product; only in responses to `GET`. For callers without `catalog:write`, it is missing unless it is active.
+    /// The product; only in responses to `GET`. Callers without `catalog:write` get it only if the variant is for sale.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
-    product: Option<ProductLabel>,
+    product: Option<ProductLink>,
+    /// Id of the variant; only with `product`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    variant_id: Option<Uuid>,
+    /// The variant's value for each option; only with `product`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<std::collections::BTreeMap<String, String>>, nullable = false, example = json!({"Size": "M"}))]
+    options: Option<OptionValues>,
+    /// Whether the variant is enabled; only with `product`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    enabled: Option<bool>,
+    /// The variant's barcode; only with `product`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    barcode: Option<String>,
+    /// URL of the smallest rendition of the variant's image; only with `product`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    thumbnail_url: Option<String>,
     /// Whether a unit can be ordered; only in responses to `GET`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     availability: Option<Availability>,
-    /// The product's `track_stock`; only in responses to `GET`. If it is `false`, the product is available regardless of its units.
+    /// The variant's `track_stock`; only in responses to `GET`. If it is `false`, the variant is available regardless of its units.
     #[serde(skip_serializing_if = "Option::is_none")]
     track_stock: Option<bool>,
     /// Units on the shelves of all sellable locations, including those that are promised and not shipped.
@@ -75,54 +89,6 @@ pub(crate) struct StockView {
     updated_at: Option<Timestamp>,
 }
 
-/// Details that help a person recognize a SKU's product.
-#[derive(Serialize, ToSchema)]
-struct ProductLabel {
-    /// Id of the product.
-    id: Uuid,
-    /// Name.
-    name: String,
-    /// Status.
-    status: Status,
-    /// The values of its options, in their order.
-    #[schema(example = json!(["M", "Blue"]))]
-    option_values: Vec<String>,
-    /// Barcode.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    barcode: Option<String>,
-    /// URL of the smallest rendition of its first image.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    thumbnail_url: Option<String>,
-}
-
-impl From<Product> for ProductLabel {
-    fn from(product: Product) -> Self {
-        let attributes = serde_json::to_value(&product.attributes).unwrap_or_default();
-        let value = |name: &String| {
-            let value = attributes.get(name)?;
-            Some(
-                value
-                    .as_str()
-                    .map_or_else(|| value.to_string(), str::to_owned),
-            )
-        };
-        let thumbnail = product.images.into_iter().find_map(|image| {
-            image
-                .renditions
-                .into_iter()
-                .min_by_key(|rendition| (rendition.width, rendition.bytes))
-        });
-        Self {
-            id: product.id,
-            name: product.name,
-            status: product.status,
-            option_values: product.options.iter().filter_map(value).collect(),
-            barcode: product.barcode,
-            thumbnail_url: thumbnail.map(|rendition| rendition.url),
-        }
-    }
-}
-
 /// The units of a SKU at one location.
 #[derive(Default, Serialize, ToSchema)]
 struct LocationLevel {
@@ -143,7 +109,7 @@ struct LocationLevel {
 }
 
 impl StockView {
-    /// Reads the stock levels of products, in the order of `skus`; `None` for a SKU without a product.
+    /// Reads the stock levels of variants, in the order of `skus`; `None` for a SKU without a variant.
     pub(super) async fn read(
         shop: &Shop,
         caller: &Caller,
@@ -152,33 +118,14 @@ impl StockView {
         let catalog = shop.products.catalog();
         let mut views = Vec::new();
         for skus in skus.chunks(CHUNK) {
-            let products = catalog.products_by_sku(skus, usize::MAX).await?;
-            let supply = Supply::read(
-                &shop.products,
-                skus.iter().map(|sku| (*sku).to_owned()).collect(),
-            )
-            .await?;
-            let ids: Vec<_> = products
-                .iter()
-                .flatten()
-                .map(|product| product.id)
-                .collect();
-            // Only a read by id has the images. It leaves out unreadable products.
-            let shown = catalog
-                .products(&ids)
-                .await?
-                .into_iter()
-                .filter(|product| can_read(caller, product.status));
-            let mut labels: HashMap<_, _> = shown
-                .map(|product| (product.id, ProductLabel::from(product)))
-                .collect();
-            let mut view = |product: Product| Self {
-                product: labels.remove(&product.id),
-                ..Self::of(product, &supply)
-            };
-            views.extend(products.into_iter().map(|product| product.map(&mut view)));
+            let variants = catalog.variants_by_sku(skus, true).await?;
+            let skus: Vec<_> = skus.iter().map(|sku| (*sku).to_owned()).collect();
+            let supply = Supply::read(catalog, shop.products.stock(), skus).await?;
+            for found in variants {
+                views.push(found.map(|found| Self::of(found, &supply, caller)));
+            }
         }
-        // A product has no row before its first receipt.
+        // A variant has no row before its first receipt.
         let new: Vec<_> = views
             .iter_mut()
             .flatten()
@@ -193,20 +140,36 @@ impl StockView {
         Ok(views)
     }
 
-    fn of(product: Product, supply: &Supply) -> Self {
+    fn of(found: FoundVariant, supply: &Supply, caller: &Caller) -> Self {
+        let is_shown = can_read(caller, found.status()) && !found.is_unreadable;
+        let fields = found.variant.fields;
         let own = supply
-            .row(&product.sku)
+            .row(&fields.sku)
             .cloned()
             .map(Self::from)
             .unwrap_or_default();
-        Self {
+        let level = Self {
             available: supply
-                .available_bundles(&product.sku)
+                .available_bundles(&fields.sku)
                 .unwrap_or(own.available),
-            availability: Some(supply.exact(&product)),
-            sku: product.sku,
-            track_stock: Some(product.track_stock),
+            availability: Some(supply.exact(&fields)),
+            sku: fields.sku,
+            track_stock: Some(fields.track_stock),
             ..own
+        };
+        if !is_shown {
+            return level;
+        }
+        let renditions = found.image.into_iter().flat_map(|image| image.renditions);
+        let thumbnail = renditions.min_by_key(|rendition| (rendition.width, rendition.bytes));
+        Self {
+            product: Some(found.product),
+            variant_id: Some(found.variant.id),
+            options: Some(fields.options),
+            enabled: Some(fields.enabled),
+            barcode: fields.barcode,
+            thumbnail_url: thumbnail.map(|rendition| rendition.url),
+            ..level
         }
     }
 
@@ -271,9 +234,7 @@ impl From<StockRow> for StockView {
             has_own_low_stock: row.has_own_low_stock,
             updated_at: (row.version > 0).then_some(row.updated_at),
             sku: row.sku,
-            product: None,
-            availability: None,
-            track_stock: None,
+            ..Self::default()
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use stanchion_catalog::ImportFailure;
+use stanchion_importer::ImportFailure;
 use stanchion_stock::{DEFAULT_LOCATION, Location, MAX_LOCATION_CODE, MAX_LOCATIONS, StockRow};
 use stanchion_web::conditional::body_hash;
 

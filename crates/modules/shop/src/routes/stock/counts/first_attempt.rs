@@ -17,7 +17,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 
 use crate::Shop;
 use crate::problems::to_problem;
-use crate::routes::products::import::problem;
+use crate::routes::catalog::import::problem;
 
 /// Length of the start of a body that must be the same in a retry. It is kept in memory, and has room for several thousand counts.
 const COMPARED_BYTES: u64 = 256 * 1024;

@@ -1,9 +1,9 @@
-//! An image that many products share. It is rendered once, before it is added to them.
+//! Images that are rendered before they are added to a product, as downloads and files from the inbox are.
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use stanchion_catalog::{ImageState::Ready, NewImage, Rendition};
+use stanchion_catalog::{ImageState::Ready, LockedImages, Original, Rendition};
 use stanchion_jobs::Failure;
 use stanchion_kernel::Uuid;
 use stanchion_media::{ContentHash, Encoding, Extent, Key, RenderTask};
@@ -14,109 +14,96 @@ use super::import::failure;
 use super::lists::source_of;
 use super::render::{USUAL_MEMORY_BYTES, published};
 use super::sandbox::{self, ORIGINAL};
-use super::upload::new_image;
+use super::upload::describe;
 use super::{IMPORT_QUEUE, Images, Upload, object_key};
 use crate::ShopError;
 
-/// An image without ids whose files are in the object store.
-pub(super) struct Shared {
-    pub(super) image: NewImage,
-    pub(super) renditions: Vec<Rendition>,
+/// An image whose files are all in the object store.
+pub(super) struct Rendered {
+    original: Original,
+    renditions: Vec<Rendition>,
 }
 
 impl Images {
-    /// Renders an image once, as JPEG only, and adds it to all `products` in one transaction, ready for use.
+    /// Renders an image once, as JPEG only, and adds it to all `products` in one transaction, ready for use. Each product comes with the ids
+    /// of the variants that the image shows.
     ///
     /// It needs no job, so that it delays no upload. It is decoded outside the sandbox, so `original` must never come from a client.
-    pub async fn add_trusted(&self, products: &[Uuid], original: Bytes) -> Result<(), ShopError> {
+    pub async fn add_trusted(
+        &self,
+        products: &[(Uuid, Vec<Uuid>)],
+        original: Bytes,
+    ) -> Result<(), ShopError> {
         let add = async {
-            let shared = self.store_trusted(original).await?;
+            let rendered = self.store_trusted(original).await?;
             let mut tx = self.store.begin().await?;
-            for &product in products {
-                self.add_shared(&mut tx, product, &shared, false).await?;
+            for (product, variants) in products {
+                let mut locked = self.catalog.lock_images(&mut tx, *product).await?;
+                let added = self.add_rendered(&mut tx, &mut locked, &rendered, false);
+                let image = added.await?;
+                for variant in variants {
+                    locked.link(*variant, image);
+                }
+                self.catalog.save_images(&mut tx, locked).await?;
             }
             Ok(tx.commit().await?)
         };
-        self.products.write(add, |()| products.to_vec()).await
+        let ids: Vec<Uuid> = products.iter().map(|(id, _)| *id).collect();
+        self.products.write(add, |()| ids).await
     }
 
     /// Gives a product the image in the state `ready`. Returns its id, which is an old one if the product has the same bytes already.
     ///
     /// The caller checks `max_per_product` for a listed image, because that may replace another.
-    pub(super) async fn add_shared(
+    pub(super) async fn add_rendered(
         &self,
         tx: &mut Tx,
-        product_id: Uuid,
-        shared: &Shared,
+        locked: &mut LockedImages,
+        rendered: &Rendered,
         is_listed: bool,
     ) -> Result<Uuid, ShopError> {
-        let catalog = &self.catalog;
-        let id = self.jobs.next_id().0;
-        let mut new = shared.image.clone();
-        new.id = id;
-        new.product_id = product_id;
-        new.is_listed = is_listed;
-        let original = Key::Original(ContentHash(new.content_hash)).to_string();
-        let added = catalog.add_image(Some(tx), new).await?;
-        let images = added.product.images;
         let max = self.settings.max_per_product;
-        if images
-            .iter()
-            .any(|image| image.id == added.id && image.state == Ready)
-        {
-            return Ok(added.id);
-        } else if added.id == id && !is_listed && images.len() > max {
+        let is_full = locked.images.len() >= max;
+        let new_id = self.jobs.next_id().0;
+        let image = locked.add(new_id, rendered.original.clone(), is_listed);
+        if image.state == Ready {
+            return Ok(image.id);
+        }
+        if image.id == new_id && is_full && !is_listed {
             return Err(ShopError::TooManyImages { max });
         }
-        let urls = shared.renditions.iter().map(|rendition| &rendition.url);
+        let original = Key::Original(ContentHash(rendered.original.content_hash)).to_string();
+        let urls = rendered.renditions.iter().map(|rendition| &rendition.url);
         for key in urls.chain([&original]) {
             let key = object_key(key.trim_start_matches("/media/"))?;
-            if !Objects::adopt(tx, added.id, &key).await? {
+            if !Objects::adopt(tx, image.id, &key).await? {
                 return Err(ShopError::OriginalDeleted);
             }
         }
-        let settle = catalog.settle_image(Some(tx), added.id, Ready, shared.renditions.clone());
-        Ok(settle.await.map(|_| added.id)?)
+        image.state = Ready;
+        image.renditions.clone_from(&rendered.renditions);
+        Ok(image.id)
     }
 
     /// Finds the image from `url` in any product. Keep the guard until the image is added: it is the slot and the lock of the URL.
-    pub(super) async fn known(&self, url: &str) -> Result<(impl Send, Option<Shared>), Failure> {
+    pub(super) async fn known(&self, url: &str) -> Result<(impl Send, Option<Rendered>), Failure> {
         let slot = self.slot(IMPORT_QUEUE, url).map_err(failure)?;
         let source = source_of(url);
         let guard = (slot, self.downloads.sources.lock(&source).await);
-        Ok((guard, self.find_shared(&source).await?))
+        Ok((guard, self.find_rendered(&source).await?))
     }
 
     /// Finds a ready image with this source in any product.
-    pub(super) async fn find_shared(&self, source: &str) -> Result<Option<Shared>, Failure> {
-        let Some((id, content_hash, bytes)) = self.catalog.image_of_source(source).await? else {
-            return Ok(None);
-        };
-        // The backend returns the stored URLs of the renditions, without `media.public_url`.
-        let product = (*self.catalog).product_of_image(id).await?.into_iter();
-        let found = product
-            .flat_map(|product| product.images)
-            .find(|image| image.id == id);
-        // The placeholder for an unreadable image has no renditions to share.
-        let shared = found
-            .filter(|image| image.state == Ready)
-            .map(|image| Shared {
-                image: NewImage {
-                    content_hash,
-                    media_type: image.media_type,
-                    bytes,
-                    width: image.width,
-                    height: image.height,
-                    source: Some(source.to_owned()),
-                    ..NewImage::default()
-                },
-                renditions: image.renditions,
-            });
-        Ok(shared)
+    pub(super) async fn find_rendered(&self, source: &str) -> Result<Option<Rendered>, Failure> {
+        let found = self.catalog.image_of_source(source).await?;
+        Ok(found.map(|image| Rendered {
+            original: image.original,
+            renditions: image.renditions,
+        }))
     }
 
     /// Downloads an image for `product`, and stores it with its renditions.
-    pub(super) async fn store_url(&self, product: Uuid, url: &str) -> Result<Shared, Failure> {
+    pub(super) async fn store_url(&self, product: Uuid, url: &str) -> Result<Rendered, Failure> {
         let upload = self.download(IMPORT_QUEUE, product, url).await;
         let upload = upload.inspect_err(|error| self.log_failure(url, error));
         let upload = upload.map_err(|error| match error {
@@ -134,7 +121,7 @@ impl Images {
         &self,
         upload: &Upload,
         source: String,
-    ) -> Result<Shared, Failure> {
+    ) -> Result<Rendered, Failure> {
         let mut renditions = Vec::new();
         let original = upload.hash;
         let directory = upload.directory.path();
@@ -162,17 +149,22 @@ impl Images {
                 self.objects.put_file(&key, &directory.join(name)).await?;
             }
         }
-        let mut image = new_image(original, upload.bytes, &upload.probed);
-        image.source = Some(source);
-        Ok(Shared { image, renditions })
+        let original = Original {
+            source: Some(source),
+            ..describe(original, upload.bytes, &upload.probed)
+        };
+        Ok(Rendered {
+            original,
+            renditions,
+        })
     }
 
     /// Stores an original and its renditions.
-    async fn store_trusted(&self, original: Bytes) -> Result<Shared, ShopError> {
+    async fn store_trusted(&self, original: Bytes) -> Result<Rendered, ShopError> {
         let pipeline = &self.settings.pipeline;
         let probed = pipeline.probe(&original, Extent::Whole)?;
         let hash = ContentHash::of(&original);
-        let image = new_image(hash, original.len() as u64, &probed);
+        let described = describe(hash, original.len() as u64, &probed);
         let renderer = pipeline.clone();
         let bytes = original.clone();
         let render = tokio::task::spawn_blocking(move || renderer.render(&bytes, Encoding::Jpeg));
@@ -188,6 +180,9 @@ impl Images {
             Ok::<_, ShopError>(self.objects.put(&key, bytes).await?)
         });
         futures_util::future::try_join_all(puts).await?;
-        Ok(Shared { image, renditions })
+        Ok(Rendered {
+            original: described,
+            renditions,
+        })
     }
 }

@@ -8,8 +8,8 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt as _};
 use serde::Serialize;
-use stanchion_catalog::shop_file::{Report, Warning};
-use stanchion_catalog::{
+use stanchion_importer::shop_file::{Report, Warning};
+use stanchion_importer::{
     BadLine, ImportError, ImportEvent, ImportFailure, ImportOptions, ImportReport, ImportSummary,
     ProductChange,
 };
@@ -54,10 +54,10 @@ pub(crate) enum ImportLine {
         /// Findings about a CSV file.
         #[serde(skip_serializing_if = "Option::is_none")]
         file: Option<Report>,
-        /// In a dry run: the products that would be created or changed, with their fields. These are the first 200 by SKU.
+        /// In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU.
         #[serde(skip_serializing_if = "Option::is_none")]
         changes: Option<Vec<ProductChange>>,
-        /// Problem that ended the import early. The counted products remain imported.
+        /// Problem that ended the import early. The counted variants remain imported.
         #[serde(skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<ProblemSchema>)]
         error: Option<NestedProblem>,
@@ -76,19 +76,22 @@ type Outcome = Result<ImportReport, ImportError>;
 ///
 /// The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The format is
 /// detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without
-/// that scope, a row fails if it would change the units or the backorder limit of an existing product.
+/// that scope, a row fails if it would change the units or the backorder limit of an existing variant.
 ///
-/// NDJSON has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it
-/// changes only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while
-/// sending the request. It has one line for each rejected line and ends with a line that contains the `summary`.
-#[utoipa::path(post, path = "/v1/products/import", tag = "catalog",
+/// NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a product is a JSON Merge Patch (RFC 7396):
+/// it changes only the fields and variants that it contains, so `{"sku": "A", "regular_price": 900}` changes one variant. Any other line
+/// creates a product. A line that names several products is rejected, and so is one with `stock`.
+///
+/// The response is a stream: read it while sending the request. It has one line for each rejected line and ends with a line that contains
+/// the `summary`, which counts variants.
+#[utoipa::path(post, path = "/v1/catalog/import", tag = "catalog",
     request_body(
         content((JsonLines = "application/x-ndjson"), (JsonLines = "text/csv"), (JsonLines = "application/octet-stream")),
         description = "Fields of one `ProductInput` per line, or CSV",
     ),
     params(
-        ("replace" = Option<bool>, Query, description = "NDJSON: whether each line is the complete product, as in an export. \
-            Missing fields then get their default values"),
+        ("replace" = Option<bool>, Query, description = "NDJSON: whether each line has all fields, as in an export. \
+            Missing fields then get their default values, but missing variants stay"),
         ("allow_duplicates" = Option<bool>, Query, description = "NDJSON: whether several lines can have the same SKU. The last \
             one wins. By default, only the first one is imported"),
         ("currency" = Option<String>, Query, description = "ISO 4217 currency code of the prices. Needed only while the shop \
@@ -104,7 +107,7 @@ type Outcome = Result<ImportReport, ImportError>;
         (status = 200, description = "One `ImportLine` per line", body = JsonLines, content_type = "application/x-ndjson"),
         ImportProblems,
     ))]
-pub(crate) async fn import_products(
+pub(crate) async fn import_catalog(
     State(shop): State<Arc<Shop>>,
     caller: Caller,
     parameters: Parameters,

@@ -1,0 +1,117 @@
+//! Connects an import with the stock and the images.
+
+use std::io;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use async_trait::async_trait;
+use stanchion_catalog::{CatalogError, ImportedImages, Write};
+use stanchion_guard::Switch;
+use stanchion_importer::shop_file::{Format, Warning};
+use stanchion_importer::{Gallery, ImportReport, ImportTarget, Preview, StatedStock};
+use stanchion_kernel::Uuid;
+use stanchion_store::Tx;
+
+use super::to_catalog;
+use crate::Products;
+
+/// The stock and the images of an import.
+pub(super) struct Target {
+    pub(super) products: Products,
+    pub(super) dry_run: bool,
+    pub(super) can_write_stock: bool,
+    pub(super) preview: Preview,
+    warnings: Mutex<Vec<Warning>>,
+    images: Mutex<ImportedImages>,
+}
+
+impl Target {
+    pub(super) fn new(products: Products, dry_run: bool, can_write_stock: bool) -> Self {
+        Self {
+            products,
+            dry_run,
+            can_write_stock,
+            preview: Preview::default(),
+            warnings: Mutex::default(),
+            images: Mutex::default(),
+        }
+    }
+
+    fn images(&self) -> MutexGuard<'_, ImportedImages> {
+        self.images.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn warnings(&self) -> MutexGuard<'_, Vec<Warning>> {
+        self.warnings.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds its warnings and images to the report of a file.
+    pub(super) fn complete(&self, report: &mut ImportReport) {
+        if let Some(file) = &mut report.file {
+            file.warnings.append(&mut self.warnings());
+            report.summary.images = (file.format != Format::Stanchion).then(|| *self.images());
+        }
+    }
+
+    pub(super) fn warn(&self, new: Warning) {
+        let mut warnings = self.warnings();
+        match warnings.iter_mut().find(|warning| warning.kind == new.kind) {
+            Some(known) => known.count += new.count,
+            None => warnings.push(new),
+        }
+    }
+}
+
+#[async_trait]
+impl ImportTarget for Target {
+    fn check(&self) -> io::Result<()> {
+        // Only a refusal counts as a request that depends on the switch.
+        let switches = &self.products.0.host.guard.mitigations;
+        if switches.switch(&Switch::ReadOnly).is_enabled {
+            self.products.check_writable().map_err(io::Error::other)?;
+        }
+        Ok(())
+    }
+
+    fn preview(&self) -> &Preview {
+        &self.preview
+    }
+
+    async fn store(
+        &self,
+        write: Arc<[Write]>,
+        stocks: &[&StatedStock],
+    ) -> Result<bool, CatalogError> {
+        self.store_with_stock(write, stocks).await
+    }
+
+    async fn first_stock(&self, tx: &mut Tx, stocks: &[&StatedStock]) -> Result<(), CatalogError> {
+        self.set_first_stock(tx, stocks).await
+    }
+
+    async fn later_stock(
+        &self,
+        stocks: &[StatedStock],
+    ) -> Result<Vec<Result<bool, CatalogError>>, CatalogError> {
+        self.set_later_stock(stocks).await
+    }
+
+    async fn link_images(&self, galleries: &[(u64, Uuid, &Gallery)]) -> Result<(), CatalogError> {
+        let pairs: Vec<_> = galleries
+            .iter()
+            .map(|&(_, id, gallery)| (id, gallery))
+            .collect();
+        let stated = self.products.state_images(&pairs, self.dry_run).await;
+        let stated = stated.map_err(to_catalog)?;
+        *self.images() += stated.images;
+        for (product, count) in stated.skipped {
+            if let Some((line, _, gallery)) = galleries.iter().find(|(_, id, _)| *id == product) {
+                let example = format!("{} images", gallery.images.len());
+                self.warn(Warning {
+                    count,
+                    ..Warning::new("skipped_images", *line, &example)
+                });
+            }
+        }
+        Ok(())
+    }
+}
