@@ -294,7 +294,7 @@ window.addEventListener("hashchange", async ({ oldURL }) => {
       location.hash.startsWith("#key=") ? "replaceState" : "pushState"
     ](null, "", oldURL);
   await show();
-  window.scrollTo(0, 0);
+  window.scrollTo(0, current.scrollY);
   if (!document.querySelector("dialog")) outlet.focus({ preventScroll: true });
 });
 show();

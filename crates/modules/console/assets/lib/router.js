@@ -28,7 +28,7 @@ export async function downloaded(module) {
 
 /** One visit of a URL. */
 export class View {
-  /** @param {AbortSignal} signal Aborted when the user leaves. @param {() => void} reload Renders the URL again. */
+  /** @param {AbortSignal} signal Aborted when the user leaves. @param {() => unknown} reload Renders the URL again. */
   constructor(signal, reload) {
     const url = new URL(`http://console/${location.hash.replace(/^#\/*/, "")}`);
     const [screen = "", ...path] = url.pathname
@@ -41,6 +41,8 @@ export class View {
     this.query = url.searchParams;
     this.signal = signal;
     this.reload = reload;
+    /** The position at which the view opens. */
+    this.scrollY = 0;
   }
 
   /** Changes filters in the address bar, without rendering the view again. @param {Query} changes */

@@ -264,7 +264,7 @@ export function region(view, { load, render, every, paused }) {
     loaded.then(() =>
       view.poll(every, () => paused?.() || refresh({ background: true })),
     );
-  return Object.assign(element, { refresh: () => refresh() });
+  return Object.assign(element, { loaded, refresh: () => refresh() });
 }
 
 /** @template Row @typedef {{ title: Child, cell: (row: Row) => Child, kind?: "number" | "actions" | "wide" }} Column */

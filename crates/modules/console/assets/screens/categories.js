@@ -1,4 +1,4 @@
-// The category tree at `#/categories`, and one category with its products at `#/categories/NAME`.
+// The category tree at `#/categories`, and one category with its products at `#/categories/KEY`.
 import { Problem } from "../lib/api.js";
 import { fill, h, icon } from "../lib/dom.js";
 import { input } from "../lib/forms.js";
@@ -19,14 +19,14 @@ import { MAX_SIBLINGS, subcategories } from "./categories/subcategories.js";
 /** @param {View} view */
 export async function render(view) {
   const tree = await Tree.load(view.signal);
-  const [name = null] = view.path;
-  const category = tree.byName.get(name ?? "");
-  if (name && !category) throw new Problem(404, {});
-  const create = button("New category", () => createCategory(tree, name), {
+  const [key = null] = view.path;
+  const category = tree.byKey.get(key ?? "");
+  if (key && !category) throw new Problem(404, {});
+  const create = button("New category", () => createCategory(tree, key), {
     kind: "primary",
     icon: "plus",
   });
-  if (tree.byName.size === 0)
+  if (tree.byKey.size === 0)
     return page(
       { title: "Categories", actions: create },
       empty({
@@ -36,13 +36,13 @@ export async function render(view) {
       }),
     );
 
-  const hasTabs = name && tree.byParent.has(name);
+  const hasTabs = key && tree.byParent.has(key);
   const showsMenu =
     !category || (hasTabs && view.query.get("tab") === "subcategories");
   const products = showsMenu
     ? undefined
     : await productLists(view, tree, category);
-  const navigation = treeNavigation(tree, name, products?.askToMove);
+  const navigation = treeNavigation(tree, key, products?.askToMove);
   const content = h(
     "div",
     { class: `category-layout ${category ? "inside" : ""}` },
@@ -52,14 +52,14 @@ export async function render(view) {
       { class: "stack" },
       hasTabs &&
         tabs([
-          ["Products", href(["categories", name]), !showsMenu],
+          ["Products", href(["categories", key]), !showsMenu],
           [
             "Subcategories",
-            href(["categories", name], { tab: "subcategories" }),
+            href(["categories", key], { tab: "subcategories" }),
             Boolean(showsMenu),
           ],
         ]),
-      products?.cards ?? subcategories(tree, name, navigation.update),
+      products?.cards ?? subcategories(tree, key, navigation.update),
     ),
   );
   if (!category)
@@ -71,10 +71,10 @@ export async function render(view) {
       },
       content,
     );
-  const { label, parent, description } = category;
+  const { name, parent, description } = category;
   return page(
     {
-      title: label,
+      title: name,
       subtitle:
         description &&
         h("span", { class: "truncate category-description" }, description),
@@ -82,11 +82,9 @@ export async function render(view) {
         ? [tree.title(parent), href(["categories", parent])]
         : ["Categories", href(["categories"])],
       actions: [
-        linkButton(
-          "Prices and stock",
-          href(["catalog"], { view: "table", category: name }),
-          { icon: "table" },
-        ),
+        linkButton("Prices and stock", href(["catalog"], { category: key }), {
+          icon: "table",
+        }),
         button("Edit", () => editCategory(view, tree, category)),
         button("Delete", () => deleteCategory(category), { kind: "danger" }),
         create,
@@ -99,7 +97,7 @@ export async function render(view) {
 /** Shows the tree, opened down to the current category. A product can be dropped on each category.
  * @param {Tree} tree @param {string | null} current @param {(item: Item, target: string) => unknown} [onDrop] */
 function treeNavigation(tree, current, onDrop) {
-  const opened = new Set(tree.path(current).map(({ name }) => name));
+  const opened = new Set(tree.path(current).map(({ key }) => key));
   const list = h("div");
   const search = input("category", {
     type: "search",
@@ -108,41 +106,41 @@ function treeNavigation(tree, current, onDrop) {
   });
 
   /** @param {Category} category @param {string} text */
-  function link({ name }, text) {
+  function link({ key }, text) {
     const attributes = {
       class: "truncate grow",
-      href: href(["categories", name]),
+      href: href(["categories", key]),
       title: text,
-      "aria-current": name === current && "page",
+      "aria-current": key === current && "page",
     };
     return dropTarget(h("a", attributes, text), Item, (item) =>
-      onDrop?.(item, name),
+      onDrop?.(item, key),
     );
   }
 
   /** @param {Category} category @returns {Child} */
   function branch(category) {
-    const { name, label } = category;
-    const isOpen = opened.has(name);
+    const { key, name } = category;
+    const isOpen = opened.has(key);
     function onclick() {
-      if (!opened.delete(name)) opened.add(name);
+      if (!opened.delete(key)) opened.add(key);
       update();
     }
     const attributes = {
       type: "button",
-      "aria-label": `Subcategories of ${label}`,
+      "aria-label": `Subcategories of ${name}`,
       "aria-expanded": String(isOpen),
-      "data-key": name,
+      "data-key": key,
     };
-    const hasChildren = tree.byParent.has(name);
+    const hasChildren = tree.byParent.has(key);
     const toggle = hasChildren
       ? h("button", { ...attributes, onclick }, icon("right"))
       : h("span");
     return h(
       "li",
       {},
-      h("div", {}, toggle, link(category, label)),
-      isOpen && hasChildren && level(name),
+      h("div", {}, toggle, link(category, name)),
+      isOpen && hasChildren && level(key),
     );
   }
 
@@ -155,12 +153,14 @@ function treeNavigation(tree, current, onDrop) {
     tree = latest;
     const text = search.value.trim().toLowerCase();
     if (!text) return fill(list, level(null));
-    const found = [...tree.byName.values()].filter(({ label }) =>
-      label.toLowerCase().includes(text),
+    const found = [...tree.byKey.values()].filter(({ name }) =>
+      name.toLowerCase().includes(text),
     );
     const rows = found
       .slice(0, MAX_SIBLINGS)
-      .map((it) => h("li", {}, h("div", {}, link(it, tree.title(it.name)))));
+      .map((category) =>
+        h("li", {}, h("div", {}, link(category, tree.title(category.key)))),
+      );
     return fill(
       list,
       rows.length > 0

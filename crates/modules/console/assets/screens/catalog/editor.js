@@ -1,39 +1,62 @@
-// The form for a product with all its variants: `#/catalog/new`, a copy at `#/catalog/new?from=ID`, and `#/catalog/ID/edit`.
+// The page that shows and edits a product with its variants: `#/catalog/ID`, `#/catalog/new`, and a copy at `#/catalog/new?from=ID`.
 import { api, can } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
-import { field, form, input, select, submitButton } from "../../lib/forms.js";
+import { plural } from "../../lib/format.js";
+import {
+  field,
+  form,
+  formDialog,
+  input,
+  select,
+  submitButton,
+} from "../../lib/forms.js";
 import { amountInput, integerInput } from "../../lib/numbers.js";
-import { go, href } from "../../lib/router.js";
+import { href } from "../../lib/router.js";
 import { loadShop, shop } from "../../lib/shop.js";
-import { button, card, linkButton, page, toast } from "../../lib/ui.js";
+import { button, card, linkButton, page, time, toast } from "../../lib/ui.js";
 import { attributeEditor } from "./editor/attributes.js";
 import {
   entry,
   follow,
+  FOR_SALE,
+  lockForReaders,
   sharedField,
-  STATUSES,
   suggestions,
   VARIES,
 } from "./editor/controls.js";
 import { descriptionEditor } from "./editor/description.js";
 import { Draft, LABELS } from "./editor/draft.js";
-import { mediaCard } from "./editor/media.js";
+import { mediaCard, savePhotos } from "./editor/media.js";
 import { optionsEditor } from "./editor/options.js";
-import { withoutOptions } from "./editor/request.js";
-import { proposeUnusedSlug, saver } from "./editor/save.js";
-import { hasVariants, isCounted, variantTable } from "./editor/variants.js";
-import { loadGroup, someOf, variantName } from "./group.js";
+import { saver } from "./editor/save.js";
+import { hasQuantity, hasVariants, variantTable } from "./editor/variants.js";
+import { lastVisit } from "./frame.js";
+import {
+  deleteProduct,
+  loadProduct,
+  priceRange,
+  someOf,
+  statusBadge,
+  STATUSES,
+  unitsToWriteOff,
+  variantName,
+} from "./product.js";
 import { dateInput, describeSale } from "./sale.js";
 
-/** @param {View} view @param {string | undefined} id Any variant; missing for a new product. */
-export async function editor({ signal, query }, id) {
-  const source = id ?? query.get("from");
-  const [group, catalog] = await Promise.all([
-    source ? loadGroup(source, signal) : undefined,
+/** @typedef {import("./product.js").Product} Product */
+
+/** @param {View} view @param {string | undefined} id Missing for a new product. */
+export async function editor(view, id) {
+  const { signal } = view;
+  const isEditable = can("catalog:write");
+  const source = id ?? view.query.get("from");
+  const [product, catalog] = await Promise.all([
+    source ? loadProduct(source, signal) : undefined,
     loadCatalog(signal),
     loadShop(signal),
   ]);
-  const draft = new Draft(group, { isCopy: !id && !!group });
+  const draft = new Draft(product, { isCopy: !id && !!product });
+  const { stored } = draft;
   const currency = shop.currency
     ? undefined
     : input("currency", {
@@ -42,39 +65,39 @@ export async function editor({ signal, query }, id) {
         maxlength: 3,
         placeholder: "EUR",
       });
-  const products = group?.variants.map(({ product }) => product) ?? [];
   const editors = {
     attributes: attributeEditor({
       field: "attributes",
       noun: "attribute",
-      stored: products.map(withoutOptions),
+      stored: product?.attributes ?? {},
       known: catalog.attributes,
     }),
     private_attributes: attributeEditor({
       field: "private_attributes",
       noun: "private attribute",
-      stored: products.map((it) => it.private_attributes ?? {}),
+      stored: product?.private_attributes ?? {},
       known: new Map(),
     }),
   };
   const inventory = inventoryCard(draft, catalog.locations);
   const variants = variantTable(draft, inventory.quantityCell);
-  const media = mediaCard(draft, signal);
-  const save = saver(draft, id ? group : undefined, editors, variants.reveal);
+  const save = saver(draft, editors, variants.reveal);
 
   async function submit() {
     if (currency) await setCurrency(currency.value.toUpperCase());
     const saved = await save();
     if (!saved) return false;
     content.inert = true;
-    const failures = await media.upload(saved);
+    const failures = await savePhotos(draft, saved);
     toast(id ? "Product saved" : "Product created");
     for (const failure of failures) toast(failure, "bad");
     element.classList.remove("edited");
-    const { product } =
-      saved.variants.find(({ product }) => product.id === id) ??
-      saved.variants[0];
-    if (!signal.aborted) go(["catalog", product.id]);
+    if (signal.aborted) return;
+    // The empty form leaves the history, so that going back leads to the list.
+    if (!id) return location.replace(href(["catalog", saved.id]));
+    const top = scrollY;
+    await view.reload();
+    scrollTo(0, top);
   }
 
   const name = input("name", {
@@ -82,68 +105,184 @@ export async function editor({ signal, query }, id) {
     maxlength: 200,
     placeholder: "Linen shirt",
   });
-  // Saving looks again, and reports an error.
-  name.onchange = () => proposeUnusedSlug(draft).catch(() => {});
   const stack = (/** @type {Child[]} */ ...cards) =>
     h("div", { class: "stack" }, cards);
   const content = h(
     "div",
-    { class: "stack product-form" },
-    h(
-      "div",
-      { class: "split" },
-      stack(
-        card({}, sharedField(draft, name), descriptionEditor(draft, signal)),
-        media,
-        pricingCard(draft, id ? products : [], currency),
+    { class: `stack product-form${isEditable ? "" : " read-only"}` },
+    lockForReaders(
+      h(
+        "div",
+        { class: "split" },
+        stack(
+          card({}, sharedField(draft, name), descriptionEditor(draft, signal)),
+          mediaCard(view, draft),
+          pricingCard(draft, currency),
+        ),
+        stack(organizationCard(draft, catalog.categories), inventory),
       ),
-      stack(organizationCard(draft, catalog.categories), inventory),
     ),
-    card(
-      {
-        title: "Variants",
-        subtitle:
-          "Does it come in several sizes or colors? Each combination becomes a variant.",
-      },
-      optionsEditor(draft, [...catalog.attributes.keys()]),
-      variants,
-    ),
-    h(
-      "div",
-      { class: "columns top" },
+    (isEditable || hasVariants(draft)) &&
       card(
         {
-          title: "Attributes",
-          subtitle: "Facts that customers can filter by, such as the material.",
+          title: "Variants",
+          subtitle:
+            isEditable &&
+            "Does it come in several sizes or colors? Each combination becomes a variant.",
         },
-        editors.attributes,
-        h(
-          "div",
-          {},
-          h("h3", {}, "Private attributes"),
-          h(
-            "p",
-            { class: "muted" },
-            "Hidden from customers, such as the supplier.",
-          ),
-        ),
-        editors.private_attributes,
+        isEditable && optionsEditor(draft),
+        variants,
       ),
-      searchEngineCard(draft),
+    lockForReaders(
+      h(
+        "div",
+        { class: "columns top" },
+        card(
+          {
+            title: "Attributes",
+            subtitle:
+              "Facts that customers can filter by, such as the material.",
+          },
+          editors.attributes,
+          isEditable && [
+            h(
+              "div",
+              {},
+              h("h3", {}, "Private attributes"),
+              h(
+                "p",
+                { class: "muted" },
+                "Hidden from customers, such as the supplier.",
+              ),
+            ),
+            editors.private_attributes,
+          ],
+        ),
+        searchEngineCard(draft),
+      ),
     ),
   );
-  const back = href(source ? ["catalog", source] : ["catalog"]);
-  const element = form(submit, content, [
-    linkButton("Cancel", back),
-    submitButton(id ? "Save changes" : "Create product"),
-  ]);
+  const saveButton = submitButton(id ? "Save changes" : "Create product");
+  const element = form(
+    submit,
+    content,
+    isEditable && [linkButton("Cancel", lastVisit.url), saveButton],
+  );
+  saveOnlyOnPurpose(element, saveButton);
   draft.addEventListener("rows", () => element.classList.add("edited"));
-  const title = id
-    ? "Edit product"
-    : group
-      ? "Duplicate product"
-      : "New product";
-  return page({ title, back: [products[0]?.name ?? "Catalog", back] }, element);
+  function archive() {
+    draft.set("status", "archived");
+    element.classList.add("edited");
+    element.requestSubmit(saveButton);
+  }
+  return page(
+    {
+      title: stored?.name ?? (product ? "Duplicate product" : "New product"),
+      subtitle: stored && summary(stored),
+      back: ["Catalog", lastVisit.url],
+      actions: stored && [
+        can("stock:read") &&
+          linkButton("Stock", stockUrl(stored), { icon: "inventory" }),
+        isEditable && actions(stored, element, archive),
+      ],
+    },
+    element,
+  );
+}
+
+/** A browser submits a form at Enter in any field, and a barcode scanner ends each code with Enter. That would publish a half-finished
+ * product, so Enter works only on a button that nothing was typed into. Ctrl+Enter leads to Save.
+ * @param {HTMLFormElement} form @param {HTMLElement} save */
+function saveOnlyOnPurpose(form, save) {
+  /** @type {EventTarget | null} The element that got the previous key, if that was a character. */
+  let typedInto = null;
+  form.addEventListener("keydown", (event) => {
+    const { key, target } = event;
+    const isScan = target instanceof HTMLButtonElement && target === typedInto;
+    typedInto = /^\S$/.test(key) ? target : null;
+    if (key !== "Enter" || event.isComposing) return;
+    const isField =
+      target instanceof Element &&
+      target.matches("input:not([type=file]), select");
+    const isShortcut = event.ctrlKey || event.metaKey;
+    if (isField || isScan || isShortcut) event.preventDefault();
+    if (isShortcut) save.focus();
+  });
+}
+
+/** @param {Product} product */
+const summary = ({ status, variants, updated_at }) => [
+  statusBadge(status),
+  h(
+    "span",
+    { class: "price" },
+    priceRange(variants.map(({ price }) => price.amount)),
+  ),
+  variants.length > 1 && h("span", {}, plural(variants.length, "variant")),
+  h("span", {}, "Changed ", time(updated_at)),
+];
+
+/** @param {Product} product */
+const stockUrl = ({ name, variants }) =>
+  variants.length > 1
+    ? href(["inventory"], { q: name })
+    : href(["inventory", "stock", variants[0].sku]);
+
+/** @param {Product} product @param {HTMLFormElement} form @param {() => void} archive Saves the form with the new status. */
+function actions(product, form, archive) {
+  const { id, name, status, variants } = product;
+  const names = someOf(
+    variants.map((variant) => variantName(product, variant)),
+  );
+  const all =
+    variants.length > 1
+      ? `All ${plural(variants.length, "variant")} (${names})`
+      : variants[0].sku;
+
+  async function askToDelete() {
+    const units = (await unitsToWriteOff(variants)) ?? "any stock";
+    const isDeleted = await formDialog(
+      {
+        title: `Delete ${name}?`,
+        action: "Delete",
+        danger: true,
+        submit: () => deleteProduct(product),
+      },
+      h(
+        "p",
+        {},
+        `${all} will be deleted, including the images, and ${units} will be written off. This cannot be undone. If you only want to stop selling it, archive the product instead.`,
+      ),
+    );
+    if (!isDeleted) return;
+    toast("Product deleted");
+    form.classList.remove("edited");
+    location.replace(lastVisit.url);
+  }
+
+  async function askToArchive() {
+    const isConfirmed = await formDialog(
+      {
+        title: `Archive ${name}?`,
+        action: "Archive",
+        danger: true,
+        submit() {},
+      },
+      h(
+        "p",
+        {},
+        `${all} will be hidden from customers and can no longer be sold. You can make the product active again at any time.`,
+        form.matches(".edited") && " Your other changes are saved too.",
+      ),
+    );
+    if (isConfirmed) archive();
+  }
+
+  return [
+    button("Delete", askToDelete, { kind: "danger" }),
+    status !== "archived" && button("Archive", askToArchive),
+    linkButton("Duplicate", href(["catalog", "new"], { from: id })),
+  ];
 }
 
 /** This comes before the first product is saved, because its prices cannot be read without the currency's decimal places.
@@ -165,7 +304,7 @@ async function loadCatalog(signal) {
   ]);
   const facets = search?.facets.filter(({ name }) => name !== "category") ?? [];
   return {
-    categories: categories.items.map(({ name }) => name),
+    categories: categories.items.map(({ key }) => key),
     attributes: new Map(
       facets.map(({ name, values }) => [
         name,
@@ -180,8 +319,8 @@ async function loadCatalog(signal) {
   };
 }
 
-/** @param {Draft} draft @param {Schemas["Product"][]} stored @param {HTMLInputElement | undefined} currency Only if the shop has none. */
-function pricingCard(draft, stored, currency) {
+/** @param {Draft} draft @param {HTMLInputElement | undefined} currency Only if the shop has none. */
+function pricingCard(draft, currency) {
   const hint = h(
     "p",
     { class: "muted" },
@@ -195,7 +334,8 @@ function pricingCard(draft, stored, currency) {
       { class: "columns narrow" },
       sharedField(draft, amountInput("regular_price", { required: true })),
       sharedField(draft, amountInput("sale_price"), "Empty for no sale."),
-      sharedField(draft, amountInput("cost"), "Hidden from customers."),
+      can("catalog:write") &&
+        sharedField(draft, amountInput("cost"), "Hidden from customers."),
       currency &&
         field(
           LABELS.currency,
@@ -213,7 +353,7 @@ function pricingCard(draft, stored, currency) {
       ),
       dateField(draft, "sale_ends_at", "In your local time. Empty for no end."),
     ),
-    savedSales(stored),
+    draft.stored && savedSales(draft.stored),
     hint,
   );
 }
@@ -229,20 +369,22 @@ function dateField(draft, cell, text) {
 }
 
 /** Says whether the stored sales are scheduled, running or over. Variants with the same sale share a line.
- * @param {Schemas["Product"][]} products */
-function savedSales(products) {
+ * @param {Product} product */
+function savedSales(product) {
   /** @type {Map<string, string[]>} */
   const variantsBySale = new Map();
-  for (const product of products) {
-    const sale = describeSale(product);
+  for (const variant of product.variants) {
+    const sale = describeSale(variant);
     if (sale)
       variantsBySale.set(sale, [
         ...(variantsBySale.get(sale) ?? []),
-        variantName(product),
+        variantName(product, variant),
       ]);
   }
   const lines = [...variantsBySale].map(([sale, names]) =>
-    names.length < products.length ? `${sale} (${someOf(names, 3)})` : sale,
+    names.length < product.variants.length
+      ? `${sale} (${someOf(names, 3)})`
+      : sale,
   );
   return (
     lines.length > 0 &&
@@ -254,26 +396,26 @@ function savedSales(products) {
 function organizationCard(draft, categories) {
   const known = suggestions(categories);
   const chips = h("div", { class: "chips" });
-  /** Each variant keeps its other collections. @param {(names: string[]) => string[]} change */
+  const current = () =>
+    draft.fields.further_categories.split("\n").filter(Boolean);
+  /** @param {(names: string[]) => string[]} change */
   function edit(change) {
-    for (const { cells } of draft.rows)
-      cells.collections = [
-        ...new Set(change(cells.collections.split("\n").filter(Boolean))),
-      ].join("\n");
+    draft.fields.further_categories = [...new Set(change(current()))].join(
+      "\n",
+    );
     draft.changed("rows");
   }
   const next = entry(
-    { name: "collections", list: known.id, placeholder: "Add a category" },
+    {
+      name: "further_categories",
+      list: known.id,
+      placeholder: "Add a category",
+    },
     (name) => edit((names) => [...names, name]),
   );
-  const collections = field(LABELS.collections, next);
-  collections.append(h("div", { class: "tags" }, chips, next));
+  const further = field(LABELS.further_categories, next);
+  further.append(h("div", { class: "tags" }, chips, next));
   follow(draft, "rows", () => {
-    const names = new Set(
-      draft.kept.flatMap(({ cells }) =>
-        cells.collections.split("\n").filter(Boolean),
-      ),
-    );
     const remove = (/** @type {string} */ name) =>
       button(
         `Remove from ${name}`,
@@ -282,7 +424,7 @@ function organizationCard(draft, categories) {
       );
     fill(
       chips,
-      [...names].map((name) =>
+      current().map((name) =>
         h(
           "span",
           { class: "chip" },
@@ -301,10 +443,10 @@ function organizationCard(draft, categories) {
     ),
     sharedField(
       draft,
-      input("category", { required: true, list: known.id }),
-      "Choose one, or type a new one such as Men/Tops.",
+      input("category", { list: known.id }),
+      "Optional. Choose the main one, or type a new one such as Men/Tops.",
     ),
-    collections,
+    further,
     known,
   );
 }
@@ -340,17 +482,21 @@ function inventoryCard(draft, locations) {
   const each = h("small", { class: "muted" }, "For each variant.");
   counted.append(each);
   const place = field("Location", location);
+  const enabled = sharedField(draft, select("enabled", FOR_SALE));
   follow(draft, "rows", () => {
-    const hasQuantity = can("stock:read") && draft.kept.some(isCounted);
     sku.hidden = barcode.hidden = hasVariants(draft);
     // One number for all stored variants would too easily overwrite their stock.
     const isStored = draft.rows.some(({ stored }) => stored);
-    counted.hidden = (hasVariants(draft) && isStored) || !hasQuantity;
+    counted.hidden = (hasVariants(draft) && isStored) || !hasQuantity(draft);
+    // The status takes a single variant off sale, so this only brings back one that is disabled.
+    enabled.hidden =
+      hasVariants(draft) || draft.kept[0].origin?.enabled !== false;
     each.hidden = !hasVariants(draft);
-    place.hidden = location.length < 2 || !hasQuantity;
+    place.hidden = location.length < 2 || !hasQuantity(draft);
   });
   const element = card(
     { title: "Inventory" },
+    enabled,
     sharedField(draft, tracking),
     place,
     counted,
@@ -363,20 +509,10 @@ function inventoryCard(draft, locations) {
 
 /** @param {Draft} draft */
 function searchEngineCard(draft) {
-  const stored = draft.hasOwnSlug ? draft.slug : "";
-  const slug = input("slug", { maxlength: 200 });
-  slug.oninput = () => {
-    // An emptied handle returns to the stored one, or else to the proposal.
-    draft.slug = slug.value.trim() || stored;
-    draft.hasOwnSlug = draft.slug !== "";
-    draft.changed("cells");
-  };
-  slug.onblur = () => (slug.value = draft.slug);
   const preview = h("div", { class: "search-preview" });
   follow(draft, "cells", () => {
-    if (document.activeElement !== slug) slug.value = draft.slug;
     const { name, seo_title, seo_description, description, description_html } =
-      draft.kept[0].cells;
+      draft.fields;
     const text =
       description ||
       (description_html &&
@@ -410,10 +546,10 @@ function searchEngineCard(draft) {
         placeholder: "The start of the description",
       }),
     ),
-    field(
-      LABELS.slug,
-      slug,
-      stored
+    sharedField(
+      draft,
+      input("slug", { maxlength: 200, placeholder: "Made from the name" }),
+      draft.stored
         ? "If you change it, the old address redirects to the new one."
         : "The last part of the product’s address in your shop.",
     ),

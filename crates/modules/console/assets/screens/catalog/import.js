@@ -11,7 +11,7 @@ import {
 } from "../../lib/forms.js";
 import { shop } from "../../lib/shop.js";
 import { button, explain, notice } from "../../lib/ui.js";
-import { acceptFiles, filePicker } from "./images.js";
+import { acceptFiles, filePicker } from "./files.js";
 import { renderReport } from "./import/report.js";
 import { emptyReport, importFile } from "./import/upload.js";
 

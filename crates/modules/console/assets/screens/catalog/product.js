@@ -1,217 +1,143 @@
-// The page of a product, with its images, its variants and its description.
-import { can } from "../../lib/api.js";
-import { fill, h } from "../../lib/dom.js";
-import { money, number, plural, words } from "../../lib/format.js";
-import { href } from "../../lib/router.js";
-import { loadShop, shopMoney } from "../../lib/shop.js";
-import {
-  card,
-  facts,
-  linkButton,
-  page,
-  stateBadge,
-  table,
-  time,
-} from "../../lib/ui.js";
-import { productActions } from "./actions.js";
-import {
-  loadGroup,
-  optionsOf,
-  PAGE_SIZE,
-  variantName,
-  variantPager,
-} from "./group.js";
-import { gallery } from "./images.js";
-import { describeSale } from "./sale.js";
+// Reads, names and deletes products, for the list and for the product page.
+import { api, can, etagOf, hasStatus, Problem } from "../../lib/api.js";
+import { number, plural } from "../../lib/format.js";
+import { mapParallel } from "../../lib/parallel.js";
+import { shopMoney } from "../../lib/shop.js";
+import { stateBadge } from "../../lib/ui.js";
 
-/** @typedef {Schemas["Product"]} Product */
-/** @typedef {import("./group.js").Variant} Variant */
+/** @typedef {Schemas["Variant"] & { locations?: Schemas["VariantStock"][] }} Variant */
+/** @typedef {Omit<Schemas["Product"], "variants"> & { variants: Variant[] }} Product */
+/** @typedef {Schemas["ProductItem"] & { variants?: Variant[] }} Item A product in a list. Only editors get its variants. */
 
-/** @param {Schemas["Availability"]} availability */
-export const availabilityBadge = (availability) =>
-  stateBadge(availability, {
-    in_stock: "good",
-    low: "warn",
-    backorder: "warn",
-    sold_out: "bad",
+export const STATUSES = {
+  active: "Active",
+  draft: "Draft",
+  archived: "Archived",
+};
+/** Keeps URLs well below the 8 kB that proxies allow. */
+const IDS_PER_REQUEST = 100;
+
+/** Editors get private fields and quantities, which no cache has. */
+const details = () => can("catalog:write") || null;
+
+/** @param {string} product An id or a slug. @param {AbortSignal} [signal] @returns {Promise<Product>} */
+export const loadProduct = (product, signal) =>
+  api.get("/v1/products/{product}", {
+    path: { product },
+    query: { details: details() },
+    signal,
   });
+
+/** @param {Query} query @param {AbortSignal} [signal] @returns {Promise<{ items: Item[], next_cursor?: string | null }>} */
+export const listProducts = (query, signal) =>
+  api.get("/v1/products", { query: { ...query, details: details() }, signal });
+
+/** Loads products in this order, without those that were deleted. @param {string[]} ids @param {AbortSignal} [signal] */
+export async function productsById(ids, signal) {
+  /** @type {Map<string, Item>} */
+  const found = new Map();
+  for (let first = 0; first < ids.length; first += IDS_PER_REQUEST) {
+    /** @type {Query} */
+    const query = {
+      id: ids.slice(first, first + IDS_PER_REQUEST),
+      limit: IDS_PER_REQUEST,
+    };
+    // A page of large products ends early.
+    do {
+      const page = await listProducts(query, signal);
+      for (const item of page.items) found.set(item.id, item);
+      query.cursor = page.next_cursor;
+    } while (query.cursor);
+  }
+  return ids.flatMap((id) => found.get(id) ?? []);
+}
+
+/** Resolves to `undefined` instead of failing with 404. @template T @param {Promise<T>} request */
+export const unlessMissing = (request) =>
+  request.catch((error) =>
+    hasStatus(error, 404) ? undefined : Promise.reject(error),
+  );
+
+/** Deletes a product, unless its variants differ from those that the user has confirmed. Its version would be too strict, because it
+ * also rises while images are processed. @param {Product | Item} seen */
+export async function deleteProduct({ id, variants }) {
+  const idsOf = (/** @type {Variant[]} */ all) =>
+    all
+      .map((variant) => variant.id)
+      .sort()
+      .join();
+  for (let attempt = 1; attempt <= 5; attempt++) {
+    const current = await unlessMissing(loadProduct(id));
+    if (!current) return;
+    if (idsOf(current.variants) !== idsOf(variants ?? [])) break;
+    try {
+      await api.delete("/v1/products/{product}", {
+        path: { product: id },
+        ifMatch: etagOf(current),
+      });
+      return;
+    } catch (error) {
+      if (!(error instanceof Problem)) throw error;
+      const { sku } = Object(error.details);
+      if (error.kind === "stock-reserved")
+        error.message = `${sku} is in a customer’s cart, so the product was not deleted. Archive it now, and delete it later.`;
+      if (error.kind === "stock-unshipped")
+        error.message = `${sku} has orders that are not shipped, so the product was not deleted. Ship or cancel them in Inventory, or archive the product.`;
+      if (error.status !== 412) throw error;
+    }
+  }
+  throw new Problem(412, {
+    detail:
+      "Someone else has changed this product. Reload the page and try again.",
+  });
+}
+
+/** Adds up the units on hand at sellable locations. @param {Variant[]} variants */
+export const unitsOf = (variants) =>
+  variants
+    .flatMap(({ locations }) => locations ?? [])
+    .reduce((sum, { on_hand }) => sum + on_hand, 0);
+
+/** Describes the units that deleting these variants writes off, or resolves to `undefined` if none are known. @param {Variant[]} variants */
+export async function unitsToWriteOff(variants) {
+  const units = unitsOf(variants);
+  const unsellable = await unsellableUnits(variants);
+  const parts = [
+    units > 0 && `${plural(units, "unit")} in stock`,
+    unsellable > 0 && plural(unsellable, "unsellable unit"),
+  ];
+  return parts.filter(Boolean).join(" and ") || undefined;
+}
+
+/** Reads the units that a variant's `locations` leave out. That takes a request for each, which most shops do not need.
+ * @param {Variant[]} variants */
+async function unsellableUnits(variants) {
+  if (!can("stock:read") || variants.length === 0) return 0;
+  const { items: locations } = await api.get("/v1/locations");
+  if (locations.every(({ sellable }) => sellable)) return 0;
+  const stocks = await mapParallel(variants, ({ sku }) =>
+    unlessMissing(api.get("/v1/stock/{sku}", { path: { sku } })),
+  );
+  return stocks.reduce((sum, stock) => sum + (stock?.unsellable ?? 0), 0);
+}
+
+/** Returns "S / Red", or the SKU of a variant without options. @param {Pick<Product, "options">} product @param {Variant} variant */
+export const variantName = (product, { options, sku }) =>
+  product.options
+    .flatMap(({ name }) => (Object.hasOwn(options, name) ? options[name] : []))
+    .join(" / ") || sku;
+
+/** Returns "€9.00", or "€9.00 – €12.00". @param {number[]} amounts At least one. */
+export function priceRange(amounts) {
+  const ends = new Set([Math.min(...amounts), Math.max(...amounts)]);
+  return [...ends].map(shopMoney).join(" – ");
+}
 
 /** @param {Schemas["Status"]} status */
-const statusBadge = (status) =>
+export const statusBadge = (status) =>
   stateBadge(status, { active: "good", draft: "warn" });
 
-/** Shows the price that is paid, followed by the crossed-out one. @param {Pick<Product, "price">} product */
-export function price({ price: { decimal, currency, compare_at } }) {
-  return h(
-    "span",
-    { class: "price" },
-    money(decimal, currency),
-    compare_at && h("s", {}, money(compare_at.decimal, currency)),
-  );
-}
-
-/** @param {View} view @param {string} id */
-export async function productPage(view, id) {
-  const isMerchant = can("catalog:write");
-  const [group] = await Promise.all([
-    loadGroup(id, view.signal),
-    isMerchant && loadShop(view.signal),
-  ]);
-  const { variants } = group;
-  const { product, availability } =
-    variants.find((variant) => variant.product.id === id) ?? variants[0];
-  const offer = card(
-    {},
-    h(
-      "div",
-      { class: "row offer" },
-      price(product),
-      availability && availabilityBadge(availability),
-    ),
-    optionsOf(variants).map((option) =>
-      optionPicker(option, product, variants),
-    ),
-    product.description_html
-      ? description(product.description_html)
-      : product.description && h("p", { class: "lines" }, product.description),
-  );
-  const details = facts({
-    Sale: isMerchant && describeSale(product),
-    "Cost (private)": product.cost != null && shopMoney(product.cost),
-    ...readable(product.attributes),
-    ...readable(product.private_attributes, " (private)"),
-    "Listed in": [product.category, ...(product.collections ?? [])].join(", "),
-    Barcode: product.barcode,
-    "Shipping weight":
-      product.weight_grams && `${number(product.weight_grams)} g`,
-    "Last change": time(product.updated_at),
-  });
-  return page(
-    {
-      title: product.name,
-      subtitle: [h("code", {}, product.sku), statusBadge(product.status)],
-      back: [
-        "Catalog",
-        href(["catalog"], {
-          status: product.status === "active" ? null : product.status,
-        }),
-      ],
-      actions: [
-        can("stock:read") &&
-          linkButton("Stock", href(["inventory", "stock", product.sku]), {
-            icon: "inventory",
-          }),
-        isMerchant && productActions(view, group, product),
-      ],
-    },
-    h(
-      "div",
-      { class: "columns top" },
-      gallery(view, group, product.id),
-      h("div", { class: "stack" }, offer, card({ title: "Details" }, details)),
-    ),
-    variants.length > 1 &&
-      card(
-        { title: plural(variants.length, "variant") },
-        variantTable(variants),
-      ),
-  );
-}
-
-/** @param {Record<string, unknown> | null | undefined} attributes */
-function readable(attributes, suffix = "") {
-  return Object.fromEntries(
-    Object.entries(attributes ?? {}).map(([name, value]) => [
-      words(name) + suffix,
-      [value].flat().join(", "),
-    ]),
-  );
-}
-
-/** Links each value of an option to the variant that differs least from the current one.
- * @param {Schemas["GroupOption"]} option @param {Product} current @param {Variant[]} variants */
-function optionPicker({ name, values }, current, variants) {
-  /** @param {Variant} variant */
-  const differences = ({ product }) =>
-    current.options?.filter(
-      (key) => `${product.attributes[key]}` !== `${current.attributes[key]}`,
-    ).length ?? 0;
-  const nearestFirst = variants.toSorted(
-    (a, b) => differences(a) - differences(b),
-  );
-  const links = values.map((value) => {
-    const target = nearestFirst.find(
-      ({ product }) => String(product.attributes[name]) === value,
-    )?.product;
-    const isCurrent = target?.id === current.id;
-    return (
-      target &&
-      h(
-        "a",
-        {
-          class: "button",
-          href: href(["catalog", target.id]),
-          "aria-current": isCurrent && "true",
-        },
-        value,
-      )
-    );
-  });
-  return h(
-    "fieldset",
-    {},
-    h("legend", {}, words(name)),
-    h("div", { class: "row" }, links),
-  );
-}
-
-/** Shows untrusted HTML. The empty `sandbox` gives the frame no scripts, no forms and an origin of its own. @param {string} html */
-function description(html) {
-  const head = `<!doctype html><html lang="en" class="description"><link rel="stylesheet" href="console/console.css">`;
-  return h("iframe", {
-    sandbox: "",
-    title: "Description",
-    class: (html.length > 240 || /<(li|tr|h\d)|<\/p>\s*</.test(html)) && "long",
-    srcdoc: head + html,
-  });
-}
-
-/** @param {Variant[]} variants */
-function variantTable(variants) {
-  /** @param {Variant} variant */
-  const quantity = ({ product, stock }) =>
-    stock && product.track_stock && !product.components
-      ? number(stock.reduce((sum, { on_hand }) => sum + on_hand, 0))
-      : "–";
-  /** @type {Columns<Variant>} */
-  const columns = [
-    {
-      title: "Variant",
-      cell: ({ product }) =>
-        h("a", { href: href(["catalog", product.id]) }, variantName(product)),
-    },
-    { title: "SKU", cell: ({ product }) => h("code", {}, product.sku) },
-    { title: "Status", cell: ({ product }) => statusBadge(product.status) },
-    {
-      title: "Stock",
-      cell: ({ availability }) =>
-        availability && availabilityBadge(availability),
-    },
-    { title: "Price", kind: "number", cell: ({ product }) => price(product) },
-  ];
-  if (variants[0].stock)
-    columns.splice(-1, 0, {
-      title: "Quantity",
-      kind: "number",
-      cell: quantity,
-    });
-  const element = h("div", { class: "region" });
-  /** @param {number} first @returns {HTMLElement} */
-  const turn = (first) =>
-    fill(
-      element,
-      table(columns, variants.slice(first, first + PAGE_SIZE)),
-      variantPager(first, variants.length, turn),
-    );
-  return turn(0);
-}
+/** Names the first items, and counts the others. @param {string[]} names */
+export const someOf = (names, limit = 8) =>
+  names.slice(0, limit).join(", ") +
+  (names.length > limit ? ` and ${number(names.length - limit)} more` : "");

@@ -4,7 +4,7 @@ import { input } from "../../lib/forms.js";
 import { shopMoney } from "../../lib/shop.js";
 
 /** @typedef {Schemas["Sale"]} Sale */
-/** @typedef {Pick<Schemas["Product"], "regular_price" | "sale">} Offer */
+/** @typedef {Pick<Schemas["Variant"], "regular_price" | "sale">} Offer */
 
 /** @param {Sale | null | undefined} sale */
 export const hasEnded = (sale, now = Date.now()) =>

@@ -1,7 +1,7 @@
 // Creates, edits and deletes a category.
 import { api, hasStatus, Problem } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { field, formDialog, input } from "../../lib/forms.js";
+import { checkbox, field, formDialog, input } from "../../lib/forms.js";
 import { go } from "../../lib/router.js";
 import { toast } from "../../lib/ui.js";
 import { Tree } from "./model.js";
@@ -9,8 +9,8 @@ import { Tree } from "./model.js";
 /** @typedef {Schemas["Category"]} Category */
 
 /** @param {string} [value] */
-const labelField = (value) =>
-  field("Name", input("label", { value, required: true, maxlength: 200 }));
+const nameField = (value) =>
+  field("Name", input("name", { value, required: true, maxlength: 200 }));
 
 /** @param {Tree} tree @param {string | null | undefined} value @param {string} [without] */
 const parentField = (tree, value, without) =>
@@ -21,33 +21,33 @@ const parentField = (tree, value, without) =>
 
 /** @param {Tree} tree @param {string | null} parent */
 export async function createCategory(tree, parent) {
-  let name = "";
+  let key = "";
   /** @param {Values} values */
   async function submit(values) {
-    const [label, parent] = [values.label.trim(), values.parent || null];
+    const [name, parent] = [values.name.trim(), values.parent || null];
     const latest = await Tree.load();
     const siblings = latest.children(parent);
-    if (siblings.some((sibling) => sibling.label === label))
+    if (siblings.some((sibling) => sibling.name === name))
       throw new Problem(409, {
         errors: [
-          { pointer: "/label", message: "belongs to another category here" },
+          { pointer: "/name", message: "belongs to another category here" },
         ],
       });
-    // A renamed or moved category keeps its first name, and a PUT would replace it.
-    const wanted = [parent, label.replaceAll("/", "-")]
+    // A renamed or moved category keeps its key, and a PUT would replace it.
+    const wanted = [parent, name.replaceAll("/", "-")]
       .filter(Boolean)
       .join("/")
       .slice(0, 190);
-    name = wanted;
-    for (let number = 2; latest.byName.has(name); number++)
-      name = `${wanted} ${number}`;
+    key = wanted;
+    for (let number = 2; latest.byKey.has(key); number++)
+      key = `${wanted} ${number}`;
     const position = (siblings.at(-1)?.position ?? -1) + 1;
-    await api.put("/v1/categories/{name}", {
-      path: { name },
-      body: { label, parent, position },
+    await api.put("/v1/categories/{key}", {
+      path: { key },
+      body: { name, parent, position },
     });
   }
-  const fields = [labelField(), parentField(tree, parent)];
+  const fields = [nameField(), parentField(tree, parent)];
   if (
     !(await formDialog(
       { title: "New category", action: "Create", submit },
@@ -56,36 +56,66 @@ export async function createCategory(tree, parent) {
   )
     return;
   toast("Category created. Customers see it once it has an active product.");
-  go(["categories", name]);
+  go(["categories", key]);
 }
 
 /** @param {View} view @param {Tree} tree @param {Category} category */
 export async function editCategory(view, tree, category) {
   /** Sends only the changed fields, so it keeps what a colleague has saved. @param {Values} values */
   function submit(values) {
-    const changed = Object.entries(values).filter(
+    const { in_menu, ...texts } = values;
+    const changed = Object.entries(texts).filter(
       ([name, value]) => value !== (Object(category)[name] ?? ""),
     );
     const body = Object.fromEntries(
       changed.map(([name, value]) => [name, value || null]),
     );
-    return api.patch("/v1/categories/{name}", {
-      path: { name: category.name },
+    // A checkbox has a value only while it is checked.
+    const isInMenu = Boolean(in_menu);
+    if (isInMenu !== category.in_menu)
+      Object.assign(body, { in_menu: isInMenu });
+    return api.patch("/v1/categories/{key}", {
+      path: { key: category.key },
       body,
     });
   }
   const isSaved = await formDialog(
-    { title: `Edit ${category.label}`, action: "Save", submit },
-    labelField(category.label),
-    parentField(tree, category.parent, category.name),
+    { title: `Edit ${category.name}`, action: "Save", submit },
+    nameField(category.name),
+    parentField(tree, category.parent, category.key),
+    checkbox("Show in the menu", {
+      name: "in_menu",
+      checked: category.in_menu,
+    }),
     field(
       "Description",
       h("textarea", { name: "description" }, category.description),
     ),
     field(
+      "Page title",
+      input("seo_title", {
+        value: category.seo_title,
+        maxlength: 200,
+        placeholder: "The category’s name",
+      }),
+    ),
+    field(
+      "Meta description",
+      h(
+        "textarea",
+        {
+          name: "seo_description",
+          rows: 2,
+          maxlength: 1000,
+          placeholder: "The start of the description",
+        },
+        category.seo_description,
+      ),
+    ),
+    field(
       "URL handle",
       input("slug", { value: category.slug, required: true }),
-      "If you change it, old links to this category stop working.",
+      "If you change it, old links to this category keep working.",
     ),
   );
   if (!isSaved) return;
@@ -94,22 +124,22 @@ export async function editCategory(view, tree, category) {
 }
 
 /** @param {Category} category */
-export async function deleteCategory({ name, label, parent }) {
+export async function deleteCategory({ key, name, parent }) {
   const detail =
     "It still has subcategories or products, perhaps drafts or archived ones. Move them first.";
   const submit = () =>
     api
-      .delete("/v1/categories/{name}", { path: { name } })
+      .delete("/v1/categories/{key}", { path: { key } })
       .catch((error) =>
         Promise.reject(
           hasStatus(error, 409) ? new Problem(409, { detail }) : error,
         ),
       );
   const isDeleted = await formDialog(
-    { title: `Delete ${label}?`, action: "Delete", danger: true, submit },
+    { title: `Delete ${name}?`, action: "Delete", danger: true, submit },
     h("p", {}, "Only an empty category can be deleted, so no product is lost."),
   );
   if (!isDeleted) return;
-  toast(`Deleted ${label}`);
+  toast(`Deleted ${name}`);
   go(parent ? ["categories", parent] : ["categories"]);
 }

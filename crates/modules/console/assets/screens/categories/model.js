@@ -7,7 +7,9 @@ import { h } from "../../lib/dom.js";
 export class Tree {
   /** @param {Category[]} categories */
   constructor(categories) {
-    this.byName = new Map(categories.map((it) => [it.name, it]));
+    this.byKey = new Map(
+      categories.map((category) => [category.key, category]),
+    );
     /** @type {Map<string | null, Category[]>} */
     this.byParent = new Map();
     for (const category of categories) {
@@ -22,27 +24,32 @@ export class Tree {
     return new Tree((await api.get("/v1/categories", { signal })).items);
   }
 
-  /** Returns subcategories in the order of a menu. @param {string | null} name `null` for the top level. */
-  children(name) {
-    const children = this.byParent.get(name) ?? [];
+  /** Returns subcategories in the order of a menu. @param {string | null} key `null` for the top level. */
+  children(key) {
+    const children = this.byParent.get(key) ?? [];
     return children.toSorted((a, b) => a.position - b.position);
   }
 
-  /** Returns a category after its ancestors. @param {string | null | undefined} name @returns {Category[]} */
-  path(name) {
-    const category = this.byName.get(name ?? "");
+  /** Returns a category after its ancestors. @param {string | null | undefined} key @returns {Category[]} */
+  path(key) {
+    const category = this.byKey.get(key ?? "");
     return category ? [...this.path(category.parent), category] : [];
   }
 
-  /** Returns "Men › Tops". @param {string} name */
-  title(name) {
-    const labels = this.path(name).map(({ label }) => label);
-    return labels.join(" › ") || name;
+  /** Returns "Men › Tops". @param {string} key */
+  title(key) {
+    const names = this.path(key).map(({ name }) => name);
+    return names.join(" › ") || key;
   }
 
-  /** Tells whether a category is `ancestor` or below it. @param {string} name @param {string} ancestor */
-  isWithin(name, ancestor) {
-    return this.path(name).some((category) => category.name === ancestor);
+  /** Returns the title of a product's main category. @param {string[]} keys */
+  mainTitle(keys) {
+    return keys.length > 0 ? this.title(keys[0]) : "No category";
+  }
+
+  /** Tells whether a category is `ancestor` or below it. @param {string} key @param {string} ancestor */
+  isWithin(key, ancestor) {
+    return this.path(key).some((category) => category.key === ancestor);
   }
 
   /** Creates a control to choose a category.
@@ -52,14 +59,14 @@ export class Tree {
     /** @param {string | null} parent @returns {Child} */
     const options = (parent) =>
       this.children(parent).map(
-        ({ name }) =>
-          name !== without && [
+        ({ key }) =>
+          key !== without && [
             h(
               "option",
-              { value: name, selected: name === value },
-              this.title(name),
+              { value: key, selected: key === value },
+              this.title(key),
             ),
-            options(name),
+            options(key),
           ],
       );
     return h(

@@ -1,20 +1,12 @@
 // The products of a category: the featured ones in their order, and then the others.
-import { api, etagOf, hasStatus } from "../../lib/api.js";
+import { api, etagOf } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { field, formDialog } from "../../lib/forms.js";
-import { mapParallel } from "../../lib/parallel.js";
 import { href } from "../../lib/router.js";
-import {
-  badge,
-  button,
-  card,
-  empty,
-  paged,
-  toast,
-  toastError,
-} from "../../lib/ui.js";
+import { badge, button, card, empty, paged, toast } from "../../lib/ui.js";
 import { searchBox } from "../catalog/frame.js";
 import { thumbnail } from "../../lib/thumbnail.js";
+import { loadProduct, productsById } from "../catalog/product.js";
 import {
   dropTarget,
   entryRow,
@@ -27,125 +19,51 @@ import {
 
 const PAGE_SIZE = 20;
 
-/** A product with all its variants. */
+/** A product that can be dragged. */
 export class Item {
-  /** @param {Pick<Schemas["SearchItem"], "id" | "sku" | "slug" | "name" | "category" | "image">} fields
-   * @param {string} [warning] Why customers do not see it in this category. */
-  constructor(fields, warning) {
+  /** @param {Schemas["ProductItem"]} fields */
+  constructor(fields) {
     this.fields = fields;
-    this.warning = warning;
   }
 }
 
-/** Tells whether a variant is listed in a category.
- * @param {Tree} tree @param {string} name @param {Pick<Schemas["Product"], "category" | "collections">} variant */
-const isListed = (tree, name, { category, collections = [] }) =>
-  [category, ...collections].some((own) => tree.isWithin(own, name));
+/** Tells whether a product is listed in a category. @param {Tree} tree @param {string} key @param {{ categories: string[] }} product */
+const isListed = (tree, key, { categories }) =>
+  categories.some((own) => tree.isWithin(own, key));
 
-/** Returns the slug of a product, and gives it one if it has none, because only slugs can be featured. @param {Item} item */
-async function slugOf({ fields }) {
-  if (fields.slug) return fields.slug;
-  const path = { id: fields.id };
-  const product = await api.get("/v1/products/{id}", { path });
-  if (product.slug) return (fields.slug = product.slug);
-  const words =
-    product.name
-      .slice(0, 100)
-      .toLowerCase()
-      .match(/[\p{L}\p{N}]+/gu) ?? [];
-  // The end of the id is random, so the product cannot join the variants of another one.
-  const slug = [...words, product.id.slice(-6)].join("-");
-  await api.patch("/v1/products/{id}", {
-    path,
-    body: { slug },
+/** Of a product's categories, only those that list it in `from` change. Without any, its main category does.
+ * @param {Tree} tree @param {string} id @param {string} from @param {string} to */
+async function move(tree, id, from, to) {
+  const product = await loadProduct(id);
+  const categories = isListed(tree, from, product)
+    ? product.categories.map((key) => (tree.isWithin(key, from) ? to : key))
+    : [to, ...product.categories.slice(1)];
+  return api.patch("/v1/products/{product}", {
+    path: { product: id },
+    body: { categories: [...new Set(categories)] },
     ifMatch: etagOf(product),
-  });
-  return (fields.slug = slug);
-}
-
-/** Moves all variants of a product at once. What changes is the place that lists it in `from`: its category or a collection.
- * @param {Tree} tree @param {Item} item @param {string} from @param {string} to */
-async function move(tree, { fields: { id } }, from, to) {
-  const product = await api.get("/v1/products/{id}", { path: { id } });
-  const { slug, category } = product;
-  const moved = (/** @type {string} */ name) =>
-    tree.isWithin(name, from) ? to : name;
-  const main = isListed(tree, from, product) ? moved(category) : to;
-  /** Each variant keeps its other collections. @param {Pick<Schemas["Product"], "category" | "collections">} variant */
-  function changesOf({ category: own, collections = [] }) {
-    const after = main === category ? own : main;
-    const others = [...new Set(collections.map(moved))].filter(
-      (name) => name !== after,
-    );
-    return {
-      category: after === own ? undefined : after,
-      collections: String(others) === String(collections) ? undefined : others,
-    };
-  }
-  if (!slug)
-    return api.patch("/v1/products/{id}", {
-      path: { id },
-      body: changesOf(product),
-      ifMatch: etagOf(product),
-    });
-  const { revision, variants } = await api.get("/v1/groups/{slug}", {
-    path: { slug },
-  });
-  return api.put("/v1/groups/{slug}", {
-    path: { slug },
-    body: {
-      variants: variants.map(({ product }) => ({
-        id: product.id,
-        product: changesOf(product),
-      })),
-    },
-    ifMatch: `"${revision}"`,
   });
 }
 
 /** @param {View} view @param {Tree} tree @param {Schemas["Category"]} category */
-export async function productLists(view, tree, { name, featured = [] }) {
-  /** @type {Map<string, Item>} The featured products by slug. */
+export async function productLists(view, tree, { key, featured = [] }) {
+  /** @type {Map<string, Item>} The featured products by id. */
   const known = new Map();
 
-  /** @param {string[]} slugs */
-  const learn = (slugs) =>
-    mapParallel(
-      slugs.filter((slug) => !known.has(slug)),
-      async (slug) => {
-        const group = await api
-          .get("/v1/groups/{slug}", { path: { slug } })
-          .catch((error) =>
-            hasStatus(error, 404) ? undefined : Promise.reject(error),
-          );
-        if (!group) return;
-        const variants = group.variants.map(({ product }) => product);
-        const listed = variants.filter((variant) =>
-          isListed(tree, name, variant),
-        );
-        const shown = listed.find(({ status }) => status === "active");
-        const warning =
-          listed.length === 0
-            ? "Not in this category"
-            : shown
-              ? undefined
-              : "Not active";
-        known.set(
-          slug,
-          new Item(
-            { ...(shown ?? listed[0] ?? variants[0]), image: group.images[0] },
-            warning,
-          ),
-        );
-      },
-    );
+  /** @param {string[]} ids */
+  async function learn(ids) {
+    for (const product of await productsById(
+      ids.filter((id) => !known.has(id)),
+    ))
+      known.set(product.id, new Item(product));
+  }
 
-  /** @param {(slugs: string[]) => string[]} change */
+  /** @param {(ids: string[]) => string[]} change */
   async function save(change) {
-    const path = { name };
-    const current = await api.get("/v1/categories/{name}", { path });
+    const path = { key };
+    const current = await api.get("/v1/categories/{key}", { path });
     const body = { featured: change(current.featured ?? []) };
-    const { featured = [] } = await api.patch("/v1/categories/{name}", {
+    const { featured = [] } = await api.patch("/v1/categories/{key}", {
       path,
       body,
     });
@@ -154,27 +72,23 @@ export async function productLists(view, tree, { name, featured = [] }) {
   }
 
   /** @param {Item} item @param {string} [before] */
-  async function feature(item, before) {
-    const slug = await slugOf(item);
-    known.set(slug, item);
-    order.change((slugs) => placed(slugs, slug, before));
+  function feature(item, before) {
+    known.set(item.fields.id, item);
+    order.change((ids) => placed(ids, item.fields.id, before));
   }
 
   /** @param {Item} item */
   const unfeature = ({ fields }) =>
-    order.change((slugs) => slugs.filter((slug) => slug !== fields.slug));
+    order.change((ids) => ids.filter((id) => id !== fields.id));
 
   /** @param {Item} item @param {string} [target] */
   async function askToMove(item, target) {
     /** @param {Values} values */
     async function submit({ category }) {
-      await move(tree, item, name, category);
+      const moved = await move(tree, item.fields.id, key, category);
       toast(`Moved ${item.fields.name} to ${tree.title(category)}`);
-      [item.fields.category, item.warning] = [category, undefined];
-      if (
-        order.keys.includes(item.fields.slug ?? "") &&
-        !tree.isWithin(category, name)
-      )
+      item.fields.categories = moved.categories;
+      if (order.keys.includes(item.fields.id) && !tree.isWithin(category, key))
         unfeature(item);
       else render();
       others.refresh();
@@ -189,37 +103,39 @@ export async function productLists(view, tree, { name, featured = [] }) {
           value: target,
           required: true,
         }),
-        "The product moves with all its variants.",
       ),
     );
   }
 
   /** @param {Item} item @param {HTMLElement} action */
   function entry(item, action) {
-    const { id, slug, name: label, category, image } = item.fields;
+    const { id, name: label, status, categories, images } = item.fields;
+    const warning = isListed(tree, key, item.fields)
+      ? status !== "active" && "Not active"
+      : "Not in this category";
     const text = h(
       "div",
       { class: "variant-name grow" },
       h("a", { class: "truncate", href: href(["catalog", id]) }, label),
-      h("small", { class: "muted truncate" }, tree.title(category)),
+      h("small", { class: "muted truncate" }, tree.mainTitle(categories)),
     );
     const content = h(
       "div",
       { class: "pictured grow" },
-      thumbnail(image, 80),
+      thumbnail(images[0], 80),
       text,
-      item.warning && badge(item.warning, "warn"),
+      warning && badge(warning, "warn"),
     );
     const actions = [
       action,
       button("Move to…", () => askToMove(item), { small: true }),
     ];
-    return { key: slug ?? id, label, content, actions, drags: item };
+    return { key: id, label, content, actions, drags: item };
   }
 
   function render() {
-    const entries = order.keys.flatMap((slug) => {
-      const item = known.get(slug);
+    const entries = order.keys.flatMap((id) => {
+      const item = known.get(id);
       return item
         ? [
             entry(
@@ -229,8 +145,6 @@ export async function productLists(view, tree, { name, featured = [] }) {
           ]
         : [];
     });
-    /** @param {Item} item @param {string} [before] */
-    const place = (item, before) => feature(item, before).catch(toastError);
     const nothing = h(
       "div",
       { class: "dropzone" },
@@ -239,15 +153,15 @@ export async function productLists(view, tree, { name, featured = [] }) {
     fill(
       list,
       entries.length > 0
-        ? sortableList(entries, Item, place)
-        : dropTarget(nothing, Item, (item) => place(item)),
+        ? sortableList(entries, Item, feature)
+        : dropTarget(nothing, Item, (item) => feature(item)),
     );
     renderOthers();
   }
 
   function renderOthers() {
     const rows = page
-      .filter(({ fields }) => !order.keys.includes(fields.slug ?? ""))
+      .filter(({ fields }) => !order.keys.includes(fields.id))
       .map((item) =>
         entryRow(
           entry(
@@ -276,7 +190,8 @@ export async function productLists(view, tree, { name, featured = [] }) {
     load(cursor, signal) {
       const q = view.query.get("q");
       const query = {
-        category: name,
+        category: key,
+        status: "active",
         q,
         sort: q ? "relevance" : "newest",
         limit: PAGE_SIZE,

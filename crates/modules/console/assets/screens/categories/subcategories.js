@@ -11,41 +11,41 @@ import { placed, savedOrder, sortableList } from "./sortable.js";
 export const MAX_SIBLINGS = 200;
 
 class Sibling {
-  /** @param {string} name */
-  constructor(name) {
-    this.name = name;
+  /** @param {string} key */
+  constructor(key) {
+    this.key = key;
   }
 }
 
 /** @param {Tree} tree @param {string | null} parent @param {(tree: Tree) => unknown} onSaved */
 export function subcategories(tree, parent, onSaved) {
-  const names = () => tree.children(parent).map(({ name }) => name);
+  const keys = () => tree.children(parent).map(({ key }) => key);
 
-  /** @param {(names: string[]) => string[]} change */
+  /** @param {(keys: string[]) => string[]} change */
   async function save(change) {
     tree = await Tree.load();
-    const wanted = change(names());
-    await mapParallel([...wanted.entries()], async ([position, name]) => {
-      const category = tree.byName.get(name);
+    const wanted = change(keys());
+    await mapParallel([...wanted.entries()], async ([position, key]) => {
+      const category = tree.byKey.get(key);
       if (!category || category.position === position) return;
-      await api.patch("/v1/categories/{name}", {
-        path: { name },
+      await api.patch("/v1/categories/{key}", {
+        path: { key },
         body: { position },
       });
       category.position = position;
     });
     onSaved(tree);
-    return names();
+    return keys();
   }
 
   function render() {
-    const entries = order.keys.slice(0, MAX_SIBLINGS).map((name) => {
-      const label = tree.byName.get(name)?.label ?? name;
-      const below = tree.children(name).map((child) => child.label);
+    const entries = order.keys.slice(0, MAX_SIBLINGS).map((key) => {
+      const name = tree.byKey.get(key)?.name ?? key;
+      const below = tree.children(key).map((child) => child.name);
       const content = h(
         "div",
         { class: "variant-name grow" },
-        h("a", { class: "truncate", href: href(["categories", name]) }, label),
+        h("a", { class: "truncate", href: href(["categories", key]) }, name),
         below.length > 0 &&
           h(
             "small",
@@ -53,21 +53,21 @@ export function subcategories(tree, parent, onSaved) {
             below.slice(0, 20).join(", "),
           ),
       );
-      return { key: name, label, content, drags: new Sibling(name) };
+      return { key, label: name, content, drags: new Sibling(key) };
     });
     fill(
       list,
       sortableList(
         entries,
         Sibling,
-        ({ name }, before = order.keys[MAX_SIBLINGS]) =>
-          order.change((keys) => placed(keys, name, before)),
+        ({ key }, before = order.keys[MAX_SIBLINGS]) =>
+          order.change((keys) => placed(keys, key, before)),
       ),
     );
   }
 
   const list = h("div");
-  const order = savedOrder(names(), save, render);
+  const order = savedOrder(keys(), save, render);
   render();
   return card(
     {

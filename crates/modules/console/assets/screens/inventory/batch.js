@@ -209,7 +209,7 @@ function summary({ done, hasDestination }, saved, locations) {
       h(
         "summary",
         {},
-        `${done} ${plural(units, "unit")} of ${plural(saved.length, "product")}${where}.`,
+        `${done} ${plural(units, "unit")} of ${plural(saved.length, "variant")}${where}.`,
       ),
       h(
         "ul",

@@ -51,10 +51,10 @@ export function componentCard(components) {
   );
 }
 
-/** @param {View} view @param {Schemas["Stock"]} bundle @param {string} id The id of its product. */
+/** @param {View} view @param {Schemas["Stock"]} bundle @param {string} id The id of its variant. */
 export async function editBundle(view, bundle, id) {
   const read = () =>
-    api.get("/v1/products/{id}", { path: { id }, signal: view.signal });
+    api.get("/v1/variants/{id}", { path: { id }, signal: view.signal });
   let seen = (await read()).components ?? [];
   const lines = lineList(view, {
     quantityLabel: "In each bundle",
@@ -77,12 +77,12 @@ export async function editBundle(view, bundle, id) {
     }));
     if (components.length > MAX_COMPONENTS)
       throw new Problem(422, {
-        detail: `A bundle can contain ${MAX_COMPONENTS} different products.`,
+        detail: `A bundle can contain ${MAX_COMPONENTS} different variants.`,
       });
-    // Changes to other fields of the product are no conflict.
-    const product = await read();
-    if (JSON.stringify(product.components ?? []) !== JSON.stringify(seen)) {
-      seen = product.components ?? [];
+    // Changes to other fields of the variant are no conflict.
+    const variant = await read();
+    if (JSON.stringify(variant.components ?? []) !== JSON.stringify(seen)) {
+      seen = variant.components ?? [];
       const theirs =
         seen.map(({ sku, quantity }) => `${quantity} × ${sku}`).join(", ") ||
         "nothing";
@@ -90,10 +90,10 @@ export async function editBundle(view, bundle, id) {
         detail: `The contents were changed to ${theirs} in the meantime. Save again to replace them with yours.`,
       });
     }
-    await api.patch("/v1/products/{id}", {
+    await api.patch("/v1/variants/{id}", {
       path: { id },
       body: { components },
-      ifMatch: etagOf(product),
+      ifMatch: etagOf(variant),
     });
     toast("Bundle saved");
   }

@@ -121,6 +121,6 @@ export const setDefaultThreshold = (current) =>
         required: true,
         placeholder: "5",
       }),
-      "Stock counts as low at this many available units or fewer, including in your storefront and in notifications. Products with their own threshold are not affected. Enter 0 to turn it off.",
+      "Stock counts as low at this many available units or fewer, including in your storefront and in notifications. Variants with their own threshold are not affected. Enter 0 to turn it off.",
     ),
   );

@@ -236,7 +236,7 @@ function nothing(state, text, location) {
     title: location ? "Nothing is kept here yet" : "No stock yet",
     text: location
       ? "Receive a delivery at this location, or transfer units to it."
-      : "Every product of the catalog appears here.",
+      : "Every variant of the catalog appears here.",
   });
 }
 
@@ -257,9 +257,9 @@ function threshold(view, onApplied) {
         "div",
         { class: "row muted" },
         low_stock > 0
-          ? `Stock is low at ${plural(low_stock, "unit")} or fewer, unless a product has its own threshold.`
-          : "The shop has no low-stock threshold, so only products with their own threshold are shown as low.",
-        applying && badge("Updating products…", "info"),
+          ? `Stock is low at ${plural(low_stock, "unit")} or fewer, unless a variant has its own threshold.`
+          : "The shop has no low-stock threshold, so only variants with their own threshold are shown as low.",
+        applying && badge("Updating variants…", "info"),
         can("stock:write") &&
           button(low_stock > 0 ? "Change threshold" : "Set threshold", edit, {
             small: true,

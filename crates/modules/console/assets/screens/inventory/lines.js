@@ -55,7 +55,7 @@ export function lineList(
 
   function update() {
     const units = lines.reduce((sum, line) => sum + (line.quantity() || 0), 0);
-    fill(total, `${plural(lines.length, "product")}, ${plural(units, "unit")}`);
+    fill(total, `${plural(lines.length, "variant")}, ${plural(units, "unit")}`);
     head.hidden = lines.length === 0;
     nothing.hidden = lines.length > 0;
     for (const line of lines) line.update();

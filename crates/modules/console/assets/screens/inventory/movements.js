@@ -1,4 +1,4 @@
-// The ledger of one SKU, which continues under the former SKUs of its product.
+// The ledger of one SKU, which continues under the former SKUs of its variant.
 import { api } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { words } from "../../lib/format.js";
@@ -61,7 +61,7 @@ export function movementList(view, sku, locations) {
   });
 }
 
-/** Reads a page of a product's history. Its cursor is the JSON of the SKUs that are left to read, each with its own cursor.
+/** Reads a page of a variant's history. Its cursor is the JSON of the SKUs that are left to read, each with its own cursor.
  * @param {string} present @param {string | undefined} position @param {AbortSignal} signal */
 async function loadHistory(present, position, signal) {
   /** @type {{ sku: string, cursor?: string }[]} */
@@ -74,7 +74,7 @@ async function loadHistory(present, position, signal) {
     signal,
   });
   if (page.next_cursor) rest.unshift({ sku, cursor: page.next_cursor });
-  // A product can get the same SKU twice. Each SKU is read back to its first movement, so once is enough.
+  // A variant can get the same SKU twice. Each SKU is read back to its first movement, so once is enough.
   for (const former of (sku === present && page.former_skus) || [])
     if (former.sku !== present && !rest.some(({ sku }) => sku === former.sku))
       rest.push(former);

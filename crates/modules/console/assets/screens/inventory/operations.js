@@ -138,10 +138,10 @@ async function transfer(entry) {
 
 /** @type {Record<string, string>} */
 const COUNT_REFUSALS = {
-  unknown_sku: "The product was deleted, or its SKU has changed.",
+  unknown_sku: "The variant was deleted, or its SKU has changed.",
   unknown_location: "The location was deleted.",
-  bundle: "The product is a bundle now. Count its contents instead.",
-  locked: "Someone else is changing this product’s stock. Try again.",
+  bundle: "The variant is a bundle now. Count its contents instead.",
+  locked: "Someone else is changing this variant’s stock. Try again.",
 };
 
 /** Saves a count, unless units were shipped or received since the first scan. @param {Entry} entry */

@@ -278,7 +278,7 @@ export async function shipImported({ signal }) {
     h(
       "p",
       {},
-      `This records the shipment of ${plural(units, "unit")} of ${plural(orders.length, "product")} that your previous shop has sold. Do it once those parcels have left. Units that are not on the shelf stay in their orders.`,
+      `This records the shipment of ${plural(units, "unit")} of ${plural(orders.length, "variant")} that your previous shop has sold. Do it once those parcels have left. Units that are not on the shelf stay in their orders.`,
     ),
   );
 }

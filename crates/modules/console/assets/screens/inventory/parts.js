@@ -23,20 +23,20 @@ export const rowAction = (label, action) =>
 export const skuLink = (sku, text = sku) =>
   h("a", { href: href(["inventory", "stock", sku]) }, text);
 
-/** Returns a name such as "Shirt, M / Blue". @param {Schemas["Stock"]} stock */
-export const titleOf = ({ sku, product }) =>
-  [product?.name ?? sku, product?.option_values.join(" / ")]
+/** Returns "Blue / M". @param {Schemas["Stock"]} stock */
+const optionsOf = ({ options }) => Object.values(options ?? {}).join(" / ");
+
+/** Returns a name such as "Shirt, Blue / M". @param {Schemas["Stock"]} stock */
+export const titleOf = (stock) =>
+  [stock.product?.name ?? stock.sku, optionsOf(stock)]
     .filter(Boolean)
     .join(", ");
 
 /** Shows the thumbnail, the name, the options and the SKU. @param {Schemas["Stock"]} stock @param {{ link?: boolean }} [options] */
-export function item({ sku, product }, { link } = {}) {
-  const {
-    name = sku,
-    option_values = [],
-    thumbnail_url,
-    status = "active",
-  } = product ?? {};
+export function item(stock, { link } = {}) {
+  const { sku, product, enabled, thumbnail_url } = stock;
+  const { name = sku, status = "active" } = product ?? {};
+  const options = optionsOf(stock);
   return h(
     "span",
     { class: "stock-item" },
@@ -48,11 +48,13 @@ export function item({ sku, product }, { link } = {}) {
       h(
         "small",
         {},
-        option_values.length > 0 && h("span", {}, option_values.join(" / ")),
+        options && h("span", {}, options),
         " ",
         h("span", { class: "muted" }, sku),
         " ",
-        status !== "active" && badge(words(status)),
+        status === "active"
+          ? enabled === false && badge("Not for sale")
+          : badge(words(status)),
       ),
     ),
   );

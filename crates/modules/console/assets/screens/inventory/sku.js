@@ -30,7 +30,7 @@ export async function skuPage(view, sku, locations) {
   const read = (/** @type {AbortSignal} */ signal) =>
     api.get("/v1/stock/{sku}", { path: { sku }, signal });
   let stock = await read(view.signal);
-  const { product } = stock;
+  const { product, variant_id, barcode } = stock;
   const levels = region(view, {
     async load(signal) {
       stock = await read(signal);
@@ -53,11 +53,11 @@ export async function skuPage(view, sku, locations) {
   const actions = [
     product &&
       linkButton("Product", href(["catalog", product.id]), { icon: "catalog" }),
-    product &&
+    variant_id &&
       canBeBundle &&
       can("catalog:write") &&
       button(stock.components ? "Edit bundle" : "Make a bundle", () =>
-        editBundle(view, stock, product.id),
+        editBundle(view, stock, variant_id),
       ),
     can("stock:write") &&
       !stock.components && [
@@ -77,10 +77,7 @@ export async function skuPage(view, sku, locations) {
   return page(
     {
       title: titleOf(stock),
-      subtitle: [
-        `SKU ${sku}`,
-        product?.barcode && ` · Barcode ${product.barcode}`,
-      ],
+      subtitle: [`SKU ${sku}`, barcode && ` · Barcode ${barcode}`],
       back: ["Inventory", href(["inventory"])],
       actions,
     },
@@ -92,7 +89,7 @@ export async function skuPage(view, sku, locations) {
     ),
     card(
       { title: "Held in carts" },
-      reservations("held", "No cart holds this product"),
+      reservations("held", "No cart holds this variant"),
     ),
   );
 }

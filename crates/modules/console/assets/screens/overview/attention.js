@@ -42,15 +42,15 @@ function stockCard(view, state, title, allClear) {
 }
 
 /** @param {Schemas["Stock"]} stock */
-function stockItem({ sku, product, available }) {
+function stockItem({ sku, product, options, thumbnail_url, available }) {
   return h(
     "li",
     {},
-    framed(product?.thumbnail_url),
+    framed(thumbnail_url),
     label(
       href(["inventory", "stock", sku]),
       product?.name ?? sku,
-      product?.option_values.join(" / ") || sku,
+      Object.values(options ?? {}).join(" / ") || sku,
     ),
     available > 0 && badge(`${number(available)} left`, "warn"),
   );
@@ -61,18 +61,23 @@ function imageCard(view) {
   const content = region(view, {
     load: (signal) =>
       api.get("/v1/search", {
-        query: { has_image: false, limit: SHOWN },
+        query: { status: "active", has_image: false, limit: SHOWN },
         signal,
       }),
     render: ({ items }) =>
       list(
-        items.map(({ id, name, category }) =>
-          h("li", {}, framed(), label(href(["catalog", id]), name, category)),
+        items.map(({ id, name, categories }) =>
+          h(
+            "li",
+            {},
+            framed(),
+            label(href(["catalog", id]), name, categories[0] ?? ""),
+          ),
         ),
         "Every product has an image",
       ),
   });
-  const all = href(["catalog"], { view: "table", has_image: false });
+  const all = href(["catalog"], { status: "active", has_image: false });
   return card({ title: "No image", actions: seeAll("No image", all) }, content);
 }
 

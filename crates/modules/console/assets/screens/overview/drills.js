@@ -7,11 +7,12 @@ import { nameOf } from "../incidents/finding.js";
 
 /** @type {Record<Exclude<Schemas["DrillFault"], "no-fault">, string>} */
 const FAULTS = {
-  "slow-statement": "An SQL statement in the search takes 300 ms longer.",
+  "slow-statement":
+    "The SQL statement that lists products takes 300 ms longer.",
   "lock-pile-up": "A transaction keeps locking the stock of four products.",
   "hot-sku": "600 buyers reserve the same SKU.",
   "queue-backlog": "Jobs arrive faster than the worker finishes them.",
-  "greedy-client": "One API key sends 600 concurrent searches.",
+  "greedy-client": "One API key sends 600 concurrent product lookups.",
 };
 
 /** Starts the traffic again, with a fault that replaces the present one. @param {Schemas["DrillFault"]} fault */

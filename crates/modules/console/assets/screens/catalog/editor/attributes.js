@@ -1,19 +1,18 @@
-// Attributes as rows of name and value. Only rows that the user has changed are written, so the others keep their type and their variants.
+// Attributes as rows of name and value. Only rows that the user has changed are written, so the others keep their type.
 import { parseJson, Problem } from "../../../lib/api.js";
 import { fill, h } from "../../../lib/dom.js";
 import { input } from "../../../lib/forms.js";
 import { button } from "../../../lib/ui.js";
-import { optionsOf, suggestions, VARIES } from "./controls.js";
-import { spelling } from "./options.js";
+import { optionsOf, suggestions } from "./controls.js";
 
 /** @typedef {Record<string, any>} Attributes */
 
-/** @param {{ field: string, noun: string, stored: Attributes[], known: Map<string, string[]> }} options `stored` has the attributes of
- *   each variant without its options, and `known` the values that the catalog has for each name. */
+/** @param {{ field: string, noun: string, stored: Attributes, known: Map<string, string[]> }} options `known` has the values that the
+ *   catalog has for each name. */
 export function attributeEditor({ field, noun, stored, known }) {
   const names = suggestions([...known.keys()]);
   const list = h("div", { class: "attributes" });
-  /** @type {{ before?: string, varies: boolean, name: () => string, value: () => unknown, isEdited: () => boolean, element: HTMLElement }[]} */
+  /** @type {{ name: () => string, value: () => unknown, element: HTMLElement }[]} */
   const rows = [];
   const add = button(
     `Add ${noun}`,
@@ -23,12 +22,8 @@ export function attributeEditor({ field, noun, stored, known }) {
 
   /** @param {string} [before] The name of a stored attribute. */
   function addRow(before) {
-    const all =
-      before === undefined
-        ? []
-        : stored.map((attributes) => own(attributes, before));
-    const varies = new Set(all.map((value) => JSON.stringify(value))).size > 1;
-    const isList = !varies && isPlainList(all[0]);
+    const kept = before === undefined ? undefined : stored[before];
+    const isList = isPlainList(kept);
     const values = suggestions([]);
     const name = input("", {
       value: before,
@@ -38,20 +33,12 @@ export function attributeEditor({ field, noun, stored, known }) {
       maxlength: 64,
     });
     const value = input("", {
-      value:
-        varies || before === undefined
-          ? ""
-          : isList
-            ? all[0].join(", ")
-            : writeValue(all[0]),
+      value: isList ? kept.join(", ") : writeValue(kept),
       list: values.id,
-      placeholder: varies ? VARIES : "Value",
+      placeholder: "Value",
     });
     const initial = value.value;
-    const currentName = () =>
-      name.value === before
-        ? before
-        : spelling(name.value.trim(), [...known.keys()]);
+    const currentName = () => name.value.trim();
     function rename() {
       value.name = `${field}/${currentName().replaceAll("~", "~0").replaceAll("/", "~1")}`;
       value.ariaLabel = `Value of ${currentName() || `the ${noun}`}`;
@@ -76,41 +63,36 @@ export function attributeEditor({ field, noun, stored, known }) {
       h("div", { class: "field" }, value, values),
       remove,
     );
-    const read = () =>
+    const parse = () =>
       isList
         ? value.value.split(",").flatMap((it) => it.trim() || [])
         : readValue(value.value);
     rows.push({
-      before,
-      varies,
       element,
       name: currentName,
-      isEdited: () => value.value !== initial,
-      value: () => (value.value.trim() ? read() : undefined),
+      value() {
+        if (value.value === initial) return kept;
+        return value.value.trim() ? parse() : undefined;
+      },
     });
     return list.appendChild(element);
   }
-  for (const name of new Set(stored.flatMap(Object.keys))) addRow(name);
+  for (const name of Object.keys(stored)) addRow(name);
 
-  /** Returns the attributes that a variant has after the edit.
-   * @param {Attributes} before @param {{ isSibling: boolean, options: string[] }} variant A new sibling gets nothing that varies. */
-  function apply(before, { isSibling, options }) {
+  /** Returns the attributes after the edit. */
+  function read() {
     /** @type {Map<string, unknown>} */
     const after = new Map();
     for (const row of rows.filter(({ element }) => element.parentNode)) {
-      const kept =
-        row.before === undefined || (row.varies && isSibling)
-          ? undefined
-          : own(before, row.before);
-      const [name, value] = [row.name(), row.isEdited() ? row.value() : kept];
+      const [name, value] = [row.name(), row.value()];
       if (!name || value === undefined) continue;
-      if (after.has(name) || options.includes(name)) {
+      if (after.has(name)) {
         const pointer = `/${row.element.querySelector(".field input")?.getAttribute("name")}`;
         throw new Problem(422, {
           errors: [
             {
               pointer,
-              message: `“${name}” is already an option or an attribute`,
+              message: `“${name}” is already an attribute`,
             },
           ],
         });
@@ -121,13 +103,9 @@ export function attributeEditor({ field, noun, stored, known }) {
   }
   return Object.assign(
     h("div", { class: "stack" }, list, h("div", { class: "row" }, add, names)),
-    { apply },
+    { read },
   );
 }
-
-/** @param {Attributes} attributes @param {string} name Can be that of an inherited property, such as "constructor". */
-const own = (attributes, name) =>
-  Object.hasOwn(attributes, name) ? attributes[name] : undefined;
 
 /** Tells whether a value is a list that can be edited as "a, b". @param {unknown} value */
 const isPlainList = (value) =>

@@ -3,93 +3,112 @@ import { h } from "../../../lib/dom.js";
 import { plural, words } from "../../../lib/format.js";
 import { formDialog } from "../../../lib/forms.js";
 import { badge, table } from "../../../lib/ui.js";
-import { PAGE_SIZE, someOf, variantName } from "../group.js";
+import { someOf, variantName } from "../product.js";
 import { saleTerms } from "../sale.js";
-import { cellsOf, LABELS } from "./draft.js";
+import { cellsOf, fieldsOf, LABELS } from "./draft.js";
 
-/** @typedef {import("../group.js").Group} Group */
+/** @typedef {import("../product.js").Product} Product */
+/** @typedef {import("./request.js").Fields} Fields */
+/** @typedef {import("./request.js").Request} Request */
 /** @typedef {{ label: string, mine: string, theirs: string, isBoth: boolean, variants: string[] }} Difference */
 
-/** Returns the text of each field by its label. @param {Record<string, any>} product @returns {Values} */
-function describe(product) {
-  /** @param {object | undefined} attributes */
-  const named = (attributes, suffix = "") =>
-    Object.entries(attributes ?? {}).map(([name, value]) => [
-      `${words(name)} (${suffix}attribute)`,
-      [value].flat().join(", "),
-    ]);
-  return Object.fromEntries([
-    ...Object.entries(cellsOf(product))
-      .filter(([cell]) => !cell.startsWith("sale_"))
-      .map(([cell, text]) => [LABELS[cell], text]),
-    // A sale is saved as a whole, so its price and its dates are one field.
-    ["Sale", product.sale ? saleTerms(product.sale) : ""],
-    [LABELS.slug, product.slug ?? ""],
-    ...named(product.attributes),
-    ...named(product.private_attributes, "private "),
-  ]);
-}
+const MAX_SHOWN = 50;
 
-/** Lists their changes. Variants with the same change share a line.
- * @param {Group} base @param {Group} current @param {import("./request.js").Entry[]} entries */
-function differences(base, current, entries) {
+/** @param {Values} cells */
+const labeled = (cells) =>
+  Object.entries(cells)
+    .filter(([cell]) => !/^(sale_|category|further_categories)/.test(cell))
+    .map(([cell, text]) => [LABELS[cell], text]);
+
+/** @param {object | undefined} values @param {string} kind */
+const named = (values, kind) =>
+  Object.entries(values ?? {}).map(([name, value]) => [
+    `${words(name)} (${kind})`,
+    [value].flat().join(", "),
+  ]);
+
+/** Returns the text of each field by its label. The list of categories is saved as a whole. @param {Fields} product @returns {Values} */
+const describeProduct = (product) =>
+  Object.fromEntries([
+    ...labeled(fieldsOf(product)),
+    ["Categories", product.categories.join(", ")],
+    ...named(product.attributes, "attribute"),
+    ...named(product.private_attributes, "private attribute"),
+  ]);
+
+/** A sale is saved as a whole, so its price and its dates are one field. @param {Fields} variant @returns {Values} */
+const describeVariant = (variant) =>
+  Object.fromEntries([
+    ...labeled(cellsOf(variant)),
+    ["Sale", variant.sale ? saleTerms(variant.sale) : ""],
+    ...named(variant.options, "option"),
+  ]);
+
+/** @param {Values} was @param {Values} is @param {Values | undefined} wanted Missing for a variant that the user deletes. */
+const compare = (was, is, wanted) =>
+  Object.keys({ ...was, ...is })
+    .filter((label) => was[label] !== is[label])
+    .map((label) => ({
+      label,
+      mine: wanted ? wanted[label] : "Deleted",
+      theirs: is[label],
+      isBoth: !wanted || wanted[label] !== was[label],
+    }));
+
+/** Lists their changes. Variants with the same change share a line. @param {Product} base @param {Product} current @param {Request} request */
+function differences(base, current, { after, entries }) {
   /** @type {Map<string, Difference>} */
   const found = new Map();
-  /** @param {Omit<Difference, "variants">} difference @param {Schemas["Product"]} product */
-  function add(difference, product) {
+  /** @param {Omit<Difference, "variants">} difference @param {string} [variant] */
+  function add(difference, variant) {
     const key = JSON.stringify(difference);
     if (!found.has(key)) found.set(key, { ...difference, variants: [] });
-    found.get(key)?.variants.push(variantName(product));
+    if (variant) found.get(key)?.variants.push(variant);
   }
+  for (const difference of compare(
+    describeProduct(base),
+    describeProduct(current),
+    describeProduct(after),
+  ))
+    add(difference);
+
   const theirs = new Map(
-    current.variants.map(({ product }) => [product.id, product]),
+    current.variants.map((variant) => [variant.id, variant]),
   );
   const mine = new Map(
-    entries.map(({ variant, after }) => [variant.id, after]),
+    entries.map(({ row, after }) => [row.stored?.id, after]),
   );
-  for (const { product } of base.variants) {
-    const [now, edited] = [theirs.get(product.id), mine.get(product.id)];
-    theirs.delete(product.id);
-    if (!now) {
-      if (edited)
-        add(
-          { label: "Variant", mine: "Kept", theirs: "Deleted", isBoth: false },
-          product,
-        );
-      continue;
-    }
-    const [was, is, wanted] = [
-      product,
-      now,
-      { slug: product.slug, ...(edited ?? product) },
-    ].map(describe);
-    for (const label of Object.keys({ ...was, ...is }).filter(
-      (label) => was[label] !== is[label],
-    ))
+  for (const variant of base.variants) {
+    const [now, edited] = [theirs.get(variant.id), mine.get(variant.id)];
+    const name = variantName(base, variant);
+    theirs.delete(variant.id);
+    if (now)
+      for (const difference of compare(
+        describeVariant(variant),
+        describeVariant(now),
+        edited && describeVariant(edited),
+      ))
+        add(difference, name);
+    else if (edited)
       add(
-        {
-          label,
-          mine: edited ? wanted[label] : "Deleted",
-          theirs: is[label],
-          isBoth: !edited || wanted[label] !== was[label],
-        },
-        product,
+        { label: "Variant", mine: "Kept", theirs: "Deleted", isBoth: false },
+        name,
       );
   }
-  for (const product of theirs.values())
+  for (const variant of theirs.values())
     add(
       { label: "Variant", mine: "", theirs: "Added", isBoth: false },
-      product,
+      variantName(current, variant),
     );
   return [...found.values()].sort(
     (a, b) => Number(b.isBoth) - Number(a.isBoth),
   );
 }
 
-/** Asks whether to save on top of their changes. A new image also changes the revision, but conflicts with nothing in the form.
- * @param {Group} base @param {Group} current @param {import("./request.js").Entry[]} entries */
-export async function mayOverwrite(base, current, entries) {
-  const all = differences(base, current, entries);
+/** Asks whether to save on top of their changes, unless these concern only fields that the form does not have.
+ * @param {Product} base @param {Product} current @param {Request} request */
+export async function mayOverwrite(base, current, request) {
+  const all = differences(base, current, request);
   if (all.length === 0) return true;
   const text = (/** @type {string} */ value) =>
     h("div", { class: "lines" }, value || "–");
@@ -123,12 +142,12 @@ export async function mayOverwrite(base, current, entries) {
       {},
       "If you save, your version wins where you both changed a field, and their other changes are kept. If you cancel, you return to the form.",
     ),
-    table(columns, all.slice(0, PAGE_SIZE)),
-    all.length > PAGE_SIZE &&
+    table(columns, all.slice(0, MAX_SHOWN)),
+    all.length > MAX_SHOWN &&
       h(
         "p",
         { class: "muted" },
-        `${plural(all.length - PAGE_SIZE, "more change")} not shown.`,
+        `${plural(all.length - MAX_SHOWN, "more change")} not shown.`,
       ),
   );
 }

@@ -1,4 +1,5 @@
 // Controls that show a cell of the draft, and follow it when another control changes it.
+import { can } from "../../../lib/api.js";
 import { h } from "../../../lib/dom.js";
 import { field, input } from "../../../lib/forms.js";
 import { LABELS } from "./draft.js";
@@ -6,11 +7,7 @@ import { LABELS } from "./draft.js";
 /** @typedef {import("./draft.js").Draft} Draft */
 /** @typedef {HTMLInputElement | HTMLSelectElement | HTMLTextAreaElement} Control */
 
-export const STATUSES = {
-  active: "Active",
-  draft: "Draft",
-  archived: "Archived",
-};
+export const FOR_SALE = { true: "Yes", false: "No" };
 export const VARIES = "Varies by variant";
 
 /** Calls `update` now and after each such change. @param {Draft} draft @param {"cells" | "rows"} change @param {() => unknown} update */
@@ -19,7 +16,8 @@ export function follow(draft, change, update) {
   update();
 }
 
-/** Labels a control for all variants. If they differ it is empty, and emptying it again brings their values back.
+/** Labels a control for a field of the product, or for a cell of all variants. If they differ it is empty, and emptying it again brings
+ * their values back.
  * @param {Draft} draft @param {Control} control Named after its cell. @param {Child} [hint] */
 export function sharedField(draft, control, hint) {
   const { placeholder = "", required } = /** @type {HTMLInputElement} */ (
@@ -86,3 +84,7 @@ export const suggestions = (values) =>
 /** @param {string[]} values */
 export const optionsOf = (values) =>
   values.map((value) => h("option", { value }));
+
+/** Disables the controls of a part unless the user may edit products. @param {HTMLElement} part */
+export const lockForReaders = (part) =>
+  can("catalog:write") ? part : h("fieldset", { disabled: true }, part);

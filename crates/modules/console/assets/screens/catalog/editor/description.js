@@ -1,5 +1,5 @@
 // The editor for formatted descriptions. It uses `execCommand`, which is deprecated but the only way to take part in the browser's undo.
-import { Problem } from "../../../lib/api.js";
+import { can, Problem } from "../../../lib/api.js";
 import { h, svg } from "../../../lib/dom.js";
 import { field, formDialog, input } from "../../../lib/forms.js";
 import { isSafeUrl, toHtml, toNodes } from "./html.js";
@@ -28,10 +28,12 @@ const TOOLS = {
 /** Nothing is written until the user edits, so an untouched description stays exactly as it is.
  * @param {import("./draft.js").Draft} draft @param {AbortSignal} signal */
 export function descriptionEditor(draft, signal) {
-  const { description, description_html } = draft.kept[0].cells;
+  const { description, description_html } = draft.fields;
   const content = description_html
     ? toNodes(description_html)
     : description.split("\n").map((line) => h("p", {}, line || h("br")));
+  if (!can("catalog:write"))
+    return h("div", { class: "prose", tabindex: 0 }, content);
   const area = h(
     "div",
     {
@@ -91,9 +93,6 @@ export function descriptionEditor(draft, signal) {
   }
   document.addEventListener("selectionchange", showState, { signal });
 
-  const varies = ["description", "description_html"].some(
-    (cell) => draft.common(cell) === undefined,
-  );
   return h(
     "div",
     { class: "field" },
@@ -108,12 +107,6 @@ export function descriptionEditor(draft, signal) {
       ),
       area,
     ),
-    varies &&
-      h(
-        "small",
-        { class: "muted" },
-        "The variants have different descriptions. Editing this one replaces all of them.",
-      ),
   );
 }
 

@@ -1,20 +1,27 @@
-// The state of the product form, without any element: the options, and a row of typed text for each variant.
-//
-// Every field belongs to a row, as it does on the server. A control for the whole product sets its cell in all rows, so variants that
-// differ keep their values until somebody types in it.
+// The state of the product page, without any element: the product's typed text, its options, its images, and a row for each variant.
 import { toMajor } from "../../../lib/numbers.js";
 import { toLocal, unlessEnded } from "../sale.js";
 
-/** @typedef {import("../group.js").Variant} Variant */
-/** @typedef {{ text: string, stored?: unknown, isRemoved?: boolean }} Value A value of an option, such as "Red". */
+/** @typedef {import("../product.js").Product} Product */
+/** @typedef {import("../product.js").Variant} Variant */
+/** @typedef {{ text: string, isRemoved?: boolean }} Value A value of an option, such as "Red". */
 /** @typedef {{ name: string, values: Value[] }} Option */
+/**
+ * @typedef {object} Photo An image of the product, which has no id until it is uploaded.
+ * @property {string} [id]
+ * @property {string} alt
+ * @property {Schemas["Image"]} [image] The stored image that this one is, or that it is copied from.
+ * @property {File} [file]
+ * @property {string} [url] Shows the file.
+ */
 /**
  * @typedef {object} Row
  * @property {number} key Names its controls.
  * @property {Values} cells The text of each field. The quantity at a location is `quantity/CODE`.
  * @property {Map<Option, Value>} choices
+ * @property {Photo[]} photos
  * @property {Variant} [stored] Missing for a new variant.
- * @property {Schemas["Product"]} [origin] The stored variant that this one is, or that it is modeled on.
+ * @property {Variant} [origin] The stored variant that this one is, or that it is modeled on.
  * @property {Record<string, number>} expected Units on hand that were read, by location.
  * @property {boolean} [hasOwnSku] Otherwise the SKU is a proposal.
  * @property {boolean} [isRemoved]
@@ -23,68 +30,81 @@ import { toLocal, unlessEnded } from "../sale.js";
 export const MAX_VARIANTS = 2048;
 export const MAX_OPTIONS = 8;
 
-/** Emits `cells` when a text has changed, and `rows` when options, values or rows were added, removed or moved. */
+/** Emits `cells` when a text has changed, and `rows` when options, values, images or rows were added, removed or moved. */
 export class Draft extends EventTarget {
   /** @type {Option[]} */
   options = [];
   /** @type {Row[]} */
   rows = [];
-  slug = "";
-  /** Otherwise the slug is a proposal. */
-  hasOwnSlug = false;
+  /** @type {Photo[]} */
+  photos = [];
+  /** @type {Schemas["Image"][]} */
+  removedImages = [];
+  hasMovedPhotos = false;
   /** Whether the variants need new positions. */
   isReordered = false;
   #keys = 0;
 
-  /** @param {import("../group.js").Group | undefined} group @param {{ isCopy?: boolean }} [options] */
-  constructor(group, { isCopy = false } = {}) {
+  /** @param {Product | undefined} product @param {{ isCopy?: boolean }} [options] */
+  constructor(product, { isCopy = false } = {}) {
     super();
     this.isCopy = isCopy;
-    for (const variant of group?.variants ?? []) this.#load(variant);
-    if (!group) {
-      const cells = cellsOf({ status: "active", track_stock: true });
-      this.rows.push({ key: 0, cells, choices: new Map(), expected: {} });
+    this.stored = isCopy ? undefined : product;
+    /** The text of the product's own fields. */
+    this.fields = fieldsOf(product ?? { status: "active" });
+    if (isCopy)
+      Object.assign(this.fields, {
+        name: `${product?.name} (copy)`,
+        status: "draft",
+        slug: "",
+      });
+    for (const { name, values } of product?.options ?? [])
+      this.options.push({ name, values: values.map((text) => ({ text })) });
+    for (const image of product?.images ?? [])
+      if (!isCopy || image.url)
+        this.photos.push({
+          id: isCopy ? undefined : image.id,
+          image,
+          alt: image.alt ?? "",
+        });
+    for (const variant of product?.variants ?? []) this.#load(variant);
+    if (!product) {
+      const cells = cellsOf({ enabled: true, track_stock: true });
+      this.rows.push({
+        key: 0,
+        cells,
+        choices: new Map(),
+        photos: [],
+        expected: {},
+      });
     }
-    if (group?.slug && !isCopy)
-      [this.slug, this.hasOwnSlug] = [group.slug, true];
     this.#propose();
   }
 
   /** @param {Variant} variant */
   #load(variant) {
-    const { product } = variant;
-    const cells = cellsOf(product);
+    const cells = cellsOf(variant);
     /** @type {Row} */
     const row = {
       key: ++this.#keys,
       cells,
       choices: new Map(),
-      origin: product,
+      photos: variant.image_ids.flatMap(
+        (id) => this.photos.find(({ image }) => image?.id === id) ?? [],
+      ),
+      origin: variant,
       expected: {},
     };
-    for (const name of product.options ?? []) {
-      const [stored, text] = [
-        product.attributes[name],
-        String(product.attributes[name]),
-      ];
-      const option = findOrAdd(this.options, (it) => it.name === name, {
-        name,
-        values: [],
-      });
-      row.choices.set(
-        option,
-        findOrAdd(option.values, (it) => it.text === text, { text, stored }),
+    for (const option of this.options) {
+      const value = option.values.find(
+        ({ text }) => text === variant.options[option.name],
       );
+      if (value) row.choices.set(option, value);
     }
     this.rows.push(row);
-    if (this.isCopy)
-      return void Object.assign(cells, {
-        name: `${product.name} (copy)`,
-        status: "draft",
-        barcode: "",
-      });
+    if (this.isCopy) return void (cells.barcode = "");
     Object.assign(row, { stored: variant, hasOwnSku: true });
-    for (const { location, on_hand } of variant.stock ?? []) {
+    for (const { location, on_hand } of variant.locations ?? []) {
       row.expected[location] = on_hand;
       cells[`quantity/${location}`] = String(on_hand);
     }
@@ -100,19 +120,52 @@ export class Draft extends EventTarget {
     return this.options.filter((option) => valuesOf(option).length > 0);
   }
 
-  /** Returns the text that all variants have in a cell, or `undefined` if they differ. @param {string} cell */
+  /** Returns the text of a product's field, or the text that all variants have in a cell; `undefined` if they differ.
+   * @param {string} cell */
   common(cell) {
+    if (cell in this.fields) return this.fields[cell];
     const texts = new Set(this.kept.map(({ cells }) => cells[cell] ?? ""));
     return texts.size === 1 ? [...texts][0] : undefined;
   }
 
   /** @param {string} cell @param {string} text @param {Row[]} [rows] */
   set(cell, text, rows = this.rows) {
-    for (const row of rows) {
-      row.cells[cell] = text;
-      if (cell === "sku") row.hasOwnSku = text !== "";
-    }
+    if (cell in this.fields) this.fields[cell] = text;
+    else for (const row of rows) setCell(row, cell, text);
     this.changed("cells");
+  }
+
+  /** @param {Photo} photo @param {number} index */
+  movePhoto(photo, index) {
+    this.photos = this.photos
+      .filter((other) => other !== photo)
+      .toSpliced(index, 0, photo);
+    this.hasMovedPhotos = true;
+    this.changed("rows");
+  }
+
+  /** @param {Photo} photo */
+  removePhoto(photo) {
+    this.photos = this.photos.filter((other) => other !== photo);
+    if (photo.id && photo.image) this.removedImages.push(photo.image);
+    for (const row of this.rows)
+      row.photos = row.photos.filter((other) => other !== photo);
+    this.changed("rows");
+  }
+
+  /** Finds the images of a value that a new variant has, such as those of exactly the red variants. @param {Row["choices"]} choices */
+  #photosFor(choices) {
+    if (this.photos.length === 0) return [];
+    const { kept } = this;
+    /** @param {Photo} photo @param {Option} option @param {Value} value */
+    const shows = (photo, option, value) =>
+      kept.every(
+        (row) =>
+          row.photos.includes(photo) === (row.choices.get(option) === value),
+      ) && kept.some((row) => row.photos.includes(photo));
+    return this.photos.filter((photo) =>
+      [...choices].some(([option, value]) => shows(photo, option, value)),
+    );
   }
 
   /** @param {"cells" | "rows"} what */
@@ -172,14 +225,26 @@ export class Draft extends EventTarget {
       ([cell]) => !cell.startsWith("quantity/"),
     );
     /** @type {Values} */
-    const cells = { ...Object.fromEntries(shared), barcode: "" };
+    const cells = {
+      ...Object.fromEntries(shared),
+      barcode: "",
+      enabled: "true",
+    };
     let { origin } = model;
     // Another size of a bundle has other contents. It is sold out until it gets them, or units of its own.
     if (origin?.components) {
       origin = { ...origin, components: undefined };
       cells.track_stock = "true";
     }
-    this.rows.push({ key: ++this.#keys, cells, choices, origin, expected: {} });
+    const photos = this.#photosFor(choices);
+    this.rows.push({
+      key: ++this.#keys,
+      cells,
+      choices,
+      photos,
+      origin,
+      expected: {},
+    });
   }
 
   /** The number of combinations without a row. */
@@ -294,25 +359,25 @@ export class Draft extends EventTarget {
     this.changed("rows");
   }
 
-  /** Makes the proposed slug unique, such as "-2". */
-  slugSuffix = "";
   /** Makes the proposed SKUs unique. They have only the start of the slug, which other products can share. */
   skuNumber = 1;
 
+  /** The slug, or one like the server will derive from the name. */
+  get slug() {
+    return (
+      this.fields.slug.trim() ||
+      this.stored?.slug ||
+      slugify(this.fields.name, 80)
+    );
+  }
+
   #propose() {
-    if (!this.hasOwnSlug) {
-      const stem = slugify(this.kept[0].cells.name, 80);
-      this.slug = stem && stem + this.slugSuffix;
-    }
+    const stem =
+      code(this.slug, 28) + (this.skuNumber > 1 ? `-${this.skuNumber}` : "");
     const taken = new Set(
       this.rows.filter((row) => row.hasOwnSku).map(({ cells }) => cells.sku),
     );
     for (const row of this.kept.filter((row) => !row.hasOwnSku)) {
-      const suffix = this.hasOwnSlug ? "" : this.slugSuffix;
-      const stem =
-        code(this.slug.slice(0, this.slug.length - suffix.length), 28) +
-        suffix +
-        (this.skuNumber > 1 ? `-${this.skuNumber}` : "");
       const proposal =
         this.#likeSibling(row) ??
         [stem, ...this.#texts(row).map((text) => code(text))]
@@ -331,7 +396,7 @@ export class Draft extends EventTarget {
     if (!origin || this.isCopy) return undefined;
     let sku = origin.sku;
     for (const option of this.usedOptions) {
-      const before = code(String(origin.attributes[option.name] ?? ""));
+      const before = code(String(origin.options[option.name] ?? ""));
       const after = code(choices.get(option)?.text ?? "");
       if (before === after) continue;
       const last = new RegExp(`^(.*[-_. ])${before}(?=$|[-_. ])`, "iu");
@@ -363,27 +428,40 @@ function slugify(text, length) {
 /** A part of a SKU. @param {string} text */
 const code = (text, length = 14) => slugify(text, length).toUpperCase();
 
-/** @template T @param {T[]} list @param {(item: T) => boolean} matches @param {T} fresh */
-const findOrAdd = (list, matches, fresh) =>
-  list.find(matches) ?? list[list.push(fresh) - 1];
+/** @param {Row} row @param {string} cell @param {string} text */
+export function setCell(row, cell, text) {
+  row.cells[cell] = text;
+  if (cell === "sku") row.hasOwnSku = text !== "";
+}
 
-/** Returns the text of each field. @param {Partial<Schemas["Product"]>} product @returns {Values} */
-export const cellsOf = (product) => ({
+/** Returns the ids of the images that are uploaded. Equal files share one. @param {Photo[]} photos */
+export const imageIds = (photos) => [
+  ...new Set(photos.flatMap(({ id }) => id ?? [])),
+];
+
+/** Returns the text of each field of a product. @param {Partial<Product>} product @returns {Values} */
+export const fieldsOf = (product) => ({
   name: product.name ?? "",
+  slug: product.slug ?? "",
   description: product.description ?? "",
   description_html: product.description_html ?? "",
-  sku: product.sku ?? "",
-  regular_price: toMajor(product.regular_price),
-  ...saleCells(unlessEnded(product.sale)),
-  cost: toMajor(product.cost),
-  barcode: product.barcode ?? "",
-  weight_grams: String(product.weight_grams ?? ""),
   status: product.status ?? "",
-  track_stock: String(product.track_stock),
-  category: product.category ?? "",
-  collections: product.collections?.join("\n") ?? "",
+  category: product.categories?.[0] ?? "",
+  further_categories: product.categories?.slice(1).join("\n") ?? "",
   seo_title: product.seo_title ?? "",
   seo_description: product.seo_description ?? "",
+});
+
+/** Returns the text of each field of a variant. @param {Partial<Variant>} variant @returns {Values} */
+export const cellsOf = (variant) => ({
+  sku: variant.sku ?? "",
+  regular_price: toMajor(variant.regular_price),
+  ...saleCells(unlessEnded(variant.sale)),
+  cost: toMajor(variant.cost),
+  barcode: variant.barcode ?? "",
+  weight_grams: String(variant.weight_grams ?? ""),
+  enabled: String(variant.enabled),
+  track_stock: String(variant.track_stock),
 });
 
 /** @param {Schemas["Sale"] | null} sale */
@@ -409,9 +487,10 @@ export const LABELS = {
   quantity: "Quantity",
   weight_grams: "Weight in grams",
   status: "Status",
+  enabled: "For sale",
   track_stock: "Track quantity",
   category: "Category",
-  collections: "Also listed in",
+  further_categories: "Also listed in",
   seo_title: "Page title",
   seo_description: "Meta description",
   slug: "URL handle",

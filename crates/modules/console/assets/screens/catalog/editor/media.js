@@ -1,79 +1,107 @@
-// Images in the product form. Files wait in the browser until the product is saved, because they need the ids of its variants.
+// The images of a product, and the choice of those that show a variant. Like every other change on the page, they wait for Save.
+import { api, can, send } from "../../../lib/api.js";
 import { fill, h } from "../../../lib/dom.js";
-import { words } from "../../../lib/format.js";
-import { select } from "../../../lib/forms.js";
+import { field, formDialog, input, select } from "../../../lib/forms.js";
+import { framed, thumbnail } from "../../../lib/thumbnail.js";
 import { button, card, explain, toast } from "../../../lib/ui.js";
-import { addImage, imageKey } from "../group.js";
-import { thumbnail } from "../../../lib/thumbnail.js";
-import { acceptFiles, filePicker } from "../images.js";
-import { valuesOf } from "./draft.js";
+import { acceptFiles, filePicker } from "../files.js";
+import { loadProduct, someOf, unlessMissing } from "../product.js";
+import { follow } from "./controls.js";
+import { imageIds } from "./draft.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
-/** @typedef {import("./draft.js").Row} Row */
+/** @typedef {import("./draft.js").Photo} Photo */
 
-/** Number of stored images that the form shows. */
-const SHOWN = 12;
+const POLL_MS = 1000;
 
-/** @param {Draft} draft @param {AbortSignal} signal */
-export function mediaCard(draft, signal) {
-  /** @type {{ file: File, url: string, only?: import("./draft.js").Value }[]} */
-  let waiting = [];
-  const all = draft.rows.flatMap(({ origin }) => origin?.images ?? []);
-  const stored = [
-    ...new Map(all.map((image) => [imageKey(image), image])).values(),
-  ];
-  const storedTiles = stored
-    .slice(0, SHOWN)
-    .map((image) => h("div", {}, thumbnail(image, 150)));
+/** @param {Photo | undefined} photo */
+export const preview = (photo) =>
+  photo?.url ? framed(photo.url) : thumbnail(photo?.image, 150);
+
+/** @param {View} view @param {Draft} draft */
+export function mediaCard(view, draft) {
   const tiles = h("div", { class: "media" });
-  const choices = () =>
-    draft.usedOptions.flatMap((option) =>
-      valuesOf(option).map((value) => ({ option, value })),
-    );
-  const labels = () => [
-    "All variants",
-    ...choices().map(
-      ({ option, value }) => `${words(option.name || "option")}: ${value.text}`,
-    ),
-  ];
+  /** @type {WeakMap<Photo, HTMLElement>} A frame is kept, so that its image does not load again after each change. */
+  const frames = new WeakMap();
+  /** @type {Photo | undefined} */
+  let dragged;
 
-  /** @param {(typeof waiting)[number]} image */
-  function tile(image) {
-    const chosen = choices().findIndex(({ value }) => value === image.only) + 1;
-    if (chosen === 0) image.only = undefined;
-    const scope = select(
-      "",
-      Object.fromEntries(labels().entries()),
-      String(chosen),
-      { "aria-label": `Show ${image.file.name} for` },
-    );
-    scope.onchange = () =>
-      (image.only = choices()[scope.selectedIndex - 1]?.value);
-    const remove = button(
-      `Remove ${image.file.name}`,
-      () => {
-        waiting = waiting.filter((it) => it !== image);
-        render();
-      },
-      { icon: "close", iconOnly: true, small: true },
-    );
+  /** @param {Photo} photo @param {number} index */
+  function tile(photo, index) {
+    const name = `image ${index + 1}`;
+    const frame =
+      frames.get(photo) ??
+      h("div", { draggable: String(can("catalog:write")) }, preview(photo));
+    frames.set(photo, frame);
+    frame.ondragstart = () => void (dragged = photo);
+    frame.ondragend = () => void (dragged = undefined);
+    frame.ondrop = () => {
+      if (dragged) draft.movePhoto(dragged, index);
+      dragged = undefined;
+    };
+    const caption = input("", {
+      value: photo.alt,
+      maxlength: 1000,
+      placeholder: "Caption",
+      "aria-label": `Caption of ${name}`,
+    });
+    caption.oninput = () => (photo.alt = caption.value);
+    const small = { iconOnly: true, small: true };
+    const owners = draft.kept.filter(({ photos }) => photos.includes(photo));
     return h(
       "div",
       {},
+      frame,
       h(
         "div",
-        { class: "thumbnail" },
-        h("img", { src: image.url, alt: image.file.name }),
+        { class: "row" },
+        button(
+          `Move ${name} earlier`,
+          () => draft.movePhoto(photo, index - 1),
+          { ...small, icon: "left", disabled: index === 0 },
+        ),
+        button(`Move ${name} later`, () => draft.movePhoto(photo, index + 1), {
+          ...small,
+          icon: "right",
+          disabled: photo === draft.photos.at(-1),
+        }),
+        button(`Remove ${name}`, () => draft.removePhoto(photo), {
+          ...small,
+          icon: "trash",
+        }),
       ),
-      remove,
-      scope.length > 1 && scope,
+      caption,
+      photo.image?.state === "failed" &&
+        h(
+          "small",
+          { class: "bad toned" },
+          "Could not be processed. Add it again to retry.",
+        ),
+      owners.length > 0 &&
+        h(
+          "small",
+          { class: "muted" },
+          `Shows ${someOf(owners.map(draft.label), 3)}`,
+        ),
     );
   }
-  let shown = "";
-  function render() {
-    shown = labels().join("\n");
-    fill(tiles, storedTiles, waiting.map(tile));
+  follow(draft, "rows", () => fill(tiles, draft.photos.map(tile)));
+
+  async function showProcessed() {
+    const pending = draft.photos.filter(
+      ({ image }) => image?.state === "pending",
+    );
+    if (!draft.stored || pending.length === 0) return;
+    const { images } = await loadProduct(draft.stored.id, view.signal);
+    for (const photo of pending) {
+      photo.image = images.find(({ id }) => id === photo.id);
+      if (photo.image?.state !== "pending")
+        frames.get(photo)?.replaceChildren(preview(photo));
+    }
   }
+  // A failed poll needs no message: the next one follows, and the banner reports a lost connection.
+  view.poll(POLL_MS, () => showProcessed().catch(() => {}));
+
   /** @param {File[]} files */
   function receive(files) {
     for (const file of files) {
@@ -82,91 +110,158 @@ export function mediaCard(draft, signal) {
         continue;
       }
       const url = URL.createObjectURL(file);
-      signal.addEventListener("abort", () => URL.revokeObjectURL(url));
-      waiting.push({ file, url });
-      tiles.closest("form")?.classList.add("edited");
+      view.signal.addEventListener("abort", () => URL.revokeObjectURL(url));
+      draft.photos.push({ file, url, alt: "" });
     }
-    render();
+    draft.changed("rows");
   }
-  draft.addEventListener(
-    "cells",
-    () => shown === labels().join("\n") || render(),
-  );
-  render();
-
-  /** Uploads the files. Returns a message for each one that has failed. @param {Schemas["Group"]} saved */
-  async function upload(saved) {
-    const failures = [];
-    const bySku = new Map(
-      saved.variants.map(({ product }) => [product.sku, product]),
-    );
-    for (const { file, only } of waiting) {
-      const rows = draft.kept.filter(
-        ({ choices }) => !only || [...choices.values()].includes(only),
-      );
-      const variants = rows.flatMap(
-        ({ cells }) => bySku.get(cells.sku.trim().normalize()) ?? [],
-      );
-      try {
-        if (variants.length > 0) await addImage(file, variants);
-      } catch (error) {
-        failures.push(`${file.name} could not be added: ${explain(error)}`);
-      }
-    }
-    return failures;
-  }
-  const subtitle =
-    stored.length > 0 &&
-    (draft.isCopy
-      ? "The copy gets these images too."
-      : "You can reorder, caption and delete images on the product page.");
+  if (!can("catalog:write"))
+    return draft.photos.length > 0 && card({ title: "Images" }, tiles);
   const picker = filePicker(
     "Drop images here, or choose files",
     { accept: "image/*", multiple: true },
     receive,
   );
-  return Object.assign(
-    acceptFiles(card({ title: "Images", subtitle }, tiles, picker), receive),
-    { upload },
+  const subtitle =
+    "The first one stands for the product. Captions are for screen readers and search engines.";
+  return acceptFiles(
+    card({ title: "Images", subtitle }, tiles, picker),
+    receive,
   );
 }
 
-/** Returns a function that lists the stored images for a new variant: those of the whole product, and those of a value that it has,
- * such as its color. @param {Draft} draft @returns {(row: Row) => string[]} */
-export function inheritedImages(draft) {
-  const siblings = draft.rows.filter(({ stored }) => stored);
-  /** @type {Map<string, Set<Row>>} The variants that have each image. */
-  const owners = new Map();
-  for (const row of siblings)
-    for (const key of row.origin?.images.map(imageKey) ?? [])
-      owners.set(key, (owners.get(key) ?? new Set()).add(row));
-  return ({ origin, choices }) => {
-    const alike = [...choices].map(([option, value]) =>
-      siblings.filter((row) => row.choices.get(option) === value),
+/** Asks which images show a variant, or all variants that share one of its values. @param {Draft} draft @param {import("./draft.js").Row} row */
+export async function pickPhotos(draft, row) {
+  const scopes = [
+    { label: `Only ${draft.label(row)}`, rows: [row] },
+    ...[...row.choices].map(([option, value]) => ({
+      label: `${option.name}: ${value.text}`,
+      rows: draft.kept.filter(({ choices }) => choices.get(option) === value),
+    })),
+  ].filter(({ rows }, index) => index === 0 || rows.length > 1);
+  const scope = select(
+    "scope",
+    Object.fromEntries(scopes.map(({ label }) => label).entries()),
+  );
+  const boxes = draft.photos.map((photo, index) =>
+    h(
+      "label",
+      {},
+      preview(photo),
+      h(
+        "span",
+        { class: "check" },
+        h("input", {
+          type: "checkbox",
+          name: `photo/${index}`,
+          checked: row.photos.includes(photo),
+        }),
+        `Image ${index + 1}`,
+      ),
+    ),
+  );
+  /** @param {Values} values */
+  function submit(values) {
+    const photos = draft.photos.filter((_, index) => values[`photo/${index}`]);
+    for (const row of scopes[scope.selectedIndex].rows) row.photos = photos;
+  }
+  const isChosen = await formDialog(
+    {
+      title: `Images of ${draft.label(row)}`,
+      action: "Choose",
+      wide: true,
+      submit,
+    },
+    h("div", { class: "media" }, boxes),
+    scopes.length > 1 && field("Use them for", scope),
+  );
+  if (isChosen) draft.changed("rows");
+}
+
+/** Deletes, uploads, captions and orders the images of a product that was just saved. Returns a message for each step that has failed.
+ * @param {Draft} draft @param {import("../product.js").Product} saved */
+export async function savePhotos(draft, saved) {
+  /** @type {string[]} */
+  const failures = [];
+  /** @param {string} what @param {Promise<unknown>} step */
+  const attempt = (what, step) =>
+    step.catch((error) => failures.push(`${what}: ${explain(error)}`));
+  const added = draft.photos.filter(({ id }) => !id);
+
+  for (const { id } of draft.removedImages)
+    await attempt(
+      "An image could not be deleted",
+      unlessMissing(api.delete("/v1/images/{id}", { path: { id } })),
     );
-    /** @param {Schemas["Image"]} image */
-    function isInherited(image) {
-      const have = owners.get(imageKey(image));
-      return [siblings, ...alike].some(
-        (rows) =>
-          rows.length === have?.size && rows.every((row) => have.has(row)),
+  for (const photo of draft.photos) {
+    const { id, alt, file, image } = photo;
+    if (!id)
+      await attempt(
+        `${file?.name ?? "An image"} could not be added`,
+        upload(photo, saved.id),
       );
-    }
-    const candidates = [
-      origin,
-      ...alike.map((rows) => rows[0]?.origin),
-    ].flatMap((it) => it?.images ?? []);
-    const images = draft.isCopy
-      ? (origin?.images ?? [])
-      : candidates.filter(isInherited);
-    const usable = images.filter(({ state }) => state !== "failed");
-    // Pending images of one size have the same key, so those of a single variant are never merged.
-    return usable
-      .filter(
-        (image, index) =>
-          origin?.images.includes(image) ||
-          usable.findIndex((it) => imageKey(it) === imageKey(image)) === index,
-      )
-      .map(({ id }) => id);
-  };
+    else if (image && alt !== (image.alt ?? ""))
+      await attempt(
+        `The caption “${alt}” could not be saved`,
+        api.patch("/v1/images/{id}", {
+          path: { id },
+          body: { alt: alt || null },
+        }),
+      );
+  }
+  if (draft.hasMovedPhotos)
+    await attempt(
+      "The images could not be ordered",
+      saveOrder(draft, saved.id),
+    );
+
+  const bySku = new Map(
+    saved.variants.map((variant) => [variant.sku, variant]),
+  );
+  const variants = draft.kept.flatMap(({ cells, photos }) => {
+    const variant = bySku.get(cells.sku.trim().normalize());
+    if (!variant || !photos.some((photo) => added.includes(photo))) return [];
+    return [
+      { id: variant.id, version: variant.version, image_ids: imageIds(photos) },
+    ];
+  });
+  if (variants.length > 0)
+    await attempt(
+      "The variants did not get their images",
+      api.patch("/v1/products/{product}", {
+        path: { product: saved.id },
+        body: { variants },
+        ifMatch: "*",
+      }),
+    );
+  return failures;
+}
+
+/** A duplicate has no files, so it gets the largest renditions of the original product. @param {Photo} photo @param {string} product */
+async function upload(photo, product) {
+  const key = photo.image?.url?.split("/").at(-1) ?? "";
+  const file =
+    photo.file ??
+    (await (await send("get", "/media/{key}", { path: { key } })).blob());
+  const { image_id } = await api.post("/v1/products/{product}/images", {
+    path: { product },
+    query: { alt: photo.alt },
+    body: new Blob([file], { type: "application/octet-stream" }),
+  });
+  photo.id = image_id;
+}
+
+/** @param {Draft} draft @param {string} product */
+async function saveOrder(draft, product) {
+  const { images } = await loadProduct(product);
+  const wanted = imageIds(draft.photos).filter((id) =>
+    images.some((image) => image.id === id),
+  );
+  // Moving an image shifts the others, so all that follow the first difference need their position.
+  const first = wanted.findIndex(
+    (id, index) => id !== images[index].id || index !== images[index].position,
+  );
+  for (const [position, id] of wanted.entries())
+    if (first >= 0 && position >= first)
+      await api.patch("/v1/images/{id}", { path: { id }, body: { position } });
 }

@@ -12,15 +12,9 @@ import { MAX_OPTIONS, MAX_VARIANTS, valuesOf } from "./draft.js";
 /** Separates values, except for a decimal comma as in "1,5 l". A number has only one, so "38,39,40" is a list. */
 const COMMA = /(?<!\d),|,(?!\d)|(?<=\d,\d+),|,(?=\d+,\d)/;
 
-/** @param {Draft} draft @param {string[]} known Names of attributes in the catalog. */
-export function optionsEditor(draft, known) {
-  const names = suggestions([
-    ...new Set(
-      ["Size", "Color", "Material", ...known].map((name) =>
-        spelling(name, known),
-      ),
-    ),
-  ]);
+/** @param {Draft} draft */
+export function optionsEditor(draft) {
+  const names = suggestions(["Size", "Color", "Material"]);
   const list = h("div", { class: "stack" });
   /** @type {Map<Option, ReturnType<typeof optionRow>>} */
   const rows = new Map();
@@ -44,7 +38,7 @@ export function optionsEditor(draft, known) {
     for (const [index, option] of draft.options.entries()) {
       const row =
         rows.get(option) ??
-        list.appendChild(optionRow(draft, option, names.id, known));
+        list.appendChild(optionRow(draft, option, names.id));
       rows.set(option, row);
       row.update(index);
     }
@@ -54,22 +48,16 @@ export function optionsEditor(draft, known) {
   return [list, h("div", { class: "row" }, add, names)];
 }
 
-/** Returns the catalog's spelling of a name, so that "Color" does not become a second filter next to "color".
- * @param {string} name @param {string[]} known */
-export const spelling = (name, known) =>
-  known.find((it) => it.toLowerCase() === name.toLowerCase()) ?? name;
-
-/** @param {Draft} draft @param {Option} option @param {string} list @param {string[]} known */
-function optionRow(draft, option, list, known) {
+/** @param {Draft} draft @param {Option} option @param {string} list */
+function optionRow(draft, option, list) {
   const name = input("", {
     value: option.name,
     list,
     placeholder: "Size",
     maxlength: 64,
   });
-  const stored = option.name;
   name.oninput = () => {
-    option.name = spelling(name.value.trim(), [stored, ...known]);
+    option.name = name.value.trim();
     draft.changed("cells");
   };
   const chips = h("div", { class: "chips" });

@@ -1,100 +1,133 @@
-// Turns the draft into the body of `PUT /v1/groups/{slug}`, which contains only what the user has changed.
+// Turns the draft into the fields of a request, which contains only what the user has changed.
 import { can, Problem } from "../../../lib/api.js";
 import { amountIn, integerIn } from "../../../lib/numbers.js";
-import { shop } from "../../../lib/shop.js";
 import { datesIn, hasEnded, isSameSale, toLocal } from "../sale.js";
-import { valuesOf } from "./draft.js";
-import { inheritedImages } from "./media.js";
+import { imageIds, valuesOf } from "./draft.js";
 import { isCounted } from "./variants.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
 /** @typedef {import("./draft.js").Row} Row */
 /** @typedef {Record<string, any>} Fields */
-/** @typedef {Record<"attributes" | "private_attributes", ReturnType<typeof import("./attributes.js").attributeEditor>>} Editors */
-/** @typedef {{ row: Row, cell: string, message: string }} Mistake */
-/** @typedef {{ row: Row, after: Fields, variant: Schemas["VariantInput"] & { product: Fields } }} Entry */
+/** @typedef {Record<"attributes" | "private_attributes", { read(): Fields }>} Editors */
+/** @typedef {{ row?: Row, cell: string, message: string }} Mistake Without a row, it is about a field of the product. */
+/** @typedef {{ row: Row, after: Fields, patch: Fields }} Entry */
+/** @typedef {ReturnType<typeof toRequest>} Request */
 
-/** Fields that the server does not accept for all variants at once. */
-const NOT_SHARED = ["sku", "barcode", "position", "components"];
-/** Fields that variants can have in common by chance. */
-const OF_VARIANT = [
-  "regular_price",
-  "sale",
-  "cost",
-  "weight_grams",
-  "status",
-  "options",
-  "attributes",
-  "private_attributes",
-];
-
-/** Returns an entry for each variant that remains, the fields that change in all of them, and the cells that cannot be read.
+/** Returns the product's fields after the edit and their patch, the same for each variant that remains, and the cells that cannot be read.
  * @param {Draft} draft @param {Editors} editors */
 export function toRequest(draft, editors) {
   checkOptions(draft);
+  const after = productOf(draft, editors);
+  const patch = patchOf(
+    draft.stored && { private_attributes: {}, ...draft.stored },
+    after,
+  );
+  // Either form of the description would replace the other one.
+  if ("description" in patch || "description_html" in patch) {
+    patch.description = after.description;
+    patch.description_html = after.description_html ?? null;
+  }
+
   /** @type {Mistake[]} */
   const mistakes = [];
-  const hasSalePrice = draft.kept.some(({ cells }) => cells.sale_price.trim());
+  const entries = draft.kept.map((row, index) =>
+    entryOf(draft, row, index, mistakes),
+  );
+  checkSaleDates(draft, mistakes);
+  // The server would take a new variant with a known SKU for a change of the stored one.
+  const skus = new Set();
+  for (const { row, after } of entries) {
+    if (skus.has(after.sku))
+      mistakes.push({ row, cell: "sku", message: "is already in use" });
+    skus.add(after.sku);
+  }
+  return { after, patch, entries, mistakes };
+}
+
+/** @param {Draft} draft @param {Editors} editors @returns {Fields} */
+function productOf({ fields, stored, usedOptions }, editors) {
+  return {
+    name: fields.name.trim(),
+    slug: optionalIn(fields, "slug") ?? stored?.slug,
+    description: fields.description,
+    description_html: fields.description_html || undefined,
+    status: fields.status,
+    categories: categoriesIn(fields),
+    seo_title: optionalIn(fields, "seo_title"),
+    seo_description: optionalIn(fields, "seo_description"),
+    options: usedOptions.map((option) => ({
+      name: option.name,
+      values: valuesOf(option).map(({ text }) => text),
+    })),
+    attributes: editors.attributes.read(),
+    private_attributes: editors.private_attributes.read(),
+  };
+}
+
+/** @param {Draft} draft @param {Row} row @param {number} index @param {Mistake[]} mistakes @returns {Entry} */
+function entryOf(draft, row, index, mistakes) {
+  /** @type {Attempt} */
+  const attempt = (cell, read) => {
+    try {
+      return read();
+    } catch (error) {
+      if (!(error instanceof Problem)) throw error;
+      return void mistakes.push({
+        row,
+        cell,
+        message: error.errors[0].message,
+      });
+    }
+  };
+  const { stored, origin, choices, photos } = row;
+  const options = draft.usedOptions.flatMap((option) => {
+    const value = choices.get(option);
+    return value ? [[option.name, value.text]] : [];
+  });
+  const after = {
+    ...variantOf(row, attempt),
+    options: Object.fromEntries(options),
+    position: draft.isReordered || !stored ? index + 1 : stored.position,
+    image_ids: imageIds(photos),
+  };
+  // Deleting an image takes it from its variants anyway.
+  const image_ids = stored?.image_ids.filter(
+    (id) => !draft.removedImages.some((image) => image.id === id),
+  );
+  const patch = patchOf(stored && { ...stored, image_ids }, after);
+  // A sale is written as a whole, so that it never mixes with the dates of another one.
+  const sale = saleOf(row, attempt);
+  if (!isSameSale(sale, stored?.sale)) patch.sale = sale;
+  const stock = countOf(row, attempt);
+  if (stock) patch.stock = stock;
+  if (draft.isCopy && origin) {
+    const { description, components, attributes, private_attributes } = origin;
+    Object.assign(patch, {
+      description,
+      components,
+      attributes,
+      private_attributes,
+    });
+  }
+  return { row, after: { ...after, sale }, patch };
+}
+
+/** @param {Draft} draft @param {Mistake[]} mistakes */
+function checkSaleDates(draft, mistakes) {
+  const withoutPrice = draft.kept.filter(
+    ({ cells }) => !cells.sale_price.trim(),
+  );
   const hasCommonDates = ["sale_starts_at", "sale_ends_at"].every(
     (cell) => draft.common(cell) !== undefined,
   );
-  const imagesFor = inheritedImages(draft);
-  /** @type {Entry[]} */
-  const entries = draft.kept.map((row, index) => {
-    /** @type {<T>(cell: string, read: () => T) => T | undefined} */
-    const attempt = (cell, read) => {
-      try {
-        return read();
-      } catch (error) {
-        if (!(error instanceof Problem)) throw error;
-        return void mistakes.push({
-          row,
-          cell,
-          message: error.errors[0].message,
-        });
-      }
-    };
-    const before = row.stored?.product;
-    const position = draft.isReordered || !before ? index + 1 : before.position;
-    const after = {
-      ...fieldsOf(row, attempt),
-      ...attributesOf(draft, row, editors),
-      position,
-    };
-    const product = mergePatch(
-      before ? storedFields(before, after) : {},
-      after,
-    );
-    // A sale is written as a whole, so that it never mixes with the dates of another one.
-    const sale = saleOf(row, attempt);
-    if (!isSameSale(sale, before?.sale)) product.sale = sale;
-    // A date that all variants share is meant for those with a sale price.
-    const needsSalePrice = !hasSalePrice || !hasCommonDates;
-    if (needsSalePrice && !row.cells.sale_price.trim() && hasNewDates(row))
-      mistakes.push({
-        row,
-        cell: "sale_price",
-        message: "is needed for a sale with dates",
-      });
-    // The server refuses the amounts if the shop has got another currency since the form was opened.
-    if (!before) product.currency = shop.currency;
-    // Either form of the description would replace the other one.
-    if ("description" in product || "description_html" in product)
-      Object.assign(product, {
-        description: after.description,
-        description_html: after.description_html ?? null,
-      });
-    if (draft.isCopy && row.origin?.components)
-      product.components = row.origin.components;
-    const variant = {
-      id: before?.id,
-      product,
-      stock: countOf(row, attempt),
-      copy_images: before ? undefined : imagesFor(row),
-    };
-    return { row, after: { ...after, sale }, variant };
-  });
-  return { entries, shared: extractShared(entries), mistakes };
+  // A date that all variants share is meant for those with a sale price.
+  if (hasCommonDates && withoutPrice.length < draft.kept.length) return;
+  for (const row of withoutPrice.filter(hasNewDates))
+    mistakes.push({
+      row,
+      cell: "sale_price",
+      message: "is needed for a sale with dates",
+    });
 }
 
 /** @param {Draft} draft */
@@ -110,7 +143,10 @@ function checkOptions({ options }) {
     if (!option.name) return error("name", "must not be empty");
     if (option.name.includes(":"))
       return error("name", "must not contain a colon");
-    if (options.findIndex(({ name }) => name === option.name) < index)
+    const lowercase = option.name.toLowerCase();
+    if (
+      options.findIndex(({ name }) => name.toLowerCase() === lowercase) < index
+    )
       return error("name", "is already an option");
     return new Set(texts).size < texts.length || texts.includes("")
       ? error("values", "must all be different, and not empty")
@@ -121,37 +157,38 @@ function checkOptions({ options }) {
 
 /** @typedef {<T>(cell: string, read: () => T) => T | undefined} Attempt Records a mistake instead of throwing it. */
 
+/** Reads a line of text that may be missing. @param {Values} values @param {string} name */
+const optionalIn = (values, name) =>
+  values[name].replaceAll("\n", " ").trim() || undefined;
+
 /** @param {Row} row @param {Attempt} attempt */
-function fieldsOf({ cells }, attempt) {
-  const optional = (/** @type {string} */ cell) =>
-    cells[cell].replaceAll("\n", " ").trim() || undefined;
+function variantOf({ cells }, attempt) {
   const amount = (/** @type {string} */ cell) =>
     attempt(cell, () => amountIn(cells, cell));
   return {
-    name: cells.name.trim(),
-    description: cells.description,
-    description_html: cells.description_html || undefined,
-    sku: cells.sku.trim(),
+    sku: cells.sku.trim().normalize(),
     regular_price: amount("regular_price"),
-    cost: optional("cost") && amount("cost"),
-    barcode: optional("barcode"),
+    cost: optionalIn(cells, "cost") && amount("cost"),
+    barcode: optionalIn(cells, "barcode"),
     weight_grams:
-      optional("weight_grams") &&
+      optionalIn(cells, "weight_grams") &&
       attempt("weight_grams", () =>
         integerIn(cells, "weight_grams", { min: 1 }),
       ),
-    status: cells.status,
+    enabled: cells.enabled === "true",
     track_stock: cells.track_stock === "true",
-    category: cells.category.trim(),
-    collections: cells.collections ? cells.collections.split("\n") : undefined,
-    seo_title: optional("seo_title"),
-    seo_description: optional("seo_description"),
   };
+}
+
+/** Without a main category, the first of the further ones takes its place. @param {Values} cells */
+function categoriesIn({ category, further_categories }) {
+  const keys = [category.trim(), ...further_categories.split("\n")];
+  return [...new Set(keys.filter(Boolean))];
 }
 
 /** @param {Row} row @param {Attempt} attempt @returns {Schemas["Sale"] | null} */
 function saleOf({ cells, stored, origin }, attempt) {
-  const before = stored?.product.sale ?? null;
+  const before = stored?.sale ?? null;
   // The cells of an ended sale are empty, so that is no request to remove it.
   if (!cells.sale_price.trim()) return hasEnded(before) ? before : null;
   return {
@@ -164,58 +201,6 @@ function saleOf({ cells, stored, origin }, attempt) {
 const hasNewDates = ({ cells, origin }) =>
   !["", toLocal(origin?.sale?.starts_at)].includes(cells.sale_starts_at) ||
   !["", toLocal(origin?.sale?.ends_at)].includes(cells.sale_ends_at);
-
-/** @param {Draft} draft @param {Row} row @param {Editors} editors */
-function attributesOf(draft, { origin, stored, choices }, editors) {
-  const chosen = draft.usedOptions.flatMap((option) => {
-    const value = choices.get(option);
-    return value
-      ? [/** @type {const} */ ([option.name, typed(option, value)])]
-      : [];
-  });
-  const options = chosen.map(([name]) => name);
-  const isSibling = !stored && !draft.isCopy;
-  const isSame =
-    origin?.options?.toSorted().join() === options.toSorted().join();
-  const others = editors.attributes.apply(
-    origin ? withoutOptions(origin) : {},
-    { isSibling, options },
-  );
-  return {
-    options: isSame
-      ? origin?.options
-      : options.length > 0
-        ? options
-        : undefined,
-    attributes: { ...others, ...Object.fromEntries(chosen) },
-    private_attributes: editors.private_attributes.apply(
-      origin?.private_attributes ?? {},
-      { isSibling, options: [] },
-    ),
-  };
-}
-
-/** An unchanged value keeps its type, and a new shoe size is a number if the others are.
- * @param {import("./draft.js").Option} option @param {import("./draft.js").Value} value */
-function typed({ values }, { text, stored }) {
-  if (stored !== undefined && String(stored) === text) return stored;
-  const isNumeric = values.some((it) => typeof it.stored === "number");
-  return isNumeric && /^\d/.test(text) && String(Number(text)) === text
-    ? Number(text)
-    : text;
-}
-
-/** @param {Schemas["Product"]} product */
-export const withoutOptions = ({ attributes, options }) =>
-  Object.fromEntries(
-    Object.entries(attributes).filter(([name]) => !options?.includes(name)),
-  );
-
-/** Returns the stored values of the fields that the form has. @param {Fields} product @param {Fields} form */
-const storedFields = (product, form) => ({
-  ...Object.fromEntries(Object.keys(form).map((name) => [name, product[name]])),
-  private_attributes: product.private_attributes ?? {},
-});
 
 /** An edited quantity becomes a count, which the server refuses if the stock has changed since it was read.
  * @param {Row} row @param {Attempt} attempt */
@@ -242,34 +227,12 @@ function countOf(row, attempt) {
   return counts.at(0);
 }
 
-/** Moves the changes that all variants have into one patch, so that a long description is sent once. @param {Entry[]} entries */
-function extractShared(entries) {
-  const patches = entries.map(({ variant }) => variant.product);
-  const isCommon = (/** @type {string} */ name) => {
-    const first = JSON.stringify(patches[0][name]);
-    return patches.every((patch) => JSON.stringify(patch[name]) === first);
-  };
-  const isShared = (/** @type {string} */ name) =>
-    name.startsWith("description")
-      ? isCommon("description") && isCommon("description_html")
-      : !NOT_SHARED.includes(name) && isCommon(name);
-  /** @type {Fields} */
-  const shared = Object.fromEntries(
-    Object.entries(patches[0]).filter(([name]) => isShared(name)),
+/** Compares only the fields that the form has. @param {Fields | undefined} stored @param {Fields} form */
+const patchOf = (stored, form) =>
+  mergePatch(
+    Object.fromEntries(Object.keys(form).map((name) => [name, stored?.[name]])),
+    form,
   );
-  for (const patch of patches)
-    for (const name of Object.keys(shared)) delete patch[name];
-  return shared;
-}
-
-/** Gives the changes that belong to single variants back to them, so that they do not reach a variant that someone else has added.
- * @param {ReturnType<typeof toRequest>} request */
-export function unshare({ shared, entries }) {
-  for (const name of OF_VARIANT.filter((name) => name in shared)) {
-    for (const { variant } of entries) variant.product[name] = shared[name];
-    delete shared[name];
-  }
-}
 
 /** Returns the JSON Merge Patch (RFC 7396) from one object to another. @param {Fields} before @param {Fields} after @returns {Fields} */
 function mergePatch(before, after) {

@@ -1,70 +1,53 @@
 // Saves the draft with one request, and leads each refusal back to the control that can resolve it.
-import { api, hasStatus, Problem } from "../../../lib/api.js";
+import { api, etagOf, Problem } from "../../../lib/api.js";
 import { h } from "../../../lib/dom.js";
 import { number, plural } from "../../../lib/format.js";
 import { formDialog } from "../../../lib/forms.js";
+import { shop } from "../../../lib/shop.js";
 import {
-  loadGroup,
-  loadSlug,
+  loadProduct,
   someOf,
   unitsToWriteOff,
   unlessMissing,
   variantName,
-} from "../group.js";
+} from "../product.js";
 import { mayOverwrite } from "./conflict.js";
 import { LABELS } from "./draft.js";
-import { toRequest, unshare } from "./request.js";
+import { toRequest } from "./request.js";
 import { hasVariants } from "./variants.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
 /** @typedef {import("./request.js").Entry} Entry */
 /** @typedef {import("./request.js").Mistake} Mistake */
-/** @typedef {import("../group.js").Group} Group */
+/** @typedef {import("./request.js").Request} Request */
+/** @typedef {import("../product.js").Product} Product */
 
-/** Numbers the proposed slug until no other product has it or had it. @param {Draft} draft */
-export async function proposeUnusedSlug(draft) {
-  const { name } = draft.kept[0].cells;
-  const stem = draft.slug.slice(0, draft.slug.length - draft.slugSuffix.length);
-  for (let n = 1; n <= 20 && stem && !draft.hasOwnSlug; n++) {
-    const suffix = n === 1 ? "" : `-${n}`;
-    if (
-      await unlessMissing(
-        api.get("/v1/groups/{slug}", { path: { slug: stem + suffix } }),
-      )
-    )
-      continue;
-    if (name !== draft.kept[0].cells.name) return;
-    draft.slugSuffix = suffix;
-    return draft.changed("cells");
-  }
-}
-
-/** Returns a function that saves, and resolves to the saved group, or to `undefined` if the user has returned to the form.
- * @param {Draft} draft @param {Group | undefined} base What the form was filled from, unless the product is new.
- * @param {import("./request.js").Editors} editors @param {(row: import("./draft.js").Row, cell: string) => void} reveal */
-export function saver(draft, base, editors, reveal) {
-  /** Whether an earlier request may have been saved although it failed. Another slug would then create the product twice. */
+/** Returns a function that saves, and resolves to the saved product, or to `undefined` if the user has returned to the form.
+ * @param {Draft} draft @param {import("./request.js").Editors} editors @param {(row: import("./draft.js").Row, cell: string) => void} reveal */
+export function saver(draft, editors, reveal) {
+  /** Whether an earlier request may have been saved although it failed. Other SKUs would then create the product twice. */
   let isUnknown = false;
 
   /** @param {Mistake[]} mistakes */
   function invalid(mistakes) {
-    const isShared = (/** @type {Mistake} */ { cell }) =>
-      !hasVariants(draft) ||
-      !/^(sku|barcode|quantity|regular_price|sale_|cost|weight_grams)/.test(
-        cell,
-      ) ||
-      (!/^(sku|barcode|quantity)/.test(cell) &&
-        draft.common(cell) !== undefined);
-    const first = mistakes.find((mistake) => !isShared(mistake));
-    if (first) reveal(first.row, first.cell);
+    /** Returns the row of a mistake, unless a control for all variants shows it. @param {Mistake} mistake */
+    function rowOf({ row, cell }) {
+      const isShared =
+        !/^(sku|barcode|quantity)/.test(cell) &&
+        draft.common(cell) !== undefined;
+      return hasVariants(draft) && !isShared ? row : undefined;
+    }
+    const first = mistakes.find(rowOf);
+    if (first?.row) reveal(first.row, first.cell);
     const errors = mistakes.map((mistake) => {
-      const { row, cell, message } = mistake;
-      const name = isShared(mistake) ? cell : `row/${row.key}/${cell}`;
+      const { cell, message } = mistake;
+      const row = rowOf(mistake);
+      const name = row ? `row/${row.key}/${cell}` : cell;
       const label = LABELS[cell.split("/")[0]] ?? cell;
       // A cell on another page of the table is named in the summary.
       const hasControl = document.getElementsByName(name).length > 0;
       return {
-        pointer: `/${hasControl ? name : isShared(mistake) ? label : `${label} of ${draft.label(row)}`}`,
+        pointer: `/${hasControl ? name : row ? `${label} of ${draft.label(row)}` : label}`,
         message,
       };
     });
@@ -75,78 +58,82 @@ export function saver(draft, base, editors, reveal) {
     });
   }
 
-  /** @param {Group | undefined} current @param {ReturnType<typeof toRequest>} request @returns {Promise<Schemas["Group"] | undefined>} */
-  async function put(current, request) {
-    const ids = new Set(current?.variants.map(({ product }) => product.id));
-    const entries = request.entries.filter(
-      ({ variant }) => !variant.id || ids.has(variant.id),
-    );
-    const slug = current?.slug ?? draft.slug;
-    const version =
-      current && !current.slug
-        ? current.variants[0].product.version
-        : undefined;
-    const isRenamed = current?.slug && base?.slug && draft.slug !== base.slug;
-    const body = {
-      shared: { ...request.shared, ...(isRenamed && { slug: draft.slug }) },
-      variants: entries.map(({ variant }) => ({
-        ...variant,
-        version: variant.id ? version : undefined,
-      })),
-      remove: removedOf(draft)
-        .map(({ product }) => product.id)
-        .filter((id) => ids.has(id)),
-    };
+  /** @param {Product | undefined} current The version to change. @param {Request} request @returns {Promise<Product | undefined>} */
+  async function send(current, request) {
+    const { body, entries } = bodyOf(draft, current, request);
     try {
-      return await api.put("/v1/groups/{slug}", {
-        path: { slug },
+      if (!current) return await api.post("/v1/products", { body });
+      return await api.patch("/v1/products/{product}", {
+        path: { product: current.id },
         body,
-        ifMatch: current?.revision && `"${current.revision}"`,
+        ifMatch: etagOf(current),
       });
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
       isUnknown ||=
         error.status === 0 || error.status === 408 || error.status >= 500;
-      if (base && (error.status === 412 || error.status === 404)) {
-        const latest = await reload(base);
-        const known = new Set(base.variants.map(({ product }) => product.id));
-        if (latest.variants.some(({ product }) => !known.has(product.id)))
-          unshare(request);
-        return (await mayOverwrite(base, latest, request.entries))
-          ? put(latest, request)
+      const lacksVariant = error.errors.some(({ pointer }) =>
+        /^\/(variants\/\d+\/id|remove_variants\/\d+)$/.test(pointer),
+      );
+      if (
+        draft.stored &&
+        (error.status === 412 || error.status === 404 || lacksVariant)
+      ) {
+        const latest = await reload(draft.stored);
+        // Otherwise the same request would fail again.
+        if (etagOf(latest) === etagOf(current ?? {})) throw error;
+        return (await mayOverwrite(draft.stored, latest, request))
+          ? send(latest, request)
           : undefined;
       }
-      const mistakes = mistakesOf(error, entries, isUnknown);
+      const mistakes = mistakesOf(error, draft, entries, isUnknown);
       const isProposalTaken =
-        error.kind === "sku-taken" && !mistakes[0].row.hasOwnSku;
-      if (isProposalTaken && !base && !isUnknown && draft.skuNumber < 20) {
+        error.kind === "sku-taken" && !mistakes[0].row?.hasOwnSku;
+      if (isProposalTaken && !current && !isUnknown && draft.skuNumber < 20) {
         draft.skuNumber++;
         draft.changed("cells");
-        return put(current, toRequest(draft, editors));
+        return send(current, toRequest(draft, editors));
       }
       throw mistakes.length > 0 ? invalid(mistakes) : error;
     }
   }
 
   return async function save() {
-    if (!isUnknown) await proposeUnusedSlug(draft);
     const request = toRequest(draft, editors);
-    if (!/^(?=.*[\p{L}\p{N}])[\p{L}\p{N}\p{M}\u200c_.~-]+$/u.test(draft.slug))
-      request.mistakes.push({
-        row: draft.kept[0],
-        cell: "slug",
-        message: "must consist of letters, digits and hyphens",
-      });
     if (request.mistakes.length > 0) throw invalid(request.mistakes);
-    return (await mayRemove(draft)) ? put(base, request) : undefined;
+    return (await mayRemove(draft)) ? send(draft.stored, request) : undefined;
   };
 }
 
-/** Finds the product again, also if it was renamed or has lost its first variant. @param {Group} base */
-async function reload({ slug, variants }) {
-  const latest =
-    (slug && (await unlessMissing(loadSlug(slug)))) ||
-    (await unlessMissing(loadGroup(variants[0].product.id)));
+/** Returns the body with the entries of its variants. It leaves out those that are unchanged, or that someone else has deleted.
+ * @param {Draft} draft @param {Product | undefined} current @param {Request} request @returns {{ body: any, entries: Entry[] }} */
+export function bodyOf(draft, current, request) {
+  const versions = new Map(
+    current?.variants.map(({ id, version }) => [id, version]),
+  );
+  const entries = request.entries.filter(
+    ({ row: { stored }, patch }) =>
+      !stored || (versions.has(stored.id) && Object.keys(patch).length > 0),
+  );
+  const variants = entries.map(({ row: { stored }, patch }) =>
+    stored
+      ? { id: stored.id, version: versions.get(stored.id), ...patch }
+      : patch,
+  );
+  const removed = removedOf(draft)
+    .map(({ id }) => id)
+    .filter((id) => versions.has(id));
+  const body = { ...request.patch };
+  if (variants.length > 0) body.variants = variants;
+  if (removed.length > 0) body.remove_variants = removed;
+  // The server refuses the amounts if the shop has got another currency since the form was opened.
+  if (!current) body.currency = shop.currency;
+  return { body, entries };
+}
+
+/** @param {Product} product */
+async function reload({ id }) {
+  const latest = await unlessMissing(loadProduct(id));
   if (latest) return latest;
   throw new Problem(404, {
     detail:
@@ -160,12 +147,17 @@ const removedOf = (draft) =>
 
 /** @param {Draft} draft */
 async function mayRemove(draft) {
+  const { stored, removedImages } = draft;
   const removed = removedOf(draft);
-  if (removed.length === 0) return true;
+  const counts = [
+    removed.length > 0 && plural(removed.length, "variant"),
+    removedImages.length > 0 && plural(removedImages.length, "image"),
+  ].filter(Boolean);
+  if (!stored || counts.length === 0) return true;
   const units = await unitsToWriteOff(removed);
   return formDialog(
     {
-      title: `Delete ${plural(removed.length, "variant")}?`,
+      title: `Delete ${counts.join(" and ")}?`,
       action: "Delete and save",
       danger: true,
       submit() {},
@@ -173,15 +165,18 @@ async function mayRemove(draft) {
     h(
       "p",
       {},
-      `Saving deletes ${someOf(removed.map(({ product }) => variantName(product)))}`,
-      units ? `, and writes off ${units}.` : ", with any stock.",
-      " This cannot be undone.",
+      removed.length > 0 && [
+        `Saving deletes ${someOf(removed.map((variant) => variantName(stored, variant)))}`,
+        units ? `, and writes off ${units}. ` : ", with any stock. ",
+      ],
+      "This cannot be undone.",
     ),
   );
 }
 
-/** Finds the cells that a refusal is about. @param {Problem} error @param {Entry[]} entries @param {boolean} isUnknown @returns {Mistake[]} */
-function mistakesOf(error, entries, isUnknown) {
+/** Finds the cells that a refusal is about.
+ * @param {Problem} error @param {Draft} draft @param {Entry[]} entries @param {boolean} isUnknown @returns {Mistake[]} */
+function mistakesOf(error, draft, entries, isUnknown) {
   const { sku, stock, held } = /** @type {Record<string, any>} */ (
     error.details
   );
@@ -189,20 +184,13 @@ function mistakesOf(error, entries, isUnknown) {
     ? ". Your earlier attempt may have been saved: look for it in the catalog"
     : "";
   const withSku = (/** @type {string} */ sku) =>
-    entries.findLast(({ after }) => after.sku.normalize() === sku);
-  const [{ row: first }] = entries;
-  if (hasStatus(error, 428))
-    return [
-      {
-        row: first,
-        cell: "slug",
-        message: `belongs to another product${earlier}`,
-      },
-    ];
+    entries.findLast(({ after }) => after.sku === sku);
+  if (error.kind === "slug-taken")
+    return [{ cell: "slug", message: `belongs to another product${earlier}` }];
   if (error.kind === "sku-taken")
     return [
       {
-        row: withSku(sku)?.row ?? first,
+        row: withSku(sku)?.row,
         cell: "sku",
         message: `is already in use${earlier}`,
       },
@@ -212,12 +200,12 @@ function mistakesOf(error, entries, isUnknown) {
   if (error.kind === "stock-unshipped")
     error.message = `${sku} has orders that are not shipped, so it cannot be deleted yet. Ship or cancel them in Inventory. Nothing was saved.`;
   if (error.kind === "options-taken")
-    error.message = `${sku ?? "Another variant"} has these option values already. To swap two values, save one under a temporary name first.`;
+    error.message = `${sku ?? "Another variant"} has these option values already.`;
   if (error.kind === "stock-changed")
     return stock.flatMap(
       (/** @type {{ sku: string, on_hand: number }} */ { sku, on_hand }) => {
-        const { row, variant } = withSku(sku) ?? {};
-        const location = variant?.stock?.location;
+        const { row, patch } = withSku(sku) ?? {};
+        const location = patch?.stock?.location;
         if (!row || !location) return [];
         const message = `changed from ${number(row.expected[location] ?? 0)} to ${number(on_hand)} while you were editing. Check it and save again.`;
         row.expected[location] = on_hand;
@@ -225,11 +213,17 @@ function mistakesOf(error, entries, isUnknown) {
       },
     );
   return error.errors.map(({ pointer, message }) => {
-    const [, index, path = pointer.slice(1)] =
-      /^\/(?:shared|variants\/(\d+)(?:\/product)?)\/(.*)/.exec(pointer) ?? [];
-    const { row, variant } = entries[Number(index ?? 0)];
-    if (path.startsWith("stock"))
-      return { row, cell: `quantity/${variant.stock?.location}`, message };
-    return { row, cell: path.replace(/^sale\//, "sale_"), message };
+    const [, index, path] = /^\/variants\/(\d+)\/(.*)/.exec(pointer) ?? [];
+    if (index) {
+      const { row, patch } = entries[Number(index)];
+      const cell = path.startsWith("stock")
+        ? `quantity/${patch.stock?.location}`
+        : path.replace(/^sale\//, "sale_");
+      return { row, cell, message };
+    }
+    if (!pointer.startsWith("/categories"))
+      return { cell: pointer.slice(1), message };
+    const isMain = pointer === "/categories/0" && draft.fields.category.trim();
+    return { cell: isMain ? "category" : "further_categories", message };
   });
 }

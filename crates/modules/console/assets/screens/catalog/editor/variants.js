@@ -1,17 +1,20 @@
-// The table of variants in the product form. Enter moves to the cell below, so a column can be typed or scanned from top to bottom.
+// The table of variants on the product page. Enter moves to the cell below, so a column can be typed or scanned from top to bottom.
 import { can } from "../../../lib/api.js";
 import { fill, h } from "../../../lib/dom.js";
-import { plural } from "../../../lib/format.js";
+import { number, plural } from "../../../lib/format.js";
 import { checkbox, input, select } from "../../../lib/forms.js";
 import { amountInput, integerInput } from "../../../lib/numbers.js";
 import { badge, button } from "../../../lib/ui.js";
-import { PAGE_SIZE, variantPager } from "../group.js";
+import { pasteColumn } from "../paste.js";
 import { dateInput } from "../sale.js";
-import { follow, STATUSES } from "./controls.js";
-import { LABELS } from "./draft.js";
+import { follow, FOR_SALE, lockForReaders } from "./controls.js";
+import { LABELS, MAX_VARIANTS, setCell } from "./draft.js";
+import { pickPhotos, preview } from "./media.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
 /** @typedef {import("./draft.js").Row} Row */
+
+const PAGE_SIZE = 50;
 
 /** @type {Record<string, (name: string) => HTMLInputElement | HTMLSelectElement>} */
 const CONTROLS = {
@@ -25,7 +28,7 @@ const CONTROLS = {
   quantity: (name) =>
     integerInput(name, { placeholder: "0", readonly: !can("stock:write") }),
   weight_grams: integerInput,
-  status: (name) => select(name, STATUSES),
+  enabled: (name) => select(name, FOR_SALE),
 };
 
 /** The columns that are hidden at first, unless the variants differ in one of them. */
@@ -34,7 +37,7 @@ const MORE_COLUMNS = [
   "sale_ends_at",
   "cost",
   "weight_grams",
-  "status",
+  "enabled",
 ];
 
 /** Tells whether the product needs a table. @param {Draft} draft */
@@ -45,11 +48,19 @@ export const hasVariants = (draft) =>
 export const isCounted = ({ cells, origin }) =>
   cells.track_stock === "true" && !origin?.components?.length;
 
+/** Tells whether the page shows quantities. Only editors get them with a product. @param {Draft} draft */
+export const hasQuantity = (draft) =>
+  can("catalog:write") && can("stock:read") && draft.kept.some(isCounted);
+
 /** @param {Draft} draft @param {() => string} quantityCell The cell for the chosen location. */
 export function variantTable(draft, quantityCell) {
   const element = h("div", { class: "stack" });
+  // A page that cannot be edited has no buttons, so it cannot turn pages.
+  const size = can("catalog:write") ? PAGE_SIZE : MAX_VARIANTS;
   let first = 0;
-  let showsAll = MORE_COLUMNS.some((cell) => draft.common(cell) === undefined);
+  let showsAll =
+    draft.common("enabled") === "false" ||
+    MORE_COLUMNS.some((cell) => draft.common(cell) === undefined);
   /** @type {(() => void)[]} Each one copies a cell to its control. */
   let updates = [];
   const more = checkbox("Show more columns", {
@@ -63,9 +74,7 @@ export function variantTable(draft, quantityCell) {
     "regular_price",
     "sale_price",
     "barcode",
-    ...(can("stock:read") && draft.kept.some(isCounted)
-      ? [quantityCell()]
-      : []),
+    ...(hasQuantity(draft) ? [quantityCell()] : []),
     ...(showsAll ? MORE_COLUMNS : []),
   ];
 
@@ -76,6 +85,11 @@ export function variantTable(draft, quantityCell) {
       return h("td", { class: "muted" }, "–");
     const control = CONTROLS[kind](`row/${row.key}/${cell}`);
     control.oninput = () => draft.set(cell, control.value, [row]);
+    if (control instanceof HTMLInputElement && !control.readOnly)
+      control.onpaste = (event) => {
+        paste(event, row, cell);
+        if (event.defaultPrevented) show();
+      };
     // A half-typed date has an empty value. Assigning that would clear it, and the form would be saved without it.
     function show() {
       const text = row.cells[cell] ?? "";
@@ -91,6 +105,35 @@ export function variantTable(draft, quantityCell) {
       { class: kind, "data-label": LABELS[kind] },
       h("div", { class: "field" }, control),
     );
+  }
+
+  /** Fills the column from this row downward, also on the following pages. @param {ClipboardEvent} event @param {Row} row @param {string} cell */
+  function paste(event, row, cell) {
+    const { kept } = draft;
+    const below = kept.slice(kept.indexOf(row));
+    pasteColumn(
+      event,
+      below.map(
+        (row) => (/** @type {string} */ text) => setCell(row, cell, text),
+      ),
+    );
+    if (!event.defaultPrevented) return;
+    draft.changed("cells");
+    element.closest("form")?.classList.add("edited");
+  }
+
+  /** @param {Row} row */
+  function photoButton(row) {
+    const control = h(
+      "button",
+      { type: "button", class: "photo", onclick: () => pickPhotos(draft, row) },
+      preview(row.photos[0]),
+    );
+    updates.push(
+      () =>
+        (control.title = control.ariaLabel = `Images of ${draft.label(row)}`),
+    );
+    return control;
   }
 
   /** @param {Row} row @param {string[]} cells */
@@ -116,12 +159,18 @@ export function variantTable(draft, quantityCell) {
             `Remove variant ${draft.label(row)}`),
       );
     const fate = row.stored
-      ? `${row.stored.product.sku} is deleted when you save`
+      ? `${row.stored.sku} is deleted when you save`
       : "Not created";
     return h(
       "tr",
       { class: row.isRemoved && "removed" },
-      h("th", { scope: "row" }, name, isAdded && badge("New", "info")),
+      h(
+        "th",
+        { scope: "row" },
+        draft.photos.length > 0 && !row.isRemoved && photoButton(row),
+        name,
+        isAdded && badge("New", "info"),
+      ),
       row.isRemoved
         ? h("td", { colspan: cells.length, class: "muted" }, fate)
         : cells.map((cell) => control(row, cell)),
@@ -145,17 +194,24 @@ export function variantTable(draft, quantityCell) {
       h("th", { scope: "col", class: "actions" }, h("span", {}, "Actions")),
     );
     const body = draft.rows
-      .slice(first, first + PAGE_SIZE)
+      .slice(first, first + size)
       .map((row) => line(row, cells));
     /** @type {HTMLInputElement} */ (more.firstChild).checked = showsAll;
     fill(
       element,
       h(
         "div",
-        { class: "table variants", tabindex: -1, onkeydown: moveDown },
-        h("table", {}, h("thead", {}, head), h("tbody", {}, body)),
+        {
+          class: "table variants",
+          // Without fields to focus, the keyboard needs the table itself to scroll.
+          tabindex: can("catalog:write") ? -1 : 0,
+          onkeydown: moveDown,
+        },
+        lockForReaders(
+          h("table", {}, h("thead", {}, head), h("tbody", {}, body)),
+        ),
       ),
-      variantPager(first, draft.rows.length, turn),
+      draft.rows.length > size && pager(first, draft.rows.length, turn),
       h(
         "div",
         { class: "row" },
@@ -178,7 +234,7 @@ export function variantTable(draft, quantityCell) {
 
   /** @param {number} index */
   function turn(index) {
-    first = index - (index % PAGE_SIZE);
+    first = index - (index % size);
     render();
   }
 
@@ -191,6 +247,26 @@ export function variantTable(draft, quantityCell) {
   }
   return Object.assign(element, { reveal });
 }
+
+/** @param {number} first Index of the first row. @param {number} total @param {(first: number) => void} turn */
+const pager = (first, total, turn) =>
+  h(
+    "div",
+    { class: "row pager" },
+    h(
+      "span",
+      { class: "muted grow" },
+      `${number(first + 1)} to ${number(Math.min(first + PAGE_SIZE, total))} of ${number(total)}`,
+    ),
+    button("Previous", () => turn(first - PAGE_SIZE), {
+      small: true,
+      disabled: first === 0,
+    }),
+    button("Next", () => turn(first + PAGE_SIZE), {
+      small: true,
+      disabled: first + PAGE_SIZE >= total,
+    }),
+  );
 
 /** @param {KeyboardEvent & { target: HTMLElement, currentTarget: HTMLElement }} event */
 function moveDown(event) {

@@ -25,6 +25,7 @@ const LABELS = {
   "sale/price": "Sale price",
   "sale/starts_at": "Sale start",
   "sale/ends_at": "Sale end",
+  enabled: "For sale",
   seo_title: "Page title",
   seo_description: "Meta description",
   sku: "SKU",
@@ -35,7 +36,7 @@ const LABELS = {
 /** @param {Report} report */
 export function renderReport(report) {
   const { created, updated, unchanged, failed, changes } = report;
-  // The server counts a product as unchanged if only its stock changes.
+  // The server counts a variant as unchanged if only its stock changes.
   const counts = Object.entries({
     New: created,
     Changed: updated,
@@ -82,7 +83,7 @@ function renderChanges(changes) {
   const columns = [
     {
       title: "Product",
-      cell: ({ name, sku, is_new }) =>
+      cell: ({ name, sku, is_new, fields }) =>
         h(
           "div",
           { class: "variant-name" },
@@ -91,6 +92,9 @@ function renderChanges(changes) {
             "small",
             { class: "muted truncate" },
             is_new && [badge("New", "good"), " "],
+            fields.some(
+              (change) => change.field === "sku" && change.new === null,
+            ) && [badge("Deleted", "bad"), " "],
             sku,
           ),
         ),
@@ -123,12 +127,16 @@ function renderChanges(changes) {
   return h("div", { class: "scrolling" }, table(columns, changes));
 }
 
-/** @param {string} field */
+/** @param {string} field @returns {string} */
 function labelOf(field) {
+  if (field.startsWith("variant/"))
+    return `${labelOf(field.slice("variant/".length))} (variant)`;
   const [name, part] = field.split(/\/(.*)/);
   if (!part || name === "sale") return LABELS[field] ?? words(name);
   if (name === "quantity") return `Quantity at ${part}`;
-  return name === "attributes" ? words(part) : `${words(part)} (private)`;
+  return name === "private_attributes"
+    ? `${words(part)} (private)`
+    : words(part);
 }
 
 /** @param {any} value @param {string} field @returns {string} */
@@ -140,6 +148,7 @@ function textOf(value, field) {
     return dateTime(value);
   if (typeof value === "boolean") return value ? "yes" : "no";
   if (typeof value !== "object") return String(value);
+  if ("values" in value) return `${value.name} (${value.values.join(", ")})`;
   return "currency" in value
     ? money(value.decimal, value.currency)
     : `${value.quantity} × ${value.sku}`;

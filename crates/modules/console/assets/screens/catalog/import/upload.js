@@ -50,7 +50,7 @@ export async function importFile(
       signal,
     };
     const response = await (
-      await send("post", "/v1/products/import", options)
+      await send("post", "/v1/catalog/import", options)
     ).text();
     for (const text of response.trim().split("\n")) {
       const line = /** @type {Schemas["ImportLine"]} */ (JSON.parse(text));

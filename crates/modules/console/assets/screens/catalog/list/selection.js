@@ -1,11 +1,11 @@
-// The selected variants. They stay selected across pages and filters.
+// The selected products. They stay selected across pages and filters.
 import { h } from "../../../lib/dom.js";
 import { number } from "../../../lib/format.js";
 import { toast } from "../../../lib/ui.js";
 
-/** @typedef {Schemas["Product"]} Product */
+/** @typedef {import("../product.js").Item} Product */
 
-/** Each variant costs two requests, so larger changes belong in a spreadsheet. */
+/** Each product costs two requests, so larger changes belong in a spreadsheet. */
 const MAX_SELECTED = 1000;
 
 export class Selection {
@@ -23,7 +23,7 @@ export class Selection {
     return [...this.#products.values()];
   }
 
-  /** Selects or deselects variants, and returns whether all had room. @param {Product[]} products @param {boolean} isSelected */
+  /** Selects or deselects products, and returns whether all had room. @param {Product[]} products @param {boolean} isSelected */
   set(products, isSelected) {
     let fits = true;
     for (const product of products) {
@@ -37,7 +37,7 @@ export class Selection {
     }
     if (!fits)
       toast(
-        `Only the first ${number(MAX_SELECTED)} variants are selected. To change more at once, export them to a spreadsheet.`,
+        `Only the first ${number(MAX_SELECTED)} products are selected. To change more at once, export the catalog to a spreadsheet.`,
         "warn",
       );
     this.#updateBoxes();
@@ -54,7 +54,7 @@ export class Selection {
       const box = h("input", {
         type: "checkbox",
         name: "selected",
-        "aria-label": `Select ${product.sku}`,
+        "aria-label": `Select ${product.name}`,
         "data-key": product.id,
       });
       box.onclick = ({ shiftKey }) => {

@@ -5,38 +5,47 @@ import { number, plural } from "../../../lib/format.js";
 import { dialog, form, submitButton, valuesOf } from "../../../lib/forms.js";
 import { mapParallel } from "../../../lib/parallel.js";
 import { button, notice, table, toast } from "../../../lib/ui.js";
-import { failureTable, reasonOf, variantName } from "./parts.js";
-import { Conflict, fieldsOf, has, writeFields } from "./writes.js";
+import { failureTable, nameOf, reasonOf } from "./parts.js";
+import { byProduct, Conflict, has, writeChanges } from "./writes.js";
 
-/** @typedef {Schemas["Product"]} Product */
 /** @typedef {import("./actions.js").Action} Action */
-/** @typedef {{ product: Product, fields: import("./writes.js").Fields }} Change */
+/** @typedef {import("./writes.js").Change} Change */
 
 const MAX_PREVIEW_ROWS = 100;
 
 /** Opens the dialog. Resolves when it is closed and no write is running, to the changes that are left to do by the id of their
- * variant, or to nothing if the action has not started.
- * @param {Action} action @param {Product[]} selected @returns {Promise<Map<string, Change["fields"]> | undefined>} */
-export async function bulkDialog(action, selected) {
-  const products = (await action.widen?.(selected)) ?? selected;
+ * product, or to nothing if the action has not started.
+ * @param {Action} action @param {import("../product.js").Item[]} products @returns {Promise<Map<string, Change[]> | undefined>} */
+export async function bulkDialog(action, products) {
+  const { noun, remove } = action;
+  const verb = remove ? "Delete" : "Change";
+  /** @type {Change[]} */
+  const subjects = products.flatMap((product) =>
+    noun === "product"
+      ? [{ product, fields: {} }]
+      : (product.variants ?? []).map((variant) => ({
+          product,
+          variant,
+          fields: {},
+        })),
+  );
   const preview = h("div", { class: "stack" });
-  const apply = submitButton("Apply");
-  /** @type {Set<Change> | undefined} The previewed changes that are not written yet. */
+  const apply = submitButton("Apply", remove ? "danger" : "primary");
+  /** @type {Map<string, Change[]> | undefined} The previewed changes that are not written yet. */
   let open;
   let total = 0;
   let running = Promise.resolve();
+  const countDone = () => total - [...(open?.values() ?? [])].flat().length;
 
   /** @param {Values} values @returns {Change[]} */
   function plan(values) {
     const fieldsFor = action.plan(values);
-    const changes = products
-      .map((product) => ({ product, fields: fieldsFor(product) }))
-      .filter(({ product, fields }) => !has(product, fields));
-    const negative = changes.find(
-      ({ fields }) => (fields.regular_price ?? 0) < 0,
-    );
+    const changes = subjects
+      .map((subject) => ({ ...subject, fields: fieldsFor(targetOf(subject)) }))
+      .filter((change) => !has(targetOf(change), change.fields));
+    const negative = changes.find(({ fields }) => fields.regular_price < 0);
     if (!negative) return changes;
-    const message = `is more than the price of ${negative.product.name} (${negative.product.sku})`;
+    const message = `is more than the price of ${negative.product.name} (${negative.variant?.sku})`;
     throw new Problem(422, { errors: [{ pointer: "/value", message }] });
   }
 
@@ -49,19 +58,19 @@ export async function bulkDialog(action, selected) {
       // The form explains invalid input when it is submitted, not while it is typed.
       if (!(error instanceof Problem)) throw error;
     }
-    fill(preview, renderPreview(action, products, changes));
+    fill(preview, renderPreview(action, subjects, changes));
     fill(
       apply,
-      changes?.length ? `Change ${plural(changes.length, "variant")}` : "Apply",
+      changes?.length ? `${verb} ${plural(changes.length, noun)}` : "Apply",
     );
     apply.disabled = changes?.length === 0;
   }
 
-  /** @param {Set<Change>} changes */
+  /** @param {Map<string, Change[]>} changes */
   async function write(changes) {
     const progress = h("progress", {
       max: total,
-      value: total - changes.size,
+      value: countDone(),
       "aria-label": "Progress",
     });
     // An edited form makes the console ask before it closes the dialog.
@@ -74,28 +83,28 @@ export async function bulkDialog(action, selected) {
         progress,
       ),
     );
-    const failures = await mapParallel([...changes], async (change) => {
+    const failures = await mapParallel([...changes.values()], async (own) => {
       if (!element.isConnected) return [];
-      const { product, fields } = change;
       try {
-        await writeFields(product, fields);
-        changes.delete(change);
+        await (remove ? remove(own[0].product) : writeChanges(own));
+        changes.delete(own[0].product.id);
         return [];
       } catch (error) {
-        const isFinal = error instanceof Conflict || hasStatus(error, 404);
-        return [{ product, reason: reasonOf(error), isFinal }];
+        const isFinal = hasStatus(error, 412) || hasStatus(error, 404);
+        const subject = error instanceof Conflict ? error.change : own[0];
+        return [{ ...subject, reason: reasonOf(error), isFinal }];
       } finally {
-        progress.value++;
+        progress.value += own.length;
       }
     });
     report(changes, failures.flat());
   }
 
-  /** @param {Set<Change>} changes @param {(import("./parts.js").Failure & { isFinal: boolean })[]} failures */
+  /** @param {Map<string, Change[]>} changes @param {(import("./parts.js").Failure & { isFinal: boolean })[]} failures */
   function report(changes, failures) {
-    const done = `Changed ${number(total - changes.size)} of ${plural(total, "variant")}.`;
+    const done = `${verb}d ${number(countDone())} of ${plural(total, noun)}.`;
     if (changes.size === 0) {
-      toast(`Changed ${plural(total, "variant")}`);
+      toast(`${verb}d ${plural(total, noun)}`);
       return element.close("submitted");
     }
     if (!element.isConnected) return toast(`Stopped. ${done}`, "warn");
@@ -124,12 +133,13 @@ export async function bulkDialog(action, selected) {
 
   const settings = form(
     (values) => {
-      open = new Set(plan(values));
-      total = open.size;
+      const changes = plan(values);
+      open = byProduct(changes);
+      total = changes.length;
       return (running = write(open));
     },
     [
-      action.hint && h("p", { class: "muted" }, action.hint),
+      h("p", { class: "muted" }, action.hint),
       action.controls?.(products),
       preview,
     ],
@@ -143,38 +153,37 @@ export async function bulkDialog(action, selected) {
   element.classList.add("anchored");
   await new Promise((resolve) => element.addEventListener("close", resolve));
   await running;
-  return (
-    open &&
-    new Map([...open].map(({ product, fields }) => [product.id, fields]))
-  );
+  return open;
 }
 
-/** @param {Action} action @param {Product[]} products @param {Change[] | undefined} changes Missing while the input is incomplete. */
-function renderPreview({ show }, products, changes) {
-  const rows = changes ?? products.map((product) => ({ product, fields: {} }));
+/** @param {Change} change */
+const targetOf = ({ product, variant }) => variant ?? product;
+
+/** @param {Action} action @param {Change[]} subjects @param {Change[] | undefined} changes Missing while the input is incomplete. */
+function renderPreview({ show, noun }, subjects, changes) {
+  const rows = changes ?? subjects;
   if (rows.length === 0)
-    return notice("info", "This changes none of the selected variants.");
+    return notice("info", "This changes none of the selected products.");
   /** @type {Columns<Change>} */
   const columns = [
-    { title: "Product", cell: ({ product }) => variantName(product) },
+    { title: "Product", cell: nameOf },
     {
       title: "Now",
       kind: "number",
-      cell: ({ product }) =>
-        h("span", { class: "before" }, show(fieldsOf(product))),
+      cell: (row) => h("span", { class: "before" }, show(targetOf(row))),
     },
     {
       title: "After",
       kind: "number",
-      cell: ({ product, fields }) =>
-        changes ? show({ ...fieldsOf(product), ...fields }) : "–",
+      cell: (row) =>
+        changes ? show({ ...targetOf(row), ...row.fields }) : "–",
     },
   ];
   const notes = [
     rows.length > MAX_PREVIEW_ROWS &&
-      `These are the first ${MAX_PREVIEW_ROWS} of ${plural(rows.length, "variant")}.`,
-    rows.length < products.length &&
-      `${plural(products.length - rows.length, "other variant")} will not change.`,
+      `These are the first ${MAX_PREVIEW_ROWS} of ${plural(rows.length, noun)}.`,
+    rows.length < subjects.length &&
+      `${plural(subjects.length - rows.length, `other ${noun}`)} will not change.`,
   ].filter(Boolean);
   return [
     h(

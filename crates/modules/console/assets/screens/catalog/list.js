@@ -1,48 +1,57 @@
-// The catalog as a table at `#/catalog?view=table`: one row for each variant, with edits in place and actions on a selection.
-import { api } from "../../lib/api.js";
+// The list at `#/catalog`: one row for each product, with variants that unfold, edits in place, and actions on a selection.
+import { caller, can } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { number, plural } from "../../lib/format.js";
-import { mayDiscard, select } from "../../lib/forms.js";
+import { hasInput, mayDiscard, select } from "../../lib/forms.js";
+import { href } from "../../lib/router.js";
 import { loadShop, shop } from "../../lib/shop.js";
-import { button, notice, paged, toast } from "../../lib/ui.js";
+import {
+  button,
+  empty,
+  linkButton,
+  notice,
+  page,
+  paged,
+  toast,
+} from "../../lib/ui.js";
 import { Tree } from "../categories/model.js";
-import { layoutSwitch, nothingFound, searchBox } from "./frame.js";
-import { actions } from "./table/actions.js";
-import { bulkDialog } from "./table/bulk.js";
-import { Edits, moveInColumn } from "./table/edits.js";
-import { failureTable } from "./table/parts.js";
-import { renderRows, withStock } from "./table/rows.js";
-import { Selection } from "./table/selection.js";
-import { has } from "./table/writes.js";
+import { exportCatalog } from "./export.js";
+import { lastVisit, searchBox } from "./frame.js";
+import { importDialog } from "./import.js";
+import { actions } from "./list/actions.js";
+import { bulkDialog } from "./list/bulk.js";
+import { Edits, moveInColumn, pasteInColumn } from "./list/edits.js";
+import { findProducts } from "./list/find.js";
+import { failureTable } from "./list/parts.js";
+import { renderRows } from "./list/rows.js";
+import { Selection } from "./list/selection.js";
+import { isWritten } from "./list/writes.js";
+import { STATUSES } from "./product.js";
 
-const PAGE_SIZE = 50;
 const TYPING_PAUSE_MS = 200;
 const SORTS = {
+  "": "Best match",
   name: "Sort by name",
   newest: "Newest",
   popular: "Popular",
-  price: "Lowest price",
-  "-price": "Highest price",
 };
-
 const IMAGES = {
   "": "Any image",
   true: "With an image",
   false: "No image",
 };
 
-/** The filters: each parameter of the URL that goes to `GET /v1/products`, with its default. Their controls are in `filterBar`. */
-const FILTERS = {
-  q: "",
-  category: "",
-  has_image: "",
-  status: "active",
-  sort: "name",
-};
-
 /** @param {View} view @param {Tree} tree @param {() => unknown} reload */
 function filterBar(view, tree, reload) {
+  /** @type {Record<string, HTMLSelectElement>} */
   const controls = {
+    ...(can("catalog:write") && {
+      Status: select(
+        "status",
+        { "": "All statuses", ...STATUSES },
+        view.query.get("status"),
+      ),
+    }),
     Category: tree.select({
       name: "category",
       none: "All categories",
@@ -55,12 +64,14 @@ function filterBar(view, tree, reload) {
     control.ariaLabel = label;
     control.onchange = () => {
       view.setQuery({ [control.name]: control.value });
+      lastVisit.url = location.hash;
       reload();
     };
   }
   let timer = 0;
   const search = searchBox(view, (q) => {
     view.setQuery({ q });
+    lastVisit.url = location.hash;
     clearTimeout(timer);
     timer = setTimeout(reload, TYPING_PAUSE_MS);
   });
@@ -69,51 +80,69 @@ function filterBar(view, tree, reload) {
     { class: "row table-filters" },
     search,
     Object.values(controls),
-    layoutSwitch(view),
   );
 }
 
-/** @param {View} view @param {number} limit @param {string | null | undefined} cursor @param {AbortSignal} signal */
-function list(view, limit, cursor, signal) {
-  const filters = Object.entries(FILTERS).map(([name, otherwise]) => [
-    name,
-    view.query.get(name) ?? otherwise,
-  ]);
-  return api.get("/v1/products", {
-    query: { ...Object.fromEntries(filters), details: true, limit, cursor },
-    signal,
+/** @param {View} view */
+function nothingFound({ query }) {
+  if ([...query.keys()].every((name) => name === "sort"))
+    return empty({
+      icon: "catalog",
+      title: "No products",
+      text: can("catalog:write") && "Create a product, or import a file.",
+    });
+  return empty({
+    icon: "search",
+    title: "No products match",
+    text: "Try other words or fewer filters.",
+    action: linkButton(
+      "Clear all",
+      href(["catalog"], { sort: query.get("sort") }),
+    ),
   });
 }
 
+/** Returns to the page and the position at which the user has left this list, and remembers them for the next time. @param {View} view */
+function resume(view) {
+  if (lastVisit.url === location.hash) {
+    if (lastVisit.trail) history.replaceState(lastVisit.trail, "");
+    view.scrollY = lastVisit.scrollY;
+  }
+  lastVisit.url = location.hash;
+  view.signal.addEventListener("abort", () => (lastVisit.scrollY = scrollY));
+}
+
 /** @param {View} view */
-export async function tableView(view) {
+export async function list(view) {
   const [tree] = await Promise.all([
     Tree.load(view.signal),
     loadShop(view.signal),
   ]);
+  resume(view);
   const edits = new Edits();
   const selection = new Selection(update);
-  /** @type {Map<string, import("./table/writes.js").Fields>} The changes of the last action that were not confirmed. */
+  /** @type {Map<string, import("./list/writes.js").Change[]>} The changes of the last action that were not confirmed, by product. */
   let unconfirmed = new Map();
   const results = paged(view, {
     remember: true,
     async load(cursor, signal) {
-      const page = await list(view, PAGE_SIZE, cursor, signal);
+      const found = await findProducts(view.query, cursor, signal);
       // The first product may have set the currency since the view was opened.
       if (!shop.currency) await loadShop(signal);
-      return { ...page, items: await withStock(page.items, signal) };
+      return found;
     },
     render({ items, next_cursor }) {
-      // Only the response was lost. If such a variant stayed selected, repeating the action would change it twice.
-      const done = items
-        .map(({ product }) => product)
-        .filter((product) => {
-          const fields = unconfirmed.get(product.id);
-          return (
-            fields && has(product, fields) && unconfirmed.delete(product.id)
-          );
-        });
+      // Only the response was lost. If such a product stayed selected, repeating the action would change it twice.
+      const done = items.filter((product) => {
+        const changes = unconfirmed.get(product.id);
+        return (
+          changes &&
+          isWritten(product, changes) &&
+          unconfirmed.delete(product.id)
+        );
+      });
       selection.set(done, false);
+      lastVisit.trail = history.state;
       selectAll.hidden = !next_cursor && !history.state?.length;
       return items.length > 0
         ? renderRows(items, { tree, edits, selection })
@@ -123,15 +152,16 @@ export async function tableView(view) {
 
   async function selectMatching() {
     const filters = view.query;
-    for (let cursor; ;) {
-      const page = await list(view, 200, cursor, view.signal);
-      cursor = page.next_cursor;
-      if (filters !== view.query || !selection.set(page.items, true) || !cursor)
-        return;
-    }
+    /** @type {string | null | undefined} */
+    let cursor;
+    do {
+      const found = await findProducts(filters, cursor, view.signal);
+      if (filters !== view.query || !selection.set(found.items, true)) return;
+      cursor = found.next_cursor;
+    } while (cursor);
   }
 
-  /** @param {import("./table/actions.js").Action} action */
+  /** @param {import("./list/actions.js").Action} action */
   async function run(action) {
     const left = await bulkDialog(action, selection.products);
     if (!left) return;
@@ -196,7 +226,16 @@ export async function tableView(view) {
         small: true,
       }),
     ),
-    h("div", { class: "row" }, actionButtons),
+    h(
+      "div",
+      { class: "row" },
+      button(
+        "Export selection",
+        () => exportCatalog(selection.products.map(({ id }) => id)),
+        { small: true },
+      ),
+      actionButtons,
+    ),
   );
   const problems = h("div", { class: "stack", role: "alert" });
   const editor = h(
@@ -204,12 +243,12 @@ export async function tableView(view) {
     { class: "stack", oninput: update },
     problems,
     results,
-    saveBar,
-    selectionBar,
+    can("catalog:write") && [saveBar, selectionBar],
   );
   editor.onsubmit = (event) => event.preventDefault();
   results.onkeydown = (event) =>
     moveInColumn(event, edits.size > 0 ? saveButton : actionButtons[0]);
+  results.onpaste = pasteInColumn;
 
   function update() {
     const count = selection.products.length;
@@ -227,9 +266,38 @@ export async function tableView(view) {
       )?.focus({ preventScroll: true });
   }
 
-  return {
-    subtitle:
-      "Edit prices and stock in place, or select variants to change them together.",
-    content: [filterBar(view, tree, results.restart), editor],
-  };
+  // The position can be restored only once the rows are there.
+  if (view.scrollY > 0) await results.loaded;
+  const filters = filterBar(view, tree, results.restart);
+  if (!can("catalog:write"))
+    return page(
+      { title: "Catalog" },
+      !caller &&
+        notice(
+          "info",
+          "This is the public catalog. To manage it, sign in with a key from ",
+          h("code", {}, "stanchion key create"),
+        ),
+      filters,
+      editor,
+    );
+  // An import can create categories, so the whole view is loaded again, unless that would lose input.
+  const onImported = () => view.signal.aborted || hasInput() || view.reload();
+  return page(
+    {
+      title: "Catalog",
+      subtitle:
+        "Edit prices and stock in place, or select products to change them together.",
+      actions: [
+        button("Export", () => exportCatalog(), { icon: "download" }),
+        button("Import", () => importDialog(onImported), { icon: "upload" }),
+        linkButton("New product", href(["catalog", "new"]), {
+          kind: "primary",
+          icon: "plus",
+        }),
+      ],
+    },
+    filters,
+    editor,
+  );
 }

@@ -1,25 +1,24 @@
-// The actions on a selection. Each has its controls, and a plan that turns their values into the new fields of a variant.
-import { api } from "../../../lib/api.js";
+// The actions on a selection. Each has its controls, and a plan that turns their values into the new fields of a product or a variant.
+import { can } from "../../../lib/api.js";
 import { h } from "../../../lib/dom.js";
+import { plural } from "../../../lib/format.js";
 import { field, select } from "../../../lib/forms.js";
 import { amountIn, amountInput, percentageIn } from "../../../lib/numbers.js";
-import { mapParallel } from "../../../lib/parallel.js";
 import { shopMoney } from "../../../lib/shop.js";
-import { unlessMissing } from "../group.js";
+import { deleteProduct, statusBadge, STATUSES, unitsOf } from "../product.js";
 import { dateInput, datesIn, describeSale, hasEnded } from "../sale.js";
-import { statusBadge } from "./parts.js";
 import { addPercentage, discounted } from "./pricing.js";
 
-/** @typedef {Schemas["Product"]} Product */
 /** @typedef {import("./writes.js").Fields} Fields */
 /**
  * @typedef {object} Action
  * @property {string} title
- * @property {string} [hint]
- * @property {(products: Product[]) => Child} [controls]
- * @property {(values: Values) => (product: Product) => Fields} plan Throws a `Problem` for invalid values.
- * @property {(fields: Required<Fields>) => Child} show Shows the fields that the action changes.
- * @property {(products: Product[]) => Promise<Product[]>} [widen] Adds variants that must change together with the selected ones.
+ * @property {"product" | "variant"} noun What it changes: the selected products, or all their variants.
+ * @property {string} hint
+ * @property {(products: import("../product.js").Item[]) => Child} [controls]
+ * @property {(values: Values) => (target: Fields) => Fields} plan Throws a `Problem` for invalid values.
+ * @property {(target: Fields) => Child} show Shows the fields that the action changes.
+ * @property {(product: import("../product.js").Item) => Promise<void>} [remove] Deletes a product instead of writing its fields.
  */
 
 const PRICE_CHANGES = {
@@ -31,9 +30,10 @@ const PRICE_CHANGES = {
 };
 
 /** @type {Action["show"]} */
-const showPrice = (fields) => [
-  h("span", { class: "price" }, shopMoney(fields.regular_price)),
-  fields.sale && h("small", { class: "sale-state" }, describeSale(fields)),
+const showPrice = ({ regular_price, sale }) => [
+  h("span", { class: "price" }, shopMoney(regular_price)),
+  sale &&
+    h("small", { class: "sale-state" }, describeSale({ regular_price, sale })),
 ];
 
 /** @type {Action["plan"]} */
@@ -52,26 +52,22 @@ function planPrices(values) {
   });
 }
 
-/** Adds the other variants of each product. @param {Product[]} selected */
-async function wholeProducts(selected) {
-  const slugs = [...new Set(selected.flatMap(({ slug }) => slug ?? []))];
-  const groups = await mapParallel(slugs, (slug) =>
-    unlessMissing(api.get("/v1/groups/{slug}", { path: { slug } })),
+/** @param {import("../../categories/model.js").Tree} tree @param {string} label */
+const categoryField = (tree, label) =>
+  field(
+    label,
+    tree.select({
+      name: "category",
+      none: "Choose a category",
+      required: true,
+    }),
   );
-  const variants = groups.flatMap(
-    (group) =>
-      group?.variants.map(({ product }) => ({ description: "", ...product })) ??
-      [],
-  );
-  return [
-    ...new Map([...variants, ...selected].map((it) => [it.id, it])).values(),
-  ];
-}
 
 /** @param {import("../../categories/model.js").Tree} tree @returns {Action[]} */
 export const actions = (tree) => [
   {
     title: "Change prices",
+    noun: "variant",
     hint: "This changes the regular price. A sale keeps its own price.",
     controls: () =>
       h(
@@ -88,6 +84,7 @@ export const actions = (tree) => [
   },
   {
     title: "Start a sale",
+    noun: "variant",
     hint: "Customers see the regular price crossed out. The new sale replaces one that is running or scheduled.",
     controls: () => [
       field(
@@ -112,7 +109,7 @@ export const actions = (tree) => [
     plan(values) {
       const percentage = percentageIn(values, "value", 100);
       const dates = datesIn(values);
-      // With the regular price among the fields, a variant is skipped if that price has changed since the preview.
+      // With the regular price among the fields, a product is skipped if that price has changed since the preview.
       return ({ regular_price }) => ({
         regular_price,
         sale: discounted(regular_price, percentage, dates),
@@ -122,6 +119,7 @@ export const actions = (tree) => [
   },
   {
     title: "End the sale",
+    noun: "variant",
     hint: "Customers pay the regular price again. This also cancels a scheduled sale.",
     plan:
       () =>
@@ -131,39 +129,61 @@ export const actions = (tree) => [
   },
   {
     title: "Set status",
-    hint: "Customers see only active variants.",
-    controls([first]) {
-      const labels = { active: "Active", draft: "Draft", archived: "Archived" };
-      return field(
+    noun: "product",
+    hint: "Customers see only active products.",
+    controls: ([first]) =>
+      field(
         "New status",
         select(
           "status",
-          labels,
+          STATUSES,
           first.status === "active" ? "draft" : "active",
         ),
-      );
-    },
-    plan: (values) => () => ({
-      status: /** @type {Schemas["Status"]} */ (values.status),
-    }),
+      ),
+    plan:
+      ({ status }) =>
+      () => ({ status }),
     show: ({ status }) => statusBadge(status),
   },
   {
-    title: "Set category",
-    hint: "A product moves with all its variants.",
-    controls: () =>
-      field(
-        "New category",
-        tree.select({
-          name: "category",
-          none: "Choose a category",
-          required: true,
-        }),
-      ),
+    title: "Add to category",
+    noun: "product",
+    hint: "The products also stay in their present categories.",
+    controls: () => categoryField(tree, "Add to"),
     plan:
       ({ category }) =>
-      () => ({ category }),
-    show: ({ category }) => tree.title(category),
-    widen: wholeProducts,
+      ({ categories }) => ({
+        categories: [...new Set([...categories, category])],
+      }),
+    show: ({ categories }) =>
+      categories.map((/** @type {string} */ key) =>
+        h("div", {}, tree.title(key)),
+      ),
+  },
+  {
+    title: "Set category",
+    noun: "product",
+    hint: "This replaces the main category.",
+    controls: () => categoryField(tree, "New category"),
+    plan:
+      ({ category }) =>
+      ({ categories }) => ({
+        categories: [...new Set([category, ...categories.slice(1)])],
+      }),
+    show: ({ categories }) => tree.mainTitle(categories),
+  },
+  {
+    title: "Delete",
+    noun: "product",
+    hint: "This deletes the products with their variants and images, and writes off their stock. It cannot be undone. If you only want to stop selling them, archive them instead.",
+    plan: () => () => ({ isDeleted: true }),
+    show: ({ isDeleted, variants }) =>
+      isDeleted
+        ? "Deleted"
+        : [
+            plural(variants.length, "variant"),
+            can("stock:read") && `, ${plural(unitsOf(variants), "unit")}`,
+          ],
+    remove: deleteProduct,
   },
 ];

@@ -1,0 +1,36 @@
+// Choosing and dropping files.
+import { h, icon } from "../../lib/dom.js";
+
+/** Makes an element accept dropped files. @param {HTMLElement} element @param {(files: File[]) => unknown} receive */
+export function acceptFiles(element, receive) {
+  element.ondragover = (event) => {
+    event.preventDefault();
+    element.classList.toggle(
+      "dropping",
+      event.dataTransfer?.types.includes("Files"),
+    );
+  };
+  element.ondragleave = () => element.classList.remove("dropping");
+  element.ondrop = (event) => {
+    event.preventDefault();
+    element.classList.remove("dropping");
+    if (event.dataTransfer?.files.length)
+      receive([...event.dataTransfer.files]);
+  };
+  return element;
+}
+
+/** Creates a zone that opens the file picker. @param {string} label @param {import("../../lib/dom.js").Attributes} attributes
+ * @param {(files: File[]) => unknown} receive */
+export function filePicker(label, attributes, receive) {
+  const picker = h("input", {
+    type: "file",
+    class: "visually-hidden",
+    ...attributes,
+  });
+  picker.onchange = () => {
+    if (picker.files?.length) receive([...picker.files]);
+    picker.value = "";
+  };
+  return h("label", { class: "dropzone" }, icon("upload"), label, picker);
+}

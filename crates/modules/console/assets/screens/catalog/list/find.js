@@ -1,0 +1,51 @@
+// Finds the products of the list. Browsing needs only the database, while text and images are looked up in the search index.
+import { api, can, hasStatus } from "../../../lib/api.js";
+import { listProducts, productsById, STATUSES } from "../product.js";
+
+/** @typedef {import("../product.js").Item} Item */
+
+const PAGE_SIZE = 50;
+
+/** @param {URLSearchParams} filters @param {string | null | undefined} cursor @param {AbortSignal} signal
+ * @returns {Promise<{ items: Item[], next_cursor?: string | null }>} */
+export async function findProducts(filters, cursor, signal) {
+  const q = filters.get("q");
+  const has_image = filters.get("has_image");
+  const readable = can("catalog:write") ? Object.keys(STATUSES) : null;
+  const query = {
+    category: filters.get("category"),
+    status: filters.get("status") ?? readable,
+    sort: filters.get("sort") ?? (q ? null : "name"),
+    limit: PAGE_SIZE,
+    cursor,
+  };
+  if (!q && !has_image) return listProducts(query, signal);
+  try {
+    const { items, next_cursor } = await api.get("/v1/search", {
+      query: { ...query, q, has_image },
+      signal,
+    });
+    const ids = items.map(({ id }) => id);
+    return { items: await productsById(ids, signal), next_cursor };
+  } catch (error) {
+    if (!hasStatus(error, 501)) throw error;
+  }
+  // This server has no index, so each page is read and filtered here.
+  const { items, next_cursor } = await listProducts(query, signal);
+  return {
+    items: items.filter((item) => matches(item, q, has_image)),
+    next_cursor,
+  };
+}
+
+/** @param {Item} item @param {string | null} q @param {string | null} hasImage */
+function matches({ name, images, variant, variants }, q, hasImage) {
+  if (hasImage && String(images.length > 0) !== hasImage) return false;
+  const codes = (variants ?? [variant]).flatMap(({ sku, barcode }) => [
+    sku,
+    barcode,
+  ]);
+  const text = [name, ...codes].join(" ").toLowerCase();
+  const words = q?.toLowerCase().split(/\s+/) ?? [];
+  return words.every((word) => text.includes(word));
+}
