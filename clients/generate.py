@@ -23,7 +23,10 @@ OPT_IN = {"check_limits"}
 EXACT = {"claim_jobs", "get_job", "list_jobs"}
 # Responses that are streams of NDJSON, with the schemas of a line and of the report that the clients make of all lines. OpenAPI 3.1 can
 # only describe them as files.
-LINES = {"count_stock": ("CountLine", "CountReport"), "import_products": ("ImportLine", "ImportReport")}
+LINES = {"count_stock": ("CountLine", "CountReport"), "import_catalog": ("ImportLine", "ImportReport")}
+# Responses that a route accepts as its body. Python must name them, because a `TypedDict` with required keys does not match one with
+# optional keys.
+ECHOES = {"replace_product": ["Product", "ProductPage"], "replace_variant": ["Variant"]}
 
 Json = dict[str, Any]
 
@@ -179,8 +182,7 @@ def python_method(operation: Operation, is_async: bool) -> str:
         parameters.append("body: bytes | str")
         fields.append("file=body")
     elif operation.body:
-        # This route accepts the response to a GET, but a `TypedDict` with required keys does not match one with optional keys.
-        annotation = f"types.{operation.body}" + " | types.Product" * (operation.id == "replace_product")
+        annotation = " | ".join(f"types.{name}" for name in [operation.body, *ECHOES.get(operation.id, [])])
         parameters.append(keyword("body", annotation, not operation.is_body_optional))
         fields.append("body=cart(body)" if operation.is_cart else "body=body")
     keywords = [keyword(query["name"], python_type(query["schema"]), query.get("required")) for query in operation.query]
@@ -242,7 +244,7 @@ def files(directory: Path) -> dict[str, str]:
     extended = directory / DOCUMENT.name
     extended.write_text(json.dumps(document, ensure_ascii=False), "utf-8")
     operations = [Operation(method, path, each, document) for path, item in document["paths"].items() for method, each in item.items()]
-    unknown = {*OPT_IN, *EXACT, *LINES} - {operation.id for operation in operations}
+    unknown = {*OPT_IN, *EXACT, *LINES, *ECHOES} - {operation.id for operation in operations}
     assert not unknown, f"the API no longer has {unknown}"
     options = ["--default-non-nullable=false", "--empty-objects-unknown", "--root-types", "--root-types-no-schema-prefix"]
     schema = run("openapi-typescript", extended, *options)

@@ -38,8 +38,8 @@ def extract(language):
 
 
 def create_shop(client):
-    tent = {"sku": "TENT-1", "slug": "tent", "name": "Tent", "description": "Not a\u2028line break in NDJSON", "category": "Camping"}
-    hoodie = {"sku": "MH01-M-Red", "name": "Chaz Hoodie", "category": "Men", "attributes": {"color": "Red"}}
+    tent = {"sku": "TENT-1", "slug": "tent", "name": "Tent", "description": "Not a\u2028line break in NDJSON", "categories": ["Camping"]}
+    hoodie = {"sku": "MH01-M-Red", "name": "Chaz Hoodie", "categories": ["Men"], "attributes": {"color": "Red"}}
     for product in [tent, hoodie]:
         client.create_product({**product, "regular_price": 5200, "currency": "EUR", "status": "active"})
         client.adjust_stock(product["sku"], {"delta": 100})

@@ -48,14 +48,13 @@ export async function cart() {
   return page;
 }
 
-// A product that is no longer for sale has no offer.
+// A variant that is no longer for sale has no offer.
 function row({ sku, quantity }, offer, remove) {
-  const { variant } = offer ?? {};
-  const options = variant?.options?.map((name) => variant.attributes[name]).join(", ");
+  const options = Object.values(offer?.options ?? {}).join(", ");
   return h("li", {},
-    photo(variant?.image, variant?.name ?? sku, "80px"),
+    photo(offer?.image, offer?.product.name ?? sku, "80px"),
     h("div", {},
-      variant ? h("a", { href: productLink(variant) }, variant.name) : sku,
+      offer ? h("a", { href: productLink(offer.product, offer) }, offer.product.name) : sku,
       h("p", {}, [options, `Quantity: ${quantity}`, AVAILABILITY[offer?.availability ?? "sold_out"]].filter(Boolean).join(" · "))),
     offer && price(offer),
     h("button", { onclick: () => remove(sku) }, "Remove"));
@@ -80,6 +79,6 @@ async function checkout(button, offers) {
   if (response?.status !== 409) return "We could not confirm your order. Please try again; you will not buy it twice.";
   // The API would repeat its refusal for the same order, even after a delivery.
   write(read().lines);
-  const names = (await response.json()).unavailable.map((sku) => offers.get(sku)?.variant?.name ?? sku);
+  const names = (await response.json()).unavailable.map((sku) => offers.get(sku)?.product.name ?? sku);
   return `Sorry, we do not have enough of: ${names.join(", ")}.`;
 }

@@ -2,5 +2,5 @@
 export const API = "http://127.0.0.1:8080";
 // Slug of the category on the home page.
 export const HOME = "sale";
-// Attributes in the filter column. ["*"] lets the server pick the most common ones of each result.
+// Options and attributes in the filter column. ["*"] lets the server pick the most common ones of each result.
 export const FACETS = ["color", "size", "material"];

@@ -28,24 +28,24 @@ export function photo(image, name, sizes) {
   return h("img", { class: "photo", sizes, srcset, src: renditions[0].url, alt: image.alt ?? name });
 }
 
-// Shows the price of a variant, or the lowest price of a search result whose variants have different prices.
-export function price({ price: { decimal, currency, compare_at: before }, price_range: range }) {
+// Shows the price of a variant, or the lowest price of a `range` whose variants have different prices.
+export function price({ price: { decimal, currency, compare_at: before } }, range) {
   if (range && range.min < range.max) return h("p", { class: "price" }, `From ${money(range.min_decimal, range.currency)}`);
   const now = h("span", { class: before && "reduced" }, money(decimal, currency));
   return h("p", { class: "price" }, now, before && h("s", {}, money(before.decimal, currency)));
 }
 
-export const categoryLink = ({ label, slug }) => h("a", { href: `?${new URLSearchParams({ category: slug })}` }, label);
+export const categoryLink = ({ name, slug }) => h("a", { href: `?${new URLSearchParams({ category: slug })}` }, name);
 
 export const breadcrumbs = (categories) => h("nav", { class: "breadcrumbs", "aria-label": "Breadcrumbs" }, categories.map(categoryLink));
 
-export const productLink = ({ id, slug, sku }) => `?${new URLSearchParams(slug ? { product: slug, sku } : { id })}`;
+export const productLink = ({ slug }, { sku }) => `?${new URLSearchParams({ product: slug, sku })}`;
 
 // Shows an item of a search.
 export function card(item) {
-  return h("li", {}, h("a", { class: "card", href: productLink(item) },
-    photo(item.image, item.name, "(max-width: 760px) 45vw, 240px"),
+  return h("li", {}, h("a", { class: "card", href: productLink(item, item.variant) },
+    photo(item.images[0], item.name, "(max-width: 760px) 45vw, 240px"),
     item.availability !== "in_stock" && h("span", { class: `badge ${item.availability}` }, AVAILABILITY[item.availability]),
     h("h2", {}, item.name),
-    price(item)));
+    price(item.variant, item.price_range)));
 }

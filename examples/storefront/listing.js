@@ -31,6 +31,13 @@ export async function listing(parameters) {
   query.set("limit", PAGE_SIZE);
   for (const facet of ["category", ...FACETS]) query.append("facet", facet);
   const result = await search(query);
+  const category = state.has("q") ? undefined : result.category;
+  if (category) {
+    // The API also accepts a category's old slugs. The address bar and the links on this page get the present one.
+    state.set("category", category.slug);
+    history.replaceState(null, "", `?${state}`);
+    document.querySelector("meta[name=description]").content = category.seo_description ?? category.description.slice(0, 160);
+  }
 
   const total = h("p", { class: "total" }, `${result.total.toLocaleString("en")} ${result.total === 1 ? "product" : "products"}`);
   const results = h("section", {},
@@ -41,7 +48,7 @@ export async function listing(parameters) {
     h("ul", { class: "grid" }, result.items.map(card)),
     result.similar.length > 0 && [h("h2", {}, "Similar products"), h("ul", { class: "grid similar" }, result.similar.map(card))],
     pagination(state, result.total));
-  return h("div", { class: "listing" }, filters(state, result), results);
+  return h("div", { class: "listing", "data-title": category?.seo_title }, filters(state, result), results);
 }
 
 // Returns the URL of this listing with other parameters. Each change leads to the first page, unless it sets `offset`.
@@ -56,7 +63,7 @@ function link(state, changes) {
 }
 
 function title(state, { category }) {
-  return state.has("q") ? `Results for “${state.get("q")}”` : (category?.label ?? "All products");
+  return state.has("q") ? `Results for “${state.get("q")}”` : (category?.name ?? "All products");
 }
 
 function sorter(state, sorts, sort) {
@@ -95,11 +102,11 @@ function facet(state, { name, values }) {
   const filterOf = ({ value, slug }) => slug ?? `${name}:${value}`;
   const selected = values.filter((it) => it.selected && !isCategory).map(filterOf);
   const [shown, more] = [[], []];
-  for (const { value, label, slug, count, selected: isSelected = false } of values) {
+  for (const { value, name: categoryName, slug, count, selected: isSelected = false } of values) {
     const filter = filterOf({ value, slug });
     const others = [...ofOtherFacets, ...selected.filter((it) => it !== filter)];
     const href = link(state, { [parameter]: isSelected ? others : [...others, filter] });
-    (isSelected || shown.length < SHOWN_VALUES ? shown : more).push(choice(label ?? value, isSelected, href, count));
+    (isSelected || shown.length < SHOWN_VALUES ? shown : more).push(choice(categoryName ?? value, isSelected, href, count));
   }
   const rest = more.length > 0 && h("details", {}, h("summary", {}, `${more.length} more`), more);
   return h("fieldset", { name }, h("legend", {}, heading(name)), shown, rest);

@@ -11,7 +11,7 @@ document.querySelector("[name=q]").value = parameters.get("q") ?? "";
 showCount();
 try {
   const has = (...names) => names.some((name) => parameters.has(name));
-  const render = has("product", "id") ? product : has("cart") ? cart : has(...LISTING_PARAMETERS) ? listing : home;
+  const render = has("product") ? product : has("cart") ? cart : has(...LISTING_PARAMETERS) ? listing : home;
   main.replaceChildren(await render(parameters));
   document.title = `${main.firstChild.dataset.title ?? main.querySelector("h1").textContent} · ${document.title}`;
 } catch (error) {

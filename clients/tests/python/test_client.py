@@ -69,10 +69,11 @@ def stocked(direct):
     def stocked(**fields):
         price = {"regular_price": 100, "currency": "EUR"}
         product = direct.create_product(
-            {"sku": f"{unique()}/ü#?", "name": "Lamp", "category": "Lamps", "status": "active", **price, **fields}
+            {"sku": f"{unique()}/ü#?", "name": "Lamp", "categories": ["Lamps"], "status": "active", **price, **fields}
         )
-        direct.adjust_stock(product["sku"], {"delta": 5})
-        return product["id"], product["sku"]
+        sku = product["variants"][0]["sku"]
+        direct.adjust_stock(sku, {"delta": 5})
+        return product["id"], sku
 
     return stocked
 
@@ -124,7 +125,7 @@ def test_mistakes_are_rejected_and_not_ignored(connect):
     failure(TypeError, etag_of, {})
     failure(ValueError, client.check_limit, {"limit": "api", "key": "ann", "cost": float("nan")})
     assert "secret" not in str(failure(ValueError, connect, api_key="secret\n"))
-    failure(TypeError, client.import_products, "", idempotency_key="import-1")
+    failure(TypeError, client.import_catalog, "", idempotency_key="import-1")
     failure(TypeError, client.search_products, instock=True)
 
 
@@ -147,6 +148,8 @@ def test_results_can_be_sent_back(connect, stocked):
     cart = client.create_reservation(cart_of(first))
     cart = client.modify_reservation(cart["id"], lambda cart: {"lines": [*cart["lines"], {"sku": second, "quantity": 1}]})
     assert len(client.create_reservation({"lines": cart["lines"]})["lines"]) == 2
+    (variant,) = client.replace_product(id, client.get_product(id), if_match="*")["variants"]
+    assert client.replace_variant(variant["id"], client.get_variant(variant["id"]), if_match="*") == variant
     assert "must return a patch" in str(failure(TypeError, client.modify_product, id, lambda product: None))
     args = {"amount": Decimal("0.12345678901234567890123")}
     assert client.get_job(client.enqueue_job({"queue": unique(), "kind": "test", "args": args})["id"])["args"] == args
@@ -197,10 +200,10 @@ def test_a_refusal_after_a_lost_response_leaves_the_outcome_unknown_and_its_key_
 def test_an_import_an_api_key_and_a_webhook_are_never_sent_twice(connect, faults, stocked):
     (_, sku), proxy = stocked(), faults("", "cut", "lose", "gateway", "503")
     client = connect(proxy.url)
-    failure(api.UnknownOutcomeError, client.import_products, json.dumps({"sku": sku, "name": "Tent"}))
+    failure(api.UnknownOutcomeError, client.import_catalog, json.dumps({"sku": sku, "name": "Tent"}))
     failure(api.UnknownOutcomeError, client.create_key, {"name": unique(), "scopes": ["stock:read"]})
     failure(api.UnknownOutcomeError, client.put_subscription, unique(), {"url": "https://erp.example/", "types": ["job.dead"]})
-    assert failure(api.ProblemError, client.import_products, "").type == "overloaded"
+    assert failure(api.ProblemError, client.import_catalog, "").type == "overloaded"
     assert len(proxy.seen()) == 4
 
 
@@ -254,8 +257,9 @@ def test_a_timeout_ends_a_call(connect, faults, stocked):
 
 def test_iterators_read_all_pages(connect, direct, faults, stocked):
     category, client = unique(), connect(faults("", "pass", "lose").url)
-    skus = [stocked(category=category)[1] for _ in range(5)]
-    assert sorted(product["sku"] for product in client.iterate_products(category=category, limit=2)) == sorted(skus)
+    skus = [stocked(categories=[category])[1] for _ in range(5)]
+    assert sorted(product["variant"]["sku"] for product in client.iterate_products(category=[category], limit=2)) == sorted(skus)
+    assert [variant["sku"] for variant in client.iterate_variants(sku=skus, limit=2)] == sorted(skus)
 
     eventually(lambda: direct.search_products(category=[category], in_stock=True)["total"] == 5)
     assert len(list(client.iterate_search(category=[category], limit=2, offset=1, facet=["*", "category"]))) == 4
@@ -265,18 +269,23 @@ def test_an_update_starts_again_after_a_conflict_but_not_after_a_lost_response(c
     slug, client, rounds = unique(), connect(), []
     id, sku = stocked(slug=slug)
 
-    def raise_price(product, conflicts=0):
-        rounds.append(product)
+    def raise_price(variant, conflicts=0):
+        rounds.append(variant)
         if len(rounds) <= conflicts:
-            direct.update_product(id, {"regular_price": product["regular_price"] + 10}, if_match="*")
-        return {"regular_price": product["regular_price"] + 1}
+            direct.update_variant(variant["id"], {"regular_price": variant["regular_price"] + 10}, if_match="*")
+        return {"regular_price": variant["regular_price"] + 1}
 
-    assert client.modify_product(id, lambda product: raise_price(product, 2))["price"]["amount"] == 121
-    client.modify_group(slug, lambda group: raise_price(group["variants"][0]["product"]))
-    failure(api.UnknownOutcomeError, connect(faults("PATCH", "lose").url).modify_product, id, raise_price)
-    assert direct.get_product(id)["price"]["amount"] == 123
+    def raise_first(conflicts=0):
+        return lambda product: raise_price(product["variants"][0], conflicts)
+
+    (variant,) = client.modify_product(slug, raise_first(2))["variants"]
+    assert variant["price"]["amount"] == 121
     rounds.clear()
-    failure(api.PreconditionFailedError, client.modify_product, id, lambda product: raise_price(product, 100))
+    assert client.modify_variant(variant["id"], lambda variant: raise_price(variant, 1))["price"]["amount"] == 132
+    failure(api.UnknownOutcomeError, connect(faults("PATCH", "lose").url).modify_product, id, raise_first())
+    assert direct.get_variant(variant["id"])["price"]["amount"] == 133
+    rounds.clear()
+    failure(api.PreconditionFailedError, client.modify_product, id, raise_first(100))
     assert len(rounds) == 8
     cart, client = direct.create_reservation(cart_of(sku)), connect(faults("PATCH", "lose").url)
     assert client.modify_reservation(cart["id"], lambda cart: cart_of(sku, cart["lines"][0]["quantity"] + 1))["lines"][0]["quantity"] == 3
@@ -301,12 +310,12 @@ def test_files_streams_text_and_redirects_work(connect, faults, stocked):
     assert counts == {"rejected": [{"line": 2, "reason": "unknown_sku"}], "summary": summary}
     negative = client.count_stock(json.dumps({"sku": sku, "on_hand": -1}))
     assert (negative["rejected"], negative["warnings"]) == ([], [{"line": 1, "warning": "negative"}])
-    report = client.import_products(json.dumps({"sku": sku, "slug": f"{slug}-new"}) + '\n{"sku":"odd","a\u2028b":1}')
+    report = client.import_catalog(json.dumps({"sku": sku, "slug": f"{slug}-new"}) + '\n{"sku":"odd","a\u2028b":1}')
     assert (report["summary"]["updated"], [line["line"] for line in report["rejected"]]) == (1, [2])
-    eventually(lambda: client.get_group(slug)["slug"] == f"{slug}-new")
-    assert client.modify_group(slug, lambda group: {"name": "Renamed"})["variants"][0]["product"]["name"] == "Renamed"
+    eventually(lambda: client.get_product(slug)["slug"] == f"{slug}-new")
+    assert client.modify_product(slug, lambda product: {"name": "Renamed"})["name"] == "Renamed"
     assert "moved.example" in str(failure(api.ProblemError, connect(faults("", "moved").url).adjust_stock, sku, {"delta": 1}))
-    export = client.export_products()
+    export = client.export_catalog()
     assert sku.encode() in (client.runner.run(export.aread()) if isinstance(client, Blocking) else export.read())
     assert len(client.create_image(id, PNG)["image_ids"]) == 1
     assert isinstance(client.get_health(), str)

@@ -88,8 +88,10 @@ handlers: dict[str, Handler] = {
 
 
 def replace_unchanged(id: str) -> None:
-    """Only for mypy, which must accept a product as the body."""
-    client.replace_product(id, client.get_product(id), if_match="*")
+    """Only for mypy, which must accept these responses as bodies."""
+    product = client.replace_product(id, client.get_product(id), if_match="*")
+    client.replace_product(id, product, if_match="*")
+    client.replace_variant(id, client.get_variant(id), if_match="*")
 
 
 client = Stanchion(url, api_key=key)

@@ -32,14 +32,15 @@ async function stocked(fields: Partial<api.ProductInput> = {}) {
   const product = await direct.createProduct({
     sku: `${unique()}/ü#?`,
     name: "Lamp",
-    category: "Lamps",
+    categories: ["Lamps"],
     regular_price: 100,
     currency: "EUR",
     status: "active",
     ...fields,
   });
-  await direct.adjustStock(product.sku, { delta: 5 });
-  return { ...product, lines: [{ sku: product.sku, quantity: 2 }] };
+  const [{ id: variantId, sku }] = product.variants;
+  await direct.adjustStock(sku, { delta: 5 });
+  return { id: product.id, variantId, sku, lines: [{ sku, quantity: 2 }] };
 }
 
 async function failure<E>(kind: new (...parts: never[]) => E, call: Promise<unknown>): Promise<E> {
@@ -100,7 +101,7 @@ test("mistakes are rejected and not ignored", async () => {
     (error) => !`${error}`.includes("secret"),
   );
   // @ts-expect-error
-  await failure(TypeError, direct.importProducts("", { idempotencyKey: "import-1" }));
+  await failure(TypeError, direct.importCatalog("", { idempotencyKey: "import-1" }));
   // @ts-expect-error
   await failure(TypeError, direct.searchProducts({ inStock: true }));
   // @ts-expect-error
@@ -142,6 +143,7 @@ test("results can be sent back", async () => {
   const { lines } = await direct.modifyReservation(id, (cart) => ({ lines: [...cart.lines, { sku: second.sku, quantity: 1 }] }));
   assert.equal((await direct.createReservation({ lines })).lines.length, 2);
   await direct.replaceProduct(first.id, await direct.getProduct(first.id), { ifMatch: "*" });
+  await direct.replaceVariant(first.variantId, await direct.getVariant(first.variantId), { ifMatch: "*" });
   assert.match((await failure(TypeError, direct.modifyProduct(first.id, (() => {}) as never))).message, /must return a patch/);
 });
 
@@ -187,10 +189,10 @@ test("a refusal after a lost response leaves the outcome unknown, and its key re
 test("an import, an API key and a webhook are never sent twice", async () => {
   const { sku } = await stocked();
   const { client, seen } = await faulty("", "cut", "lose", "gateway", "503");
-  await failure(api.UnknownOutcomeError, client.importProducts(JSON.stringify({ sku, name: "Tent" })));
+  await failure(api.UnknownOutcomeError, client.importCatalog(JSON.stringify({ sku, name: "Tent" })));
   await failure(api.UnknownOutcomeError, client.createKey({ name: unique(), scopes: ["stock:read"] }));
   await failure(api.UnknownOutcomeError, client.putSubscription(unique(), { url: "https://erp.example/", types: ["job.dead"] }));
-  assert.equal((await failure(api.ProblemError, client.importProducts(""))).type, "overloaded");
+  assert.equal((await failure(api.ProblemError, client.importCatalog(""))).type, "overloaded");
   assert.equal((await seen()).length, 4);
 });
 
@@ -241,22 +243,27 @@ test("a timeout or a signal ends a call", async () => {
 
 test("iterators read all pages", async () => {
   const category = unique();
-  const skus = [];
-  for (let count = 0; count < 5; count += 1) skus.push((await stocked({ category })).sku);
-  const listed = await collect((await faulty("", "pass", "lose")).client.iterateProducts({ category, limit: 2 }));
-  assert.deepEqual(listed.map(({ sku }) => sku).sort(), skus.sort());
+  const skus: string[] = [];
+  for (let count = 0; count < 5; count += 1) skus.push((await stocked({ categories: [category] })).sku);
+  const listed = await collect((await faulty("", "pass", "lose")).client.iterateProducts({ category: [category], limit: 2 }));
+  assert.deepEqual(listed.map(({ variant }) => variant.sku).sort(), skus.sort());
+  const variants = await collect(direct.iterateVariants({ sku: skus, limit: 2 }));
+  assert.deepEqual(
+    variants.map(({ sku }) => sku),
+    skus,
+  );
   await eventually(async () => (await direct.searchProducts({ category: [category], in_stock: true })).total === 5);
   assert.equal((await collect(direct.iterateSearch({ category: [category], limit: 2, offset: 1, facet: ["*", "category"] }))).length, 4);
 });
 
 test("an update starts again after a conflict, but not after a lost response", async () => {
   const slug = unique();
-  const { id, lines } = await stocked({ slug });
-  const raise = (product: { regular_price: number }) => ({ regular_price: product.regular_price + 1 });
-  await Promise.all([1, 2, 3].map(() => direct.modifyProduct(id, raise)));
-  await direct.modifyGroup(slug, (group) => raise(group.variants[0].product));
-  await failure(api.UnknownOutcomeError, (await faulty("PATCH", "lose")).client.modifyProduct(id, raise));
-  assert.equal((await direct.getProduct(id)).price.amount, 105);
+  const { id, variantId, lines } = await stocked({ slug });
+  const raise = (variant: api.Variant) => ({ regular_price: variant.regular_price + 1 });
+  const raiseFirst = (product: api.ProductPage) => raise(product.variants[0]);
+  await Promise.all([direct.modifyProduct(id, raiseFirst), direct.modifyProduct(slug, raiseFirst), direct.modifyVariant(variantId, raise)]);
+  await failure(api.UnknownOutcomeError, (await faulty("PATCH", "lose")).client.modifyProduct(id, raiseFirst));
+  assert.equal((await direct.getVariant(variantId)).price.amount, 104);
   let rounds = 0;
   const interfere = async () => (await direct.updateProduct(id, { name: `Lamp ${++rounds}` }, { ifMatch: "*" }), { name: "Never" });
   await failure(api.PreconditionFailedError, direct.modifyProduct(id, interfere));
@@ -286,13 +293,13 @@ test("files, streams, text and redirects work", async () => {
   assert.deepEqual(counts, { rejected: [{ line: 2, reason: "unknown_sku" }], summary });
   const negative = await direct.countStock(JSON.stringify({ sku, on_hand: -1 }));
   assert.deepEqual([negative.rejected, negative.warnings], [[], [{ line: 1, warning: "negative" }]]);
-  const report = await direct.importProducts(`${JSON.stringify({ sku, slug: `${slug}-new` })}\n{"sku":"odd","a\u2028b":1}`);
+  const report = await direct.importCatalog(`${JSON.stringify({ sku, slug: `${slug}-new` })}\n{"sku":"odd","a\u2028b":1}`);
   assert.deepEqual([report.summary.updated, report.rejected.map(({ line }) => line)], [1, [2]]);
-  await eventually(async () => (await direct.getGroup(slug)).slug === `${slug}-new`);
-  assert.equal((await direct.modifyGroup(slug, () => ({ name: "Renamed" }))).variants[0].product.name, "Renamed");
+  await eventually(async () => (await direct.getProduct(slug)).slug === `${slug}-new`);
+  assert.equal((await direct.modifyProduct(slug, () => ({ name: "Renamed" }))).name, "Renamed");
   const moved = await failure(api.ProblemError, (await faulty("", "moved")).client.adjustStock(sku, { delta: 1 }));
   assert.match(moved.message, /moved\.example/);
-  assert.ok((await (await direct.exportProducts()).text()).includes(sku));
+  assert.ok((await (await direct.exportCatalog()).text()).includes(sku));
   assert.equal((await direct.createImage(id, PNG)).image_ids.length, 1);
   assert.equal(typeof (await direct.getHealth()), "string");
   assert.equal(await direct.deleteProduct(id, { ifMatch: "*" }), undefined);
@@ -401,7 +408,7 @@ test("a page on another origin and without TLS uses the package", async (context
       offer: (await shop.getAvailability({ sku: [lines[0].sku] })).items[0].sku,
       found: typeof (await shop.searchProducts({ q: "lamp" })).total,
       etag: typeof etagOf(await shop.getProduct(id)),
-      error: await shop.getGroup("unknown").catch((error) => error.name),
+      error: await shop.getProduct("unknown").catch((error) => error.name),
       cart: (await new Stanchion(url, { apiKey }).createReservation({ lines })).state,
     };
   };

@@ -1,6 +1,17 @@
 import { PreconditionFailedError } from "./errors.js";
 import { Operations } from "./generated/operations.js";
-import type { Check, DecisionView, Group, Product, ProductPatch, Reservation, ReservationPatch } from "./generated/schema.js";
+import type {
+  Check,
+  DecisionView,
+  Product,
+  ProductPage,
+  ProductPatch,
+  Reservation,
+  ReservationPatch,
+  Variant,
+  VariantItem,
+  VariantPatch,
+} from "./generated/schema.js";
 import { backoffMs, etagOf, sleep } from "./transport.js";
 import type { Idempotent, RequestOptions } from "./transport.js";
 
@@ -24,19 +35,20 @@ export class Stanchion extends Operations {
   }
 
   /**
-   * Reads a product and applies the patch that `change` returns. If another change came in between, it starts again, up to eight times.
-   * After a lost response it throws an `UnknownOutcomeError`, because starting again could apply the change twice.
+   * Reads a product by its id or slug, and applies the patch that `change` returns. If the product's own fields or a variant that the
+   * patch changes were edited in between, it starts again, up to eight times. After a lost response it throws an `UnknownOutcomeError`,
+   * because starting again could apply the change twice.
    */
-  modifyProduct(id: string, change: Change<Product, ProductPatch>, options?: RequestOptions): Promise<Product> {
-    const write = (current: Product, patch: ProductPatch) => this.updateProduct(id, patch, { ...options, ifMatch: etagOf(current) });
-    return modify(() => this.getProduct(id, fresh(options)), change, write, options?.signal);
+  modifyProduct(product: string, change: Change<ProductPage, ProductPatch>, options?: RequestOptions): Promise<Product> {
+    const write = (current: ProductPage, patch: ProductPatch) =>
+      this.updateProduct(current.id, patch, { ...options, ifMatch: etagOf(current) });
+    return modify(() => this.getProduct(product, fresh(options)), change, write, options?.signal);
   }
 
-  /** Like {@link modifyProduct}, for all variants of a slug. A former slug leads to the renamed group. */
-  modifyGroup(slug: string, change: Change<Group, ProductPatch>, options?: RequestOptions): Promise<Group> {
-    const write = (current: Group, patch: ProductPatch) =>
-      this.updateGroup(current.slug, patch, { ...options, ifMatch: `"${current.revision}"` });
-    return modify(() => this.getGroup(slug, fresh(options)), change, write, options?.signal);
+  /** Like {@link modifyProduct}, for one variant. Edits of the product or its other variants are no conflict. */
+  modifyVariant(id: string, change: Change<VariantItem, VariantPatch>, options?: RequestOptions): Promise<Variant> {
+    const write = (current: VariantItem, patch: VariantPatch) => this.updateVariant(id, patch, { ...options, ifMatch: etagOf(current) });
+    return modify(() => this.getVariant(id, fresh(options)), change, write, options?.signal);
   }
 
   /** Like {@link modifyProduct}, for a cart. A confirmation has no such helper, because the customer must accept a changed cart. */
@@ -52,12 +64,12 @@ function fresh(options?: RequestOptions): RequestOptions {
   return { ...options, headers: { ...options?.headers, "cache-control": "no-cache, stale-if-error=0" } };
 }
 
-async function modify<Resource, Patch>(
+async function modify<Resource, Patch, Result>(
   read: () => Promise<Resource>,
   change: Change<Resource, Patch>,
-  write: (current: Resource, patch: Patch) => Promise<Resource>,
+  write: (current: Resource, patch: Patch) => Promise<Result>,
   signal?: AbortSignal,
-): Promise<Resource> {
+): Promise<Result> {
   for (let round = 1; ; round += 1) {
     const current = await read();
     const patch = await change(current);

@@ -7,10 +7,23 @@ from typing import TypeVar, Unpack, cast
 from ._errors import PreconditionFailedError
 from ._operations import AsyncOperations, Operations
 from ._transport import RequestOptions, backoff, etag_of
-from .types import Check, CheckInput, DecisionView, Group, Product, ProductPatch, Reservation, ReservationPatch
+from .types import (
+    Check,
+    CheckInput,
+    DecisionView,
+    Product,
+    ProductPage,
+    ProductPatch,
+    Reservation,
+    ReservationPatch,
+    Variant,
+    VariantItem,
+    VariantPatch,
+)
 
 Resource = TypeVar("Resource")
 Patch = TypeVar("Patch")
+Result = TypeVar("Result")
 AsyncChange = Callable[[Resource], Patch | Awaitable[Patch]]
 
 # Maximum number of reads and writes of one `modify_…` call.
@@ -24,23 +37,24 @@ class Stanchion(Operations):
         """Check one rate limit. A denial is no error, so look at `allowed`."""
         return cast(DecisionView, self.check_limits(cast(CheckInput, check), idempotency_key=idempotency_key, **options))
 
-    def modify_product(self, id: str, change: Callable[[Product], ProductPatch], **options: Unpack[RequestOptions]) -> Product:
-        """Read a product and apply the patch that `change` returns. If another change came in between, start again, up to eight times.
+    def modify_product(self, product: str, change: Callable[[ProductPage], ProductPatch], **options: Unpack[RequestOptions]) -> Product:
+        """Read a product by its id or slug, and apply the patch that `change` returns.
 
-        After a lost response it raises `UnknownOutcomeError`, because starting again could apply the change twice.
+        If the product's own fields or a variant that the patch changes were edited in between, start again, up to eight times. After a
+        lost response it raises `UnknownOutcomeError`, because starting again could apply the change twice.
         """
         return _modify(
-            lambda: self.get_product(id, **_fresh(options)),
+            lambda: self.get_product(product, **_fresh(options)),
             change,
-            lambda current, patch: self.update_product(id, patch, if_match=etag_of(current), **options),
+            lambda current, patch: self.update_product(current["id"], patch, if_match=etag_of(current), **options),
         )
 
-    def modify_group(self, slug: str, change: Callable[[Group], ProductPatch], **options: Unpack[RequestOptions]) -> Group:
-        """Like `modify_product`, for all variants of a slug. A former slug leads to the renamed group."""
+    def modify_variant(self, id: str, change: Callable[[VariantItem], VariantPatch], **options: Unpack[RequestOptions]) -> Variant:
+        """Like `modify_product`, for one variant. Edits of the product or its other variants are no conflict."""
         return _modify(
-            lambda: self.get_group(slug, **_fresh(options)),
+            lambda: self.get_variant(id, **_fresh(options)),
             change,
-            lambda current, patch: self.update_group(current["slug"], patch, if_match=f'"{current["revision"]}"', **options),
+            lambda current, patch: self.update_variant(id, patch, if_match=etag_of(current), **options),
         )
 
     def modify_reservation(
@@ -61,20 +75,22 @@ class AsyncStanchion(AsyncOperations):
         """Check one rate limit. A denial is no error, so look at `allowed`."""
         return cast(DecisionView, await self.check_limits(cast(CheckInput, check), idempotency_key=idempotency_key, **options))
 
-    async def modify_product(self, id: str, change: AsyncChange[Product, ProductPatch], **options: Unpack[RequestOptions]) -> Product:
+    async def modify_product(
+        self, product: str, change: AsyncChange[ProductPage, ProductPatch], **options: Unpack[RequestOptions]
+    ) -> Product:
         """Like `Stanchion.modify_product`. `change` can be a coroutine function."""
         return await _modify_async(
-            lambda: self.get_product(id, **_fresh(options)),
+            lambda: self.get_product(product, **_fresh(options)),
             change,
-            lambda current, patch: self.update_product(id, patch, if_match=etag_of(current), **options),
+            lambda current, patch: self.update_product(current["id"], patch, if_match=etag_of(current), **options),
         )
 
-    async def modify_group(self, slug: str, change: AsyncChange[Group, ProductPatch], **options: Unpack[RequestOptions]) -> Group:
-        """Like `modify_product`, for all variants of a slug. A former slug leads to the renamed group."""
+    async def modify_variant(self, id: str, change: AsyncChange[VariantItem, VariantPatch], **options: Unpack[RequestOptions]) -> Variant:
+        """Like `modify_product`, for one variant. Edits of the product or its other variants are no conflict."""
         return await _modify_async(
-            lambda: self.get_group(slug, **_fresh(options)),
+            lambda: self.get_variant(id, **_fresh(options)),
             change,
-            lambda current, patch: self.update_group(current["slug"], patch, if_match=f'"{current["revision"]}"', **options),
+            lambda current, patch: self.update_variant(id, patch, if_match=etag_of(current), **options),
         )
 
     async def modify_reservation(
@@ -106,7 +122,7 @@ def _pause_after(conflict: PreconditionFailedError, rounds: int) -> float:
     return backoff(rounds - 1) / 10
 
 
-def _modify(read: Callable[[], Resource], change: Callable[[Resource], Patch], write: Callable[[Resource, Patch], Resource]) -> Resource:
+def _modify(read: Callable[[], Resource], change: Callable[[Resource], Patch], write: Callable[[Resource, Patch], Result]) -> Result:
     rounds = 0
     while True:
         current = read()
@@ -119,8 +135,8 @@ def _modify(read: Callable[[], Resource], change: Callable[[Resource], Patch], w
 
 
 async def _modify_async(
-    read: Callable[[], Awaitable[Resource]], change: AsyncChange[Resource, Patch], write: Callable[[Resource, Patch], Awaitable[Resource]]
-) -> Resource:
+    read: Callable[[], Awaitable[Resource]], change: AsyncChange[Resource, Patch], write: Callable[[Resource, Patch], Awaitable[Result]]
+) -> Result:
     rounds = 0
     while True:
         current = await read()

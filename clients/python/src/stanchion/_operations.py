@@ -61,8 +61,8 @@ class Operations(Transport):
         """Get prices and availability, for example for a cart (`GET /v1/availability`).
 
         The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers
-        without `catalog:write` see only active products. Each `quantity` is checked on its own, so only a reservation shows whether
-        there is enough for a bundle and for one of its components together."""
+        without `catalog:write` see only variants that are for sale. Each `quantity` is checked on its own, so only a reservation
+        shows whether there is enough for a bundle and for one of its components together."""
         return cast(
             "types.OfferList",
             self._send(
@@ -70,37 +70,108 @@ class Operations(Transport):
             ),
         )
 
+    def export_catalog(
+        self,
+        *,
+        format: str | None = None,
+        id: list[str] | Set[str] | None = None,
+        complete: bool | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> httpx.Response:
+        """Export all products (`GET /v1/catalog/export`).
+
+        The response has one product with its variants per line, sorted by id. An import with `replace=true` restores their fields.
+        If the database fails during the export or a product is unreadable, the connection is closed, so that the client can detect
+        an incomplete export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`,
+        `cost` and sales that are not in effect.
+
+        With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its
+        columns. Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new
+        values."""
+        return cast(
+            "httpx.Response",
+            self._send(
+                Route("GET", "/v1/catalog/export", "safe", "stream", query={"format": format, "id": id, "complete": complete}), options
+            ),
+        )
+
+    def import_catalog(
+        self,
+        body: bytes | str,
+        *,
+        replace: bool | None = None,
+        allow_duplicates: bool | None = None,
+        currency: str | None = None,
+        set_stock: bool | None = None,
+        default_location: str | None = None,
+        dry_run: bool | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.ImportReport:
+        """Import products (`POST /v1/catalog/import`).
+
+        The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The
+        format is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`.
+        Without that scope, a row fails if it would change the units or the backorder limit of an existing variant.
+
+        NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a product is a JSON Merge Patch
+        (RFC 7396): it changes only the fields and variants that it contains, so `{"sku": "A", "regular_price": 900}` changes one
+        variant. Any other line creates a product. A line that names several products is rejected, and so is one with `stock`.
+
+        The response is a stream: read it while sending the request. It has one line for each rejected line and ends with a line that
+        contains the `summary`, which counts variants."""
+        return cast(
+            "types.ImportReport",
+            self._send(
+                Route(
+                    "POST",
+                    "/v1/catalog/import",
+                    "never",
+                    "lines",
+                    file=body,
+                    query={
+                        "replace": replace,
+                        "allow_duplicates": allow_duplicates,
+                        "currency": currency,
+                        "set_stock": set_stock,
+                        "default_location": default_location,
+                        "dry_run": dry_run,
+                    },
+                ),
+                options,
+            ),
+        )
+
     def list_categories(self, **options: Unpack[RequestOptions]) -> types.CategoryList:
-        """List categories, sorted by name (`GET /v1/categories`).
+        """List categories, sorted by key (`GET /v1/categories`).
 
         Callers without `catalog:write` see only categories that contain an active product, directly or in a descendant, and only
         active products in `featured`."""
         return cast("types.CategoryList", self._send(Route("GET", "/v1/categories", "safe", "json"), options))
 
-    def get_category(self, name: str, **options: Unpack[RequestOptions]) -> types.Category:
-        """Get a category (`GET /v1/categories/{name}`).
+    def get_category(self, key: str, **options: Unpack[RequestOptions]) -> types.Category:
+        """Get a category (`GET /v1/categories/{key}`).
 
-        You can pass the category's slug instead of its name. The response is not cached, so a storefront should list the categories
-        instead."""
-        return cast("types.Category", self._send(Route("GET", f"/v1/categories/{segment(name)}", "safe", "json"), options))
+        You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront
+        should list the categories instead."""
+        return cast("types.Category", self._send(Route("GET", f"/v1/categories/{segment(key)}", "safe", "json"), options))
 
-    def replace_category(self, name: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
-        """Create or replace a category (`PUT /v1/categories/{name}`).
+    def replace_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
+        """Create or replace a category (`PUT /v1/categories/{key}`).
 
         Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing."""
-        return cast("types.Category", self._send(Route("PUT", f"/v1/categories/{segment(name)}", "never", "json", body=body), options))
+        return cast("types.Category", self._send(Route("PUT", f"/v1/categories/{segment(key)}", "never", "json", body=body), options))
 
-    def delete_category(self, name: str, **options: Unpack[RequestOptions]) -> None:
-        """Delete an empty category (`DELETE /v1/categories/{name}`).
+    def delete_category(self, key: str, **options: Unpack[RequestOptions]) -> None:
+        """Delete an empty category (`DELETE /v1/categories/{key}`).
 
-        It must have no subcategory, and no product may have it as its `category` or in its `collections`."""
-        return cast("None", self._send(Route("DELETE", f"/v1/categories/{segment(name)}", "never", "json"), options))
+        It must have no subcategory, and no product may have it in its `categories`."""
+        return cast("None", self._send(Route("DELETE", f"/v1/categories/{segment(key)}", "never", "json"), options))
 
-    def update_category(self, name: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
-        """Update some fields of a category (`PATCH /v1/categories/{name}`).
+    def update_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
+        """Update some fields of a category (`PATCH /v1/categories/{key}`).
 
         The body is a JSON Merge Patch (RFC 7396). A new `parent` moves the category with its descendants, and changes no product."""
-        return cast("types.Category", self._send(Route("PATCH", f"/v1/categories/{segment(name)}", "never", "json", body=body), options))
+        return cast("types.Category", self._send(Route("PATCH", f"/v1/categories/{segment(key)}", "never", "json", body=body), options))
 
     def list_changes(
         self,
@@ -133,79 +204,18 @@ class Operations(Transport):
         seconds, and ends after five minutes. A second request replaces the fault and extends the traffic without a gap."""
         return cast("None", self._send(Route("PUT", "/v1/drill", "never", "json", body=body), options))
 
-    def list_groups(self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.GroupPage:
-        """List all slugs, for example for a sitemap (`GET /v1/groups`).
-
-        For callers without `catalog:write`, only active variants count."""
-        return cast(
-            "types.GroupPage", self._send(Route("GET", "/v1/groups", "safe", "json", query={"limit": limit, "cursor": cursor}), options)
-        )
-
-    def iterate_groups(
-        self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
-    ) -> Iterator[types.GroupSummary]:
-        """Iterate over the items of all pages of `list_groups`."""
-        while True:
-            page = self.list_groups(limit=limit, cursor=cursor, **options)
-            yield from page["items"]
-            if (cursor := page.get("next_cursor")) is None:
-                return
-
-    def get_group(
-        self, slug: str, *, related: int | None = None, details: bool | None = None, **options: Unpack[RequestOptions]
-    ) -> types.Group:
-        """Get a product with its variants (`GET /v1/groups/{slug}`).
-
-        The response has everything for a product page: variants, options, images and availability. Callers without `catalog:write`
-        see only active variants, and can get a response that is up to `cache.list_ms` old, unless they send `Cache-Control:
-        no-cache`."""
-        return cast(
-            "types.Group",
-            self._send(
-                Route("GET", f"/v1/groups/{segment(slug)}", "safe", "json", query={"related": related, "details": details}), options
-            ),
-        )
-
-    def save_group(
-        self, slug: str, body: types.GroupInput, *, if_match: str | None = None, **options: Unpack[RequestOptions]
-    ) -> types.Group:
-        """Save a product with its variants (`PUT /v1/groups/{slug}`).
-
-        Creates, updates and deletes variants, copies images to them and sets their stock, all in one transaction. Fields and
-        variants that the body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock, or
-        deleting a variant that has units, also requires the scope `stock:write`. The response is the group, as returned with
-        `details=true`."""
-        return cast(
-            "types.Group", self._send(Route("PUT", f"/v1/groups/{segment(slug)}", "never", "json", body=body, if_match=if_match), options)
-        )
-
-    def delete_group(self, slug: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
-        """Delete a product with all its variants (`DELETE /v1/groups/{slug}`).
-
-        Deletes all variants or none. The rules are the same as for deleting a single product: writing off units also requires the
-        scope `stock:write`, and no variant may be in a cart, in an unshipped order or in a bundle outside the group."""
-        return cast("None", self._send(Route("DELETE", f"/v1/groups/{segment(slug)}", "never", "json", if_match=if_match), options))
-
-    def update_group(self, slug: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Group:
-        """Update all variants of a product (`PATCH /v1/groups/{slug}`).
-
-        The body is a JSON Merge Patch (RFC 7396) that is applied to each variant, in one transaction. It cannot contain `sku`,
-        `barcode` or `position`. A new `slug` renames the group, or merges it into the group that has this slug."""
-        return cast(
-            "types.Group", self._send(Route("PATCH", f"/v1/groups/{segment(slug)}", "never", "json", body=body, if_match=if_match), options)
-        )
-
     def get_image(self, id: str, **options: Unpack[RequestOptions]) -> types.Image:
         """Get a product image (`GET /v1/images/{id}`).
 
-        Callers without `catalog:write` see only the images of active products. `renditions` grows while the image is being
-        processed: JPEG renditions come first, then WebP. A failed image has the reason in `failure`."""
+        Callers without `catalog:write` see only the images of public products, and none that shows only disabled variants.
+        `renditions` grows while the image is being processed: JPEG renditions come first, then WebP. A failed image has the reason
+        in `failure`."""
         return cast("types.Image", self._send(Route("GET", f"/v1/images/{segment(id)}", "safe", "json"), options))
 
     def delete_image(self, id: str, **options: Unpack[RequestOptions]) -> None:
         """Delete a product image (`DELETE /v1/images/{id}`).
 
-        The URLs of its renditions may keep working for a while."""
+        It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while."""
         return cast("None", self._send(Route("DELETE", f"/v1/images/{segment(id)}", "never", "json"), options))
 
     def update_image(self, id: str, body: types.ImagePatch, **options: Unpack[RequestOptions]) -> types.Image:
@@ -666,26 +676,26 @@ class Operations(Transport):
         *,
         limit: int | None = None,
         cursor: str | None = None,
-        q: str | None = None,
-        sku: str | None = None,
-        category: str | None = None,
+        id: list[str] | Set[str] | None = None,
+        slug: list[str] | Set[str] | None = None,
+        sku: list[str] | Set[str] | None = None,
+        category: list[str] | Set[str] | None = None,
         status: list[types.Status] | Set[types.Status] | None = None,
-        attribute: list[str] | Set[str] | None = None,
-        has_image: bool | None = None,
-        sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured"] | None = None,
+        sort: Literal["newest", "name", "-name", "popular"] | None = None,
         details: bool | None = None,
         **options: Unpack[RequestOptions],
-    ) -> types.ProductPage:
-        """List or search products (`GET /v1/products`).
+    ) -> types.ProductList:
+        """List products (`GET /v1/products`).
+
+        Repeat a filter to accept any of its values. A value that no product has is not an error. It matches nothing, and is named in
+        `unmatched_filters`. To filter by text, attributes or price, use `GET /v1/search`.
 
         Pagination is stable: a product that does not change is returned exactly once, even if other products are written between two
-        pages. With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early
-        after about 1 MB. Callers without `catalog:write` see only active products, and their page may lack changes made in the last
-        `cache.list_ms`, unless they send `Cache-Control: no-cache`.
-
-        A filter value that no product has is not an error. It matches nothing, and is named in `unmatched_filters`."""
+        pages. With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early if
+        its products are large. Callers without `catalog:write` see only active products, and their page may lack changes made in the
+        last `cache.list_ms`, unless they send `Cache-Control: no-cache`."""
         return cast(
-            "types.ProductPage",
+            "types.ProductList",
             self._send(
                 Route(
                     "GET",
@@ -695,12 +705,11 @@ class Operations(Transport):
                     query={
                         "limit": limit,
                         "cursor": cursor,
-                        "q": q,
+                        "id": id,
+                        "slug": slug,
                         "sku": sku,
                         "category": category,
                         "status": status,
-                        "attribute": attribute,
-                        "has_image": has_image,
                         "sort": sort,
                         "details": details,
                     },
@@ -714,27 +723,25 @@ class Operations(Transport):
         *,
         limit: int | None = None,
         cursor: str | None = None,
-        q: str | None = None,
-        sku: str | None = None,
-        category: str | None = None,
+        id: list[str] | Set[str] | None = None,
+        slug: list[str] | Set[str] | None = None,
+        sku: list[str] | Set[str] | None = None,
+        category: list[str] | Set[str] | None = None,
         status: list[types.Status] | Set[types.Status] | None = None,
-        attribute: list[str] | Set[str] | None = None,
-        has_image: bool | None = None,
-        sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured"] | None = None,
+        sort: Literal["newest", "name", "-name", "popular"] | None = None,
         details: bool | None = None,
         **options: Unpack[RequestOptions],
-    ) -> Iterator[types.Product]:
+    ) -> Iterator[types.ListedProduct]:
         """Iterate over the items of all pages of `list_products`."""
         while True:
             page = self.list_products(
                 limit=limit,
                 cursor=cursor,
-                q=q,
+                id=id,
+                slug=slug,
                 sku=sku,
                 category=category,
                 status=status,
-                attribute=attribute,
-                has_image=has_image,
                 sort=sort,
                 details=details,
                 **options,
@@ -748,113 +755,82 @@ class Operations(Transport):
     ) -> types.Product:
         """Create a product (`POST /v1/products`).
 
+        List its variants in `variants`. A product with one variant can have that variant's fields at the top level instead, as in
+        `{"name": "Lamp", "sku": "LAMP-1", "regular_price": 4900}`. Setting `stock` also requires the scope `stock:write`.
+
         With an `Idempotency-Key`, a retry returns the first response and does not create a second product."""
         return cast(
             "types.Product", self._send(Route("POST", "/v1/products", "keyed", "json", body=body, idempotency_key=idempotency_key), options)
         )
 
-    def export_products(
-        self, *, format: str | None = None, complete: bool | None = None, **options: Unpack[RequestOptions]
-    ) -> httpx.Response:
-        """Export all products (`GET /v1/products/export`).
+    def get_product(self, product: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.ProductPage:
+        """Get a product (`GET /v1/products/{product}`).
 
-        The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If
-        the database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an
-        incomplete export. Only callers with `catalog:write` get `private_attributes`, `components`, `cost` and sales that are not in
-        effect.
+        The response has everything for a product page: variants, options, images, availability and breadcrumbs. Only callers with
+        `catalog:write` get products that are not active, disabled variants, and private fields such as `cost`.
 
-        With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns.
-        Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values."""
+        The response may come from the server's cache, which reflects every change of the product that this server has acknowledged.
+        `availability` follows the stock within moments. Send `Cache-Control: no-cache` to see everything that any server has
+        committed. While the database is unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`."""
         return cast(
-            "httpx.Response",
-            self._send(Route("GET", "/v1/products/export", "safe", "stream", query={"format": format, "complete": complete}), options),
+            "types.ProductPage",
+            self._send(Route("GET", f"/v1/products/{segment(product)}", "safe", "json", query={"details": details}), options),
         )
-
-    def import_products(
-        self,
-        body: bytes | str,
-        *,
-        replace: bool | None = None,
-        allow_duplicates: bool | None = None,
-        currency: str | None = None,
-        set_stock: bool | None = None,
-        default_location: str | None = None,
-        dry_run: bool | None = None,
-        **options: Unpack[RequestOptions],
-    ) -> types.ImportReport:
-        """Import products (`POST /v1/products/import`).
-
-        The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The
-        format is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`.
-        Without that scope, a row fails if it would change the units or the backorder limit of an existing product.
-
-        NDJSON has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it
-        changes only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while
-        sending the request. It has one line for each rejected line and ends with a line that contains the `summary`."""
-        return cast(
-            "types.ImportReport",
-            self._send(
-                Route(
-                    "POST",
-                    "/v1/products/import",
-                    "never",
-                    "lines",
-                    file=body,
-                    query={
-                        "replace": replace,
-                        "allow_duplicates": allow_duplicates,
-                        "currency": currency,
-                        "set_stock": set_stock,
-                        "default_location": default_location,
-                        "dry_run": dry_run,
-                    },
-                ),
-                options,
-            ),
-        )
-
-    def get_product(self, id: str, **options: Unpack[RequestOptions]) -> types.Product:
-        """Get a product (`GET /v1/products/{id}`).
-
-        Callers without `catalog:write` see only active products. The response may come from the server's cache, which reflects every
-        write that this server has acknowledged. Send `Cache-Control: no-cache` to see writes made through other servers too. While
-        the database is unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`. Only callers with
-        `catalog:write` get `private_attributes` and `components`."""
-        return cast("types.Product", self._send(Route("GET", f"/v1/products/{segment(id)}", "safe", "json"), options))
 
     def replace_product(
-        self, id: str, body: types.ProductInput | types.Product, *, if_match: str, **options: Unpack[RequestOptions]
+        self,
+        product: str,
+        body: types.ProductPatch | types.Product | types.ProductPage,
+        *,
+        if_match: str,
+        **options: Unpack[RequestOptions],
     ) -> types.Product:
-        """Replace a product (`PUT /v1/products/{id}`).
+        """Save a product that you have read (`PUT /v1/products/{product}`).
 
-        Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU,
-        unless carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at`
-        are ignored, and so is a `price` that you have not changed."""
-        return cast(
-            "types.Product", self._send(Route("PUT", f"/v1/products/{segment(id)}", "never", "json", body=body, if_match=if_match), options)
-        )
-
-    def delete_product(self, id: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
-        """Delete a product (`DELETE /v1/products/{id}`).
-
-        Its SKU can be used again. Its stock is written off, so a product that has units at any location also requires the scope
-        `stock:write`. A product cannot be deleted while it is in a cart, in an unshipped order or in a bundle."""
-        return cast("None", self._send(Route("DELETE", f"/v1/products/{segment(id)}", "never", "json", if_match=if_match), options))
-
-    def update_product(self, id: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Product:
-        """Update some fields of a product (`PATCH /v1/products/{id}`).
-
-        The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock and
-        the unshipped orders move to this SKU, unless carts hold units."""
+        Works like `PATCH`, with two differences. The body can be the response to a `GET`: read-only fields are ignored, and so is a
+        `price` that you have not changed. And each field that it has is replaced as a whole, so an attribute that is missing from
+        `attributes` is removed. Fields and variants that the body omits stay as they are, so saving a public page loses nothing
+        private."""
         return cast(
             "types.Product",
-            self._send(Route("PATCH", f"/v1/products/{segment(id)}", "never", "json", body=body, if_match=if_match), options),
+            self._send(Route("PUT", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
+        )
+
+    def delete_product(self, product: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
+        """Delete a product (`DELETE /v1/products/{product}`).
+
+        Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they
+        have not seen. The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location
+        also requires the scope `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in
+        a bundle of another product."""
+        return cast("None", self._send(Route("DELETE", f"/v1/products/{segment(product)}", "never", "json", if_match=if_match), options))
+
+    def update_product(self, product: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Product:
+        """Update a product and its variants (`PATCH /v1/products/{product}`).
+
+        Changes the product's own fields, adds, changes and removes variants, and sets their stock, all or nothing. The body is a
+        JSON Merge Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a
+        new variant. Variants that it does not list stay as they are.
+
+        `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove.
+        Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units,
+        also requires the scope `stock:write`."""
+        return cast(
+            "types.Product",
+            self._send(Route("PATCH", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
         )
 
     def create_image(
-        self, id: str, body: bytes | str, *, alt: str | None = None, position: int | None = None, **options: Unpack[RequestOptions]
+        self,
+        product: str,
+        body: bytes | str,
+        *,
+        alt: str | None = None,
+        position: int | None = None,
+        variant: str | None = None,
+        **options: Unpack[RequestOptions],
     ) -> types.AcceptedImage:
-        """Upload a product image (`POST /v1/products/{id}/images`).
+        """Upload a product image (`POST /v1/products/{product}/images`).
 
         Accepts JPEG, PNG, WebP and GIF, either as the request body or as the `file` parts of a form. The format is detected from the
         content; the file name and the declared media type are ignored. Renditions are created in the background, JPEG first. A form
@@ -866,39 +842,35 @@ class Operations(Transport):
         return cast(
             "types.AcceptedImage",
             self._send(
-                Route("POST", f"/v1/products/{segment(id)}/images", "never", "json", file=body, query={"alt": alt, "position": position}),
+                Route(
+                    "POST",
+                    f"/v1/products/{segment(product)}/images",
+                    "never",
+                    "json",
+                    file=body,
+                    query={"alt": alt, "position": position, "variant": variant},
+                ),
                 options,
             ),
         )
 
-    def list_price_changes(self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.PriceHistory:
-        """List the changes of a product's price (`GET /v1/products/{id}/prices`).
+    def list_related_products(self, product: str, *, limit: int | None = None, **options: Unpack[RequestOptions]) -> types.RelatedProducts:
+        """List related products (`GET /v1/products/{product}/related`).
 
-        Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show
-        the lowest price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was
-        published."""
+        The list is empty if the product has no category, and while the search is unavailable, because a product page is useful
+        without it."""
         return cast(
-            "types.PriceHistory",
-            self._send(Route("GET", f"/v1/products/{segment(id)}/prices", "safe", "json", query={"cursor": cursor}), options),
+            "types.RelatedProducts",
+            self._send(Route("GET", f"/v1/products/{segment(product)}/related", "safe", "json", query={"limit": limit}), options),
         )
 
-    def iterate_price_changes(
-        self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]
-    ) -> Iterator[types.PriceChange]:
-        """Iterate over the items of all pages of `list_price_changes`."""
-        while True:
-            page = self.list_price_changes(id, cursor=cursor, **options)
-            yield from page["items"]
-            if (cursor := page.get("next_cursor")) is None:
-                return
-
-    def count_product_view(self, id: str, **options: Unpack[RequestOptions]) -> None:
-        """Record a product view (`POST /v1/products/{id}/views`).
+    def count_product_view(self, product: str, **options: Unpack[RequestOptions]) -> None:
+        """Record a product view (`POST /v1/products/{product}/views`).
 
         Send this request when a customer opens a product page. `GET` requests are not counted, because crawlers and caches would
         distort the numbers. `sort=popular` sorts products by their views. The response is sent once the view is stored, and a retry
         can count a view twice. While the switch `read-only` is on, the request succeeds but is not counted."""
-        return cast("None", self._send(Route("POST", f"/v1/products/{segment(id)}/views", "never", "json"), options))
+        return cast("None", self._send(Route("POST", f"/v1/products/{segment(product)}/views", "never", "json"), options))
 
     def list_queues(
         self, *, queue: str | None = None, drain_seconds: int | None = None, slots: int | None = None, **options: Unpack[RequestOptions]
@@ -1042,7 +1014,7 @@ class Operations(Transport):
         """Confirm a reservation (`POST /v1/reservations/{id}/confirm`).
 
         Call this after the payment. The units no longer expire, and stay on hand until you fulfill the reservation. An expired cart
-        is confirmed if its products are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating
+        is confirmed if its variants are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating
         the request is safe, even after the order has shipped. With `If-Match`, nothing is sold if the cart has changed since you
         read it; its expiry is no such change."""
         return cast(
@@ -1167,6 +1139,7 @@ class Operations(Transport):
         category: list[str] | Set[str] | None = None,
         slug: list[str] | Set[str] | None = None,
         sku: list[str] | Set[str] | None = None,
+        status: list[types.Status] | Set[types.Status] | None = None,
         attribute: list[str] | Set[str] | None = None,
         price_min: int | None = None,
         price_max: int | None = None,
@@ -1179,11 +1152,11 @@ class Operations(Transport):
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.SearchPage:
-        """Search the catalog for a storefront (`GET /v1/search`).
+        """Search the catalog (`GET /v1/search`).
 
-        Returns active products, grouped by slug, with a total and facets. A product matches if a single variant meets all filters.
-        Search does not need the database, and reflects each change within a second. For callers with `catalog:write`, the request
-        waits until the index has all changes.
+        Returns active products with a total and facets. A product matches if a single variant meets all filters. Search does not
+        need the database, and reflects each change within a second. For callers with `catalog:write`, the request waits until the
+        index has all changes. They also find drafts, archived products and disabled variants if they send `status` or `sku`.
 
         A filter value that no active product has is not an error. It matches nothing, and is named in `unmatched_filters`."""
         return cast(
@@ -1199,6 +1172,7 @@ class Operations(Transport):
                         "category": category,
                         "slug": slug,
                         "sku": sku,
+                        "status": status,
                         "attribute": attribute,
                         "price_min": price_min,
                         "price_max": price_max,
@@ -1222,6 +1196,7 @@ class Operations(Transport):
         category: list[str] | Set[str] | None = None,
         slug: list[str] | Set[str] | None = None,
         sku: list[str] | Set[str] | None = None,
+        status: list[types.Status] | Set[types.Status] | None = None,
         attribute: list[str] | Set[str] | None = None,
         price_min: int | None = None,
         price_max: int | None = None,
@@ -1241,6 +1216,7 @@ class Operations(Transport):
                 category=category,
                 slug=slug,
                 sku=sku,
+                status=status,
                 attribute=attribute,
                 price_min=price_min,
                 price_max=price_max,
@@ -1291,9 +1267,9 @@ class Operations(Transport):
     ) -> types.StockPage:
         """List stock levels (`GET /v1/stock`).
 
-        A product that has never received stock is sold out, and one that does not track its stock is always in stock. Callers
-        without `catalog:write` see only active products. If you sort by units, a SKU whose stock changes between two pages can be
-        skipped or repeated."""
+        A variant that has never received stock is sold out, and one that does not track its stock is always in stock. Callers
+        without `catalog:write` see only variants that are for sale. If you sort by units, a SKU whose stock changes between two
+        pages can be skipped or repeated."""
         return cast(
             "types.StockPage",
             self._send(
@@ -1373,7 +1349,7 @@ class Operations(Transport):
     def get_stock(self, sku: str, **options: Unpack[RequestOptions]) -> types.Stock:
         """Get a SKU's stock level (`GET /v1/stock/{sku}`).
 
-        The stock level of a product without any stock movement is 0."""
+        The stock level of a variant without any stock movement is 0."""
         return cast("types.Stock", self._send(Route("GET", f"/v1/stock/{segment(sku)}", "safe", "json"), options))
 
     def update_stock(
@@ -1422,7 +1398,7 @@ class Operations(Transport):
     ) -> types.MovementPage:
         """List a SKU's stock movements (`GET /v1/stock/{sku}/movements`).
 
-        The movements and the opening balances add up to the stock level. They remain after the product is deleted, and an unknown
+        The movements and the opening balances add up to the stock level. They remain after the variant is deleted, and an unknown
         SKU has none."""
         return cast(
             "types.MovementPage",
@@ -1489,7 +1465,10 @@ class Operations(Transport):
         A new subscription gets all changes after this request. A replaced one keeps its secret and its waiting events. The caller
         also needs the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for
         categories, `stock:read` for stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is
-        safe; if the response with the secret was lost, rotate the secret."""
+        safe; if the response with the secret was lost, rotate the secret.
+
+        Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a
+        webhook requires that scope too."""
         return cast(
             "types.StoredSubscription", self._send(Route("PUT", f"/v1/subscriptions/{segment(name)}", "never", "json", body=body), options)
         )
@@ -1567,6 +1546,101 @@ class Operations(Transport):
         until it ends."""
         return cast("types.GuardResult", self._send(Route("PUT", f"/v1/switches/{segment(name)}", "never", "json", body=body), options))
 
+    def list_variants(
+        self,
+        *,
+        sku: list[str] | Set[str] | None = None,
+        barcode: list[str] | Set[str] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.VariantList:
+        """List variants (`GET /v1/variants`).
+
+        Use it to find the variant of a SKU or a barcode. Callers without `catalog:write` see only variants that are for sale, and no
+        private fields. The response always comes from the database."""
+        return cast(
+            "types.VariantList",
+            self._send(
+                Route("GET", "/v1/variants", "safe", "json", query={"sku": sku, "barcode": barcode, "limit": limit, "cursor": cursor}),
+                options,
+            ),
+        )
+
+    def iterate_variants(
+        self,
+        *,
+        sku: list[str] | Set[str] | None = None,
+        barcode: list[str] | Set[str] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> Iterator[types.VariantItem]:
+        """Iterate over the items of all pages of `list_variants`."""
+        while True:
+            page = self.list_variants(sku=sku, barcode=barcode, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    def get_variant(self, id: str, **options: Unpack[RequestOptions]) -> types.VariantItem:
+        """Get a variant (`GET /v1/variants/{id}`).
+
+        Callers without `catalog:write` see only variants that are for sale, and no private fields. The response always comes from
+        the database; a storefront should read the product, which is cached."""
+        return cast("types.VariantItem", self._send(Route("GET", f"/v1/variants/{segment(id)}", "safe", "json"), options))
+
+    def replace_variant(
+        self, id: str, body: types.VariantPatch | types.Variant, *, if_match: str, **options: Unpack[RequestOptions]
+    ) -> types.Variant:
+        """Save a variant that you have read (`PUT /v1/variants/{id}`).
+
+        Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored, and so is a `price` that you
+        have not changed. Each field that the body has is replaced as a whole, and the others stay as they are."""
+        return cast(
+            "types.Variant", self._send(Route("PUT", f"/v1/variants/{segment(id)}", "never", "json", body=body, if_match=if_match), options)
+        )
+
+    def delete_variant(self, id: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
+        """Delete a variant (`DELETE /v1/variants/{id}`).
+
+        Its stock is written off, so a variant that has units at any location also requires the scope `stock:write`. A variant cannot
+        be deleted while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product."""
+        return cast("None", self._send(Route("DELETE", f"/v1/variants/{segment(id)}", "never", "json", if_match=if_match), options))
+
+    def update_variant(self, id: str, body: types.VariantPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Variant:
+        """Update a variant (`PATCH /v1/variants/{id}`).
+
+        The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of
+        the variant or of its product, and fails only if this variant has been edited since. So price updates conflict neither with
+        those of other variants nor with a merchant who edits the product's text. Setting `stock` also requires the scope
+        `stock:write`."""
+        return cast(
+            "types.Variant",
+            self._send(Route("PATCH", f"/v1/variants/{segment(id)}", "never", "json", body=body, if_match=if_match), options),
+        )
+
+    def list_price_changes(self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.PriceHistory:
+        """List the changes of a variant's price (`GET /v1/variants/{id}/prices`).
+
+        Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show
+        the lowest price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was
+        published."""
+        return cast(
+            "types.PriceHistory",
+            self._send(Route("GET", f"/v1/variants/{segment(id)}/prices", "safe", "json", query={"cursor": cursor}), options),
+        )
+
+    def iterate_price_changes(
+        self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> Iterator[types.PriceChange]:
+        """Iterate over the items of all pages of `list_price_changes`."""
+        while True:
+            page = self.list_price_changes(id, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
 
 class AsyncOperations(AsyncTransport):
     """One method for each operation of the API."""
@@ -1620,8 +1694,8 @@ class AsyncOperations(AsyncTransport):
         """Get prices and availability, for example for a cart (`GET /v1/availability`).
 
         The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers
-        without `catalog:write` see only active products. Each `quantity` is checked on its own, so only a reservation shows whether
-        there is enough for a bundle and for one of its components together."""
+        without `catalog:write` see only variants that are for sale. Each `quantity` is checked on its own, so only a reservation
+        shows whether there is enough for a bundle and for one of its components together."""
         return cast(
             "types.OfferList",
             await self._send(
@@ -1629,40 +1703,109 @@ class AsyncOperations(AsyncTransport):
             ),
         )
 
+    async def export_catalog(
+        self,
+        *,
+        format: str | None = None,
+        id: list[str] | Set[str] | None = None,
+        complete: bool | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> httpx.Response:
+        """Export all products (`GET /v1/catalog/export`).
+
+        The response has one product with its variants per line, sorted by id. An import with `replace=true` restores their fields.
+        If the database fails during the export or a product is unreadable, the connection is closed, so that the client can detect
+        an incomplete export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`,
+        `cost` and sales that are not in effect.
+
+        With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its
+        columns. Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new
+        values."""
+        return cast(
+            "httpx.Response",
+            await self._send(
+                Route("GET", "/v1/catalog/export", "safe", "stream", query={"format": format, "id": id, "complete": complete}), options
+            ),
+        )
+
+    async def import_catalog(
+        self,
+        body: bytes | str,
+        *,
+        replace: bool | None = None,
+        allow_duplicates: bool | None = None,
+        currency: str | None = None,
+        set_stock: bool | None = None,
+        default_location: str | None = None,
+        dry_run: bool | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.ImportReport:
+        """Import products (`POST /v1/catalog/import`).
+
+        The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The
+        format is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`.
+        Without that scope, a row fails if it would change the units or the backorder limit of an existing variant.
+
+        NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a product is a JSON Merge Patch
+        (RFC 7396): it changes only the fields and variants that it contains, so `{"sku": "A", "regular_price": 900}` changes one
+        variant. Any other line creates a product. A line that names several products is rejected, and so is one with `stock`.
+
+        The response is a stream: read it while sending the request. It has one line for each rejected line and ends with a line that
+        contains the `summary`, which counts variants."""
+        return cast(
+            "types.ImportReport",
+            await self._send(
+                Route(
+                    "POST",
+                    "/v1/catalog/import",
+                    "never",
+                    "lines",
+                    file=body,
+                    query={
+                        "replace": replace,
+                        "allow_duplicates": allow_duplicates,
+                        "currency": currency,
+                        "set_stock": set_stock,
+                        "default_location": default_location,
+                        "dry_run": dry_run,
+                    },
+                ),
+                options,
+            ),
+        )
+
     async def list_categories(self, **options: Unpack[RequestOptions]) -> types.CategoryList:
-        """List categories, sorted by name (`GET /v1/categories`).
+        """List categories, sorted by key (`GET /v1/categories`).
 
         Callers without `catalog:write` see only categories that contain an active product, directly or in a descendant, and only
         active products in `featured`."""
         return cast("types.CategoryList", await self._send(Route("GET", "/v1/categories", "safe", "json"), options))
 
-    async def get_category(self, name: str, **options: Unpack[RequestOptions]) -> types.Category:
-        """Get a category (`GET /v1/categories/{name}`).
+    async def get_category(self, key: str, **options: Unpack[RequestOptions]) -> types.Category:
+        """Get a category (`GET /v1/categories/{key}`).
 
-        You can pass the category's slug instead of its name. The response is not cached, so a storefront should list the categories
-        instead."""
-        return cast("types.Category", await self._send(Route("GET", f"/v1/categories/{segment(name)}", "safe", "json"), options))
+        You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront
+        should list the categories instead."""
+        return cast("types.Category", await self._send(Route("GET", f"/v1/categories/{segment(key)}", "safe", "json"), options))
 
-    async def replace_category(self, name: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
-        """Create or replace a category (`PUT /v1/categories/{name}`).
+    async def replace_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
+        """Create or replace a category (`PUT /v1/categories/{key}`).
 
         Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing."""
-        return cast(
-            "types.Category", await self._send(Route("PUT", f"/v1/categories/{segment(name)}", "never", "json", body=body), options)
-        )
+        return cast("types.Category", await self._send(Route("PUT", f"/v1/categories/{segment(key)}", "never", "json", body=body), options))
 
-    async def delete_category(self, name: str, **options: Unpack[RequestOptions]) -> None:
-        """Delete an empty category (`DELETE /v1/categories/{name}`).
+    async def delete_category(self, key: str, **options: Unpack[RequestOptions]) -> None:
+        """Delete an empty category (`DELETE /v1/categories/{key}`).
 
-        It must have no subcategory, and no product may have it as its `category` or in its `collections`."""
-        return cast("None", await self._send(Route("DELETE", f"/v1/categories/{segment(name)}", "never", "json"), options))
+        It must have no subcategory, and no product may have it in its `categories`."""
+        return cast("None", await self._send(Route("DELETE", f"/v1/categories/{segment(key)}", "never", "json"), options))
 
-    async def update_category(self, name: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
-        """Update some fields of a category (`PATCH /v1/categories/{name}`).
+    async def update_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
+        """Update some fields of a category (`PATCH /v1/categories/{key}`).
 
         The body is a JSON Merge Patch (RFC 7396). A new `parent` moves the category with its descendants, and changes no product."""
         return cast(
-            "types.Category", await self._send(Route("PATCH", f"/v1/categories/{segment(name)}", "never", "json", body=body), options)
+            "types.Category", await self._send(Route("PATCH", f"/v1/categories/{segment(key)}", "never", "json", body=body), options)
         )
 
     async def list_changes(
@@ -1696,85 +1839,18 @@ class AsyncOperations(AsyncTransport):
         seconds, and ends after five minutes. A second request replaces the fault and extends the traffic without a gap."""
         return cast("None", await self._send(Route("PUT", "/v1/drill", "never", "json", body=body), options))
 
-    async def list_groups(
-        self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
-    ) -> types.GroupPage:
-        """List all slugs, for example for a sitemap (`GET /v1/groups`).
-
-        For callers without `catalog:write`, only active variants count."""
-        return cast(
-            "types.GroupPage",
-            await self._send(Route("GET", "/v1/groups", "safe", "json", query={"limit": limit, "cursor": cursor}), options),
-        )
-
-    async def iterate_groups(
-        self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
-    ) -> AsyncIterator[types.GroupSummary]:
-        """Iterate over the items of all pages of `list_groups`."""
-        while True:
-            page = await self.list_groups(limit=limit, cursor=cursor, **options)
-            for item in page["items"]:
-                yield item
-            if (cursor := page.get("next_cursor")) is None:
-                return
-
-    async def get_group(
-        self, slug: str, *, related: int | None = None, details: bool | None = None, **options: Unpack[RequestOptions]
-    ) -> types.Group:
-        """Get a product with its variants (`GET /v1/groups/{slug}`).
-
-        The response has everything for a product page: variants, options, images and availability. Callers without `catalog:write`
-        see only active variants, and can get a response that is up to `cache.list_ms` old, unless they send `Cache-Control:
-        no-cache`."""
-        return cast(
-            "types.Group",
-            await self._send(
-                Route("GET", f"/v1/groups/{segment(slug)}", "safe", "json", query={"related": related, "details": details}), options
-            ),
-        )
-
-    async def save_group(
-        self, slug: str, body: types.GroupInput, *, if_match: str | None = None, **options: Unpack[RequestOptions]
-    ) -> types.Group:
-        """Save a product with its variants (`PUT /v1/groups/{slug}`).
-
-        Creates, updates and deletes variants, copies images to them and sets their stock, all in one transaction. Fields and
-        variants that the body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock, or
-        deleting a variant that has units, also requires the scope `stock:write`. The response is the group, as returned with
-        `details=true`."""
-        return cast(
-            "types.Group",
-            await self._send(Route("PUT", f"/v1/groups/{segment(slug)}", "never", "json", body=body, if_match=if_match), options),
-        )
-
-    async def delete_group(self, slug: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
-        """Delete a product with all its variants (`DELETE /v1/groups/{slug}`).
-
-        Deletes all variants or none. The rules are the same as for deleting a single product: writing off units also requires the
-        scope `stock:write`, and no variant may be in a cart, in an unshipped order or in a bundle outside the group."""
-        return cast("None", await self._send(Route("DELETE", f"/v1/groups/{segment(slug)}", "never", "json", if_match=if_match), options))
-
-    async def update_group(self, slug: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Group:
-        """Update all variants of a product (`PATCH /v1/groups/{slug}`).
-
-        The body is a JSON Merge Patch (RFC 7396) that is applied to each variant, in one transaction. It cannot contain `sku`,
-        `barcode` or `position`. A new `slug` renames the group, or merges it into the group that has this slug."""
-        return cast(
-            "types.Group",
-            await self._send(Route("PATCH", f"/v1/groups/{segment(slug)}", "never", "json", body=body, if_match=if_match), options),
-        )
-
     async def get_image(self, id: str, **options: Unpack[RequestOptions]) -> types.Image:
         """Get a product image (`GET /v1/images/{id}`).
 
-        Callers without `catalog:write` see only the images of active products. `renditions` grows while the image is being
-        processed: JPEG renditions come first, then WebP. A failed image has the reason in `failure`."""
+        Callers without `catalog:write` see only the images of public products, and none that shows only disabled variants.
+        `renditions` grows while the image is being processed: JPEG renditions come first, then WebP. A failed image has the reason
+        in `failure`."""
         return cast("types.Image", await self._send(Route("GET", f"/v1/images/{segment(id)}", "safe", "json"), options))
 
     async def delete_image(self, id: str, **options: Unpack[RequestOptions]) -> None:
         """Delete a product image (`DELETE /v1/images/{id}`).
 
-        The URLs of its renditions may keep working for a while."""
+        It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while."""
         return cast("None", await self._send(Route("DELETE", f"/v1/images/{segment(id)}", "never", "json"), options))
 
     async def update_image(self, id: str, body: types.ImagePatch, **options: Unpack[RequestOptions]) -> types.Image:
@@ -2250,26 +2326,26 @@ class AsyncOperations(AsyncTransport):
         *,
         limit: int | None = None,
         cursor: str | None = None,
-        q: str | None = None,
-        sku: str | None = None,
-        category: str | None = None,
+        id: list[str] | Set[str] | None = None,
+        slug: list[str] | Set[str] | None = None,
+        sku: list[str] | Set[str] | None = None,
+        category: list[str] | Set[str] | None = None,
         status: list[types.Status] | Set[types.Status] | None = None,
-        attribute: list[str] | Set[str] | None = None,
-        has_image: bool | None = None,
-        sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured"] | None = None,
+        sort: Literal["newest", "name", "-name", "popular"] | None = None,
         details: bool | None = None,
         **options: Unpack[RequestOptions],
-    ) -> types.ProductPage:
-        """List or search products (`GET /v1/products`).
+    ) -> types.ProductList:
+        """List products (`GET /v1/products`).
+
+        Repeat a filter to accept any of its values. A value that no product has is not an error. It matches nothing, and is named in
+        `unmatched_filters`. To filter by text, attributes or price, use `GET /v1/search`.
 
         Pagination is stable: a product that does not change is returned exactly once, even if other products are written between two
-        pages. With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early
-        after about 1 MB. Callers without `catalog:write` see only active products, and their page may lack changes made in the last
-        `cache.list_ms`, unless they send `Cache-Control: no-cache`.
-
-        A filter value that no product has is not an error. It matches nothing, and is named in `unmatched_filters`."""
+        pages. With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early if
+        its products are large. Callers without `catalog:write` see only active products, and their page may lack changes made in the
+        last `cache.list_ms`, unless they send `Cache-Control: no-cache`."""
         return cast(
-            "types.ProductPage",
+            "types.ProductList",
             await self._send(
                 Route(
                     "GET",
@@ -2279,12 +2355,11 @@ class AsyncOperations(AsyncTransport):
                     query={
                         "limit": limit,
                         "cursor": cursor,
-                        "q": q,
+                        "id": id,
+                        "slug": slug,
                         "sku": sku,
                         "category": category,
                         "status": status,
-                        "attribute": attribute,
-                        "has_image": has_image,
                         "sort": sort,
                         "details": details,
                     },
@@ -2298,27 +2373,25 @@ class AsyncOperations(AsyncTransport):
         *,
         limit: int | None = None,
         cursor: str | None = None,
-        q: str | None = None,
-        sku: str | None = None,
-        category: str | None = None,
+        id: list[str] | Set[str] | None = None,
+        slug: list[str] | Set[str] | None = None,
+        sku: list[str] | Set[str] | None = None,
+        category: list[str] | Set[str] | None = None,
         status: list[types.Status] | Set[types.Status] | None = None,
-        attribute: list[str] | Set[str] | None = None,
-        has_image: bool | None = None,
-        sort: Literal["name", "-name", "price", "-price", "newest", "relevance", "popular", "featured"] | None = None,
+        sort: Literal["newest", "name", "-name", "popular"] | None = None,
         details: bool | None = None,
         **options: Unpack[RequestOptions],
-    ) -> AsyncIterator[types.Product]:
+    ) -> AsyncIterator[types.ListedProduct]:
         """Iterate over the items of all pages of `list_products`."""
         while True:
             page = await self.list_products(
                 limit=limit,
                 cursor=cursor,
-                q=q,
+                id=id,
+                slug=slug,
                 sku=sku,
                 category=category,
                 status=status,
-                attribute=attribute,
-                has_image=has_image,
                 sort=sort,
                 details=details,
                 **options,
@@ -2333,117 +2406,87 @@ class AsyncOperations(AsyncTransport):
     ) -> types.Product:
         """Create a product (`POST /v1/products`).
 
+        List its variants in `variants`. A product with one variant can have that variant's fields at the top level instead, as in
+        `{"name": "Lamp", "sku": "LAMP-1", "regular_price": 4900}`. Setting `stock` also requires the scope `stock:write`.
+
         With an `Idempotency-Key`, a retry returns the first response and does not create a second product."""
         return cast(
             "types.Product",
             await self._send(Route("POST", "/v1/products", "keyed", "json", body=body, idempotency_key=idempotency_key), options),
         )
 
-    async def export_products(
-        self, *, format: str | None = None, complete: bool | None = None, **options: Unpack[RequestOptions]
-    ) -> httpx.Response:
-        """Export all products (`GET /v1/products/export`).
+    async def get_product(self, product: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.ProductPage:
+        """Get a product (`GET /v1/products/{product}`).
 
-        The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If
-        the database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an
-        incomplete export. Only callers with `catalog:write` get `private_attributes`, `components`, `cost` and sales that are not in
-        effect.
+        The response has everything for a product page: variants, options, images, availability and breadcrumbs. Only callers with
+        `catalog:write` get products that are not active, disabled variants, and private fields such as `cost`.
 
-        With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns.
-        Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values."""
+        The response may come from the server's cache, which reflects every change of the product that this server has acknowledged.
+        `availability` follows the stock within moments. Send `Cache-Control: no-cache` to see everything that any server has
+        committed. While the database is unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`."""
         return cast(
-            "httpx.Response",
-            await self._send(
-                Route("GET", "/v1/products/export", "safe", "stream", query={"format": format, "complete": complete}), options
-            ),
+            "types.ProductPage",
+            await self._send(Route("GET", f"/v1/products/{segment(product)}", "safe", "json", query={"details": details}), options),
         )
-
-    async def import_products(
-        self,
-        body: bytes | str,
-        *,
-        replace: bool | None = None,
-        allow_duplicates: bool | None = None,
-        currency: str | None = None,
-        set_stock: bool | None = None,
-        default_location: str | None = None,
-        dry_run: bool | None = None,
-        **options: Unpack[RequestOptions],
-    ) -> types.ImportReport:
-        """Import products (`POST /v1/products/import`).
-
-        The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The
-        format is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`.
-        Without that scope, a row fails if it would change the units or the backorder limit of an existing product.
-
-        NDJSON has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it
-        changes only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while
-        sending the request. It has one line for each rejected line and ends with a line that contains the `summary`."""
-        return cast(
-            "types.ImportReport",
-            await self._send(
-                Route(
-                    "POST",
-                    "/v1/products/import",
-                    "never",
-                    "lines",
-                    file=body,
-                    query={
-                        "replace": replace,
-                        "allow_duplicates": allow_duplicates,
-                        "currency": currency,
-                        "set_stock": set_stock,
-                        "default_location": default_location,
-                        "dry_run": dry_run,
-                    },
-                ),
-                options,
-            ),
-        )
-
-    async def get_product(self, id: str, **options: Unpack[RequestOptions]) -> types.Product:
-        """Get a product (`GET /v1/products/{id}`).
-
-        Callers without `catalog:write` see only active products. The response may come from the server's cache, which reflects every
-        write that this server has acknowledged. Send `Cache-Control: no-cache` to see writes made through other servers too. While
-        the database is unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`. Only callers with
-        `catalog:write` get `private_attributes` and `components`."""
-        return cast("types.Product", await self._send(Route("GET", f"/v1/products/{segment(id)}", "safe", "json"), options))
 
     async def replace_product(
-        self, id: str, body: types.ProductInput | types.Product, *, if_match: str, **options: Unpack[RequestOptions]
+        self,
+        product: str,
+        body: types.ProductPatch | types.Product | types.ProductPage,
+        *,
+        if_match: str,
+        **options: Unpack[RequestOptions],
     ) -> types.Product:
-        """Replace a product (`PUT /v1/products/{id}`).
+        """Save a product that you have read (`PUT /v1/products/{product}`).
 
-        Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU,
-        unless carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at`
-        are ignored, and so is a `price` that you have not changed."""
+        Works like `PATCH`, with two differences. The body can be the response to a `GET`: read-only fields are ignored, and so is a
+        `price` that you have not changed. And each field that it has is replaced as a whole, so an attribute that is missing from
+        `attributes` is removed. Fields and variants that the body omits stay as they are, so saving a public page loses nothing
+        private."""
         return cast(
             "types.Product",
-            await self._send(Route("PUT", f"/v1/products/{segment(id)}", "never", "json", body=body, if_match=if_match), options),
+            await self._send(Route("PUT", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
         )
 
-    async def delete_product(self, id: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
-        """Delete a product (`DELETE /v1/products/{id}`).
+    async def delete_product(self, product: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
+        """Delete a product (`DELETE /v1/products/{product}`).
 
-        Its SKU can be used again. Its stock is written off, so a product that has units at any location also requires the scope
-        `stock:write`. A product cannot be deleted while it is in a cart, in an unshipped order or in a bundle."""
-        return cast("None", await self._send(Route("DELETE", f"/v1/products/{segment(id)}", "never", "json", if_match=if_match), options))
+        Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they
+        have not seen. The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location
+        also requires the scope `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in
+        a bundle of another product."""
+        return cast(
+            "None", await self._send(Route("DELETE", f"/v1/products/{segment(product)}", "never", "json", if_match=if_match), options)
+        )
 
-    async def update_product(self, id: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Product:
-        """Update some fields of a product (`PATCH /v1/products/{id}`).
+    async def update_product(
+        self, product: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]
+    ) -> types.Product:
+        """Update a product and its variants (`PATCH /v1/products/{product}`).
 
-        The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock and
-        the unshipped orders move to this SKU, unless carts hold units."""
+        Changes the product's own fields, adds, changes and removes variants, and sets their stock, all or nothing. The body is a
+        JSON Merge Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a
+        new variant. Variants that it does not list stay as they are.
+
+        `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove.
+        Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units,
+        also requires the scope `stock:write`."""
         return cast(
             "types.Product",
-            await self._send(Route("PATCH", f"/v1/products/{segment(id)}", "never", "json", body=body, if_match=if_match), options),
+            await self._send(Route("PATCH", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
         )
 
     async def create_image(
-        self, id: str, body: bytes | str, *, alt: str | None = None, position: int | None = None, **options: Unpack[RequestOptions]
+        self,
+        product: str,
+        body: bytes | str,
+        *,
+        alt: str | None = None,
+        position: int | None = None,
+        variant: str | None = None,
+        **options: Unpack[RequestOptions],
     ) -> types.AcceptedImage:
-        """Upload a product image (`POST /v1/products/{id}/images`).
+        """Upload a product image (`POST /v1/products/{product}/images`).
 
         Accepts JPEG, PNG, WebP and GIF, either as the request body or as the `file` parts of a form. The format is detected from the
         content; the file name and the declared media type are ignored. Renditions are created in the background, JPEG first. A form
@@ -2455,40 +2498,37 @@ class AsyncOperations(AsyncTransport):
         return cast(
             "types.AcceptedImage",
             await self._send(
-                Route("POST", f"/v1/products/{segment(id)}/images", "never", "json", file=body, query={"alt": alt, "position": position}),
+                Route(
+                    "POST",
+                    f"/v1/products/{segment(product)}/images",
+                    "never",
+                    "json",
+                    file=body,
+                    query={"alt": alt, "position": position, "variant": variant},
+                ),
                 options,
             ),
         )
 
-    async def list_price_changes(self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.PriceHistory:
-        """List the changes of a product's price (`GET /v1/products/{id}/prices`).
+    async def list_related_products(
+        self, product: str, *, limit: int | None = None, **options: Unpack[RequestOptions]
+    ) -> types.RelatedProducts:
+        """List related products (`GET /v1/products/{product}/related`).
 
-        Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show
-        the lowest price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was
-        published."""
+        The list is empty if the product has no category, and while the search is unavailable, because a product page is useful
+        without it."""
         return cast(
-            "types.PriceHistory",
-            await self._send(Route("GET", f"/v1/products/{segment(id)}/prices", "safe", "json", query={"cursor": cursor}), options),
+            "types.RelatedProducts",
+            await self._send(Route("GET", f"/v1/products/{segment(product)}/related", "safe", "json", query={"limit": limit}), options),
         )
 
-    async def iterate_price_changes(
-        self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]
-    ) -> AsyncIterator[types.PriceChange]:
-        """Iterate over the items of all pages of `list_price_changes`."""
-        while True:
-            page = await self.list_price_changes(id, cursor=cursor, **options)
-            for item in page["items"]:
-                yield item
-            if (cursor := page.get("next_cursor")) is None:
-                return
-
-    async def count_product_view(self, id: str, **options: Unpack[RequestOptions]) -> None:
-        """Record a product view (`POST /v1/products/{id}/views`).
+    async def count_product_view(self, product: str, **options: Unpack[RequestOptions]) -> None:
+        """Record a product view (`POST /v1/products/{product}/views`).
 
         Send this request when a customer opens a product page. `GET` requests are not counted, because crawlers and caches would
         distort the numbers. `sort=popular` sorts products by their views. The response is sent once the view is stored, and a retry
         can count a view twice. While the switch `read-only` is on, the request succeeds but is not counted."""
-        return cast("None", await self._send(Route("POST", f"/v1/products/{segment(id)}/views", "never", "json"), options))
+        return cast("None", await self._send(Route("POST", f"/v1/products/{segment(product)}/views", "never", "json"), options))
 
     async def list_queues(
         self, *, queue: str | None = None, drain_seconds: int | None = None, slots: int | None = None, **options: Unpack[RequestOptions]
@@ -2635,7 +2675,7 @@ class AsyncOperations(AsyncTransport):
         """Confirm a reservation (`POST /v1/reservations/{id}/confirm`).
 
         Call this after the payment. The units no longer expire, and stay on hand until you fulfill the reservation. An expired cart
-        is confirmed if its products are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating
+        is confirmed if its variants are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating
         the request is safe, even after the order has shipped. With `If-Match`, nothing is sold if the cart has changed since you
         read it; its expiry is no such change."""
         return cast(
@@ -2760,6 +2800,7 @@ class AsyncOperations(AsyncTransport):
         category: list[str] | Set[str] | None = None,
         slug: list[str] | Set[str] | None = None,
         sku: list[str] | Set[str] | None = None,
+        status: list[types.Status] | Set[types.Status] | None = None,
         attribute: list[str] | Set[str] | None = None,
         price_min: int | None = None,
         price_max: int | None = None,
@@ -2772,11 +2813,11 @@ class AsyncOperations(AsyncTransport):
         cursor: str | None = None,
         **options: Unpack[RequestOptions],
     ) -> types.SearchPage:
-        """Search the catalog for a storefront (`GET /v1/search`).
+        """Search the catalog (`GET /v1/search`).
 
-        Returns active products, grouped by slug, with a total and facets. A product matches if a single variant meets all filters.
-        Search does not need the database, and reflects each change within a second. For callers with `catalog:write`, the request
-        waits until the index has all changes.
+        Returns active products with a total and facets. A product matches if a single variant meets all filters. Search does not
+        need the database, and reflects each change within a second. For callers with `catalog:write`, the request waits until the
+        index has all changes. They also find drafts, archived products and disabled variants if they send `status` or `sku`.
 
         A filter value that no active product has is not an error. It matches nothing, and is named in `unmatched_filters`."""
         return cast(
@@ -2792,6 +2833,7 @@ class AsyncOperations(AsyncTransport):
                         "category": category,
                         "slug": slug,
                         "sku": sku,
+                        "status": status,
                         "attribute": attribute,
                         "price_min": price_min,
                         "price_max": price_max,
@@ -2815,6 +2857,7 @@ class AsyncOperations(AsyncTransport):
         category: list[str] | Set[str] | None = None,
         slug: list[str] | Set[str] | None = None,
         sku: list[str] | Set[str] | None = None,
+        status: list[types.Status] | Set[types.Status] | None = None,
         attribute: list[str] | Set[str] | None = None,
         price_min: int | None = None,
         price_max: int | None = None,
@@ -2834,6 +2877,7 @@ class AsyncOperations(AsyncTransport):
                 category=category,
                 slug=slug,
                 sku=sku,
+                status=status,
                 attribute=attribute,
                 price_min=price_min,
                 price_max=price_max,
@@ -2885,9 +2929,9 @@ class AsyncOperations(AsyncTransport):
     ) -> types.StockPage:
         """List stock levels (`GET /v1/stock`).
 
-        A product that has never received stock is sold out, and one that does not track its stock is always in stock. Callers
-        without `catalog:write` see only active products. If you sort by units, a SKU whose stock changes between two pages can be
-        skipped or repeated."""
+        A variant that has never received stock is sold out, and one that does not track its stock is always in stock. Callers
+        without `catalog:write` see only variants that are for sale. If you sort by units, a SKU whose stock changes between two
+        pages can be skipped or repeated."""
         return cast(
             "types.StockPage",
             await self._send(
@@ -2970,7 +3014,7 @@ class AsyncOperations(AsyncTransport):
     async def get_stock(self, sku: str, **options: Unpack[RequestOptions]) -> types.Stock:
         """Get a SKU's stock level (`GET /v1/stock/{sku}`).
 
-        The stock level of a product without any stock movement is 0."""
+        The stock level of a variant without any stock movement is 0."""
         return cast("types.Stock", await self._send(Route("GET", f"/v1/stock/{segment(sku)}", "safe", "json"), options))
 
     async def update_stock(
@@ -3020,7 +3064,7 @@ class AsyncOperations(AsyncTransport):
     ) -> types.MovementPage:
         """List a SKU's stock movements (`GET /v1/stock/{sku}/movements`).
 
-        The movements and the opening balances add up to the stock level. They remain after the product is deleted, and an unknown
+        The movements and the opening balances add up to the stock level. They remain after the variant is deleted, and an unknown
         SKU has none."""
         return cast(
             "types.MovementPage",
@@ -3088,7 +3132,10 @@ class AsyncOperations(AsyncTransport):
         A new subscription gets all changes after this request. A replaced one keeps its secret and its waiting events. The caller
         also needs the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for
         categories, `stock:read` for stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is
-        safe; if the response with the secret was lost, rotate the secret."""
+        safe; if the response with the secret was lost, rotate the secret.
+
+        Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a
+        webhook requires that scope too."""
         return cast(
             "types.StoredSubscription",
             await self._send(Route("PUT", f"/v1/subscriptions/{segment(name)}", "never", "json", body=body), options),
@@ -3175,3 +3222,101 @@ class AsyncOperations(AsyncTransport):
         return cast(
             "types.GuardResult", await self._send(Route("PUT", f"/v1/switches/{segment(name)}", "never", "json", body=body), options)
         )
+
+    async def list_variants(
+        self,
+        *,
+        sku: list[str] | Set[str] | None = None,
+        barcode: list[str] | Set[str] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.VariantList:
+        """List variants (`GET /v1/variants`).
+
+        Use it to find the variant of a SKU or a barcode. Callers without `catalog:write` see only variants that are for sale, and no
+        private fields. The response always comes from the database."""
+        return cast(
+            "types.VariantList",
+            await self._send(
+                Route("GET", "/v1/variants", "safe", "json", query={"sku": sku, "barcode": barcode, "limit": limit, "cursor": cursor}),
+                options,
+            ),
+        )
+
+    async def iterate_variants(
+        self,
+        *,
+        sku: list[str] | Set[str] | None = None,
+        barcode: list[str] | Set[str] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> AsyncIterator[types.VariantItem]:
+        """Iterate over the items of all pages of `list_variants`."""
+        while True:
+            page = await self.list_variants(sku=sku, barcode=barcode, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    async def get_variant(self, id: str, **options: Unpack[RequestOptions]) -> types.VariantItem:
+        """Get a variant (`GET /v1/variants/{id}`).
+
+        Callers without `catalog:write` see only variants that are for sale, and no private fields. The response always comes from
+        the database; a storefront should read the product, which is cached."""
+        return cast("types.VariantItem", await self._send(Route("GET", f"/v1/variants/{segment(id)}", "safe", "json"), options))
+
+    async def replace_variant(
+        self, id: str, body: types.VariantPatch | types.Variant, *, if_match: str, **options: Unpack[RequestOptions]
+    ) -> types.Variant:
+        """Save a variant that you have read (`PUT /v1/variants/{id}`).
+
+        Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored, and so is a `price` that you
+        have not changed. Each field that the body has is replaced as a whole, and the others stay as they are."""
+        return cast(
+            "types.Variant",
+            await self._send(Route("PUT", f"/v1/variants/{segment(id)}", "never", "json", body=body, if_match=if_match), options),
+        )
+
+    async def delete_variant(self, id: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
+        """Delete a variant (`DELETE /v1/variants/{id}`).
+
+        Its stock is written off, so a variant that has units at any location also requires the scope `stock:write`. A variant cannot
+        be deleted while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product."""
+        return cast("None", await self._send(Route("DELETE", f"/v1/variants/{segment(id)}", "never", "json", if_match=if_match), options))
+
+    async def update_variant(self, id: str, body: types.VariantPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Variant:
+        """Update a variant (`PATCH /v1/variants/{id}`).
+
+        The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of
+        the variant or of its product, and fails only if this variant has been edited since. So price updates conflict neither with
+        those of other variants nor with a merchant who edits the product's text. Setting `stock` also requires the scope
+        `stock:write`."""
+        return cast(
+            "types.Variant",
+            await self._send(Route("PATCH", f"/v1/variants/{segment(id)}", "never", "json", body=body, if_match=if_match), options),
+        )
+
+    async def list_price_changes(self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]) -> types.PriceHistory:
+        """List the changes of a variant's price (`GET /v1/variants/{id}/prices`).
+
+        Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show
+        the lowest price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was
+        published."""
+        return cast(
+            "types.PriceHistory",
+            await self._send(Route("GET", f"/v1/variants/{segment(id)}/prices", "safe", "json", query={"cursor": cursor}), options),
+        )
+
+    async def iterate_price_changes(
+        self, id: str, *, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> AsyncIterator[types.PriceChange]:
+        """Iterate over the items of all pages of `list_price_changes`."""
+        while True:
+            page = await self.list_price_changes(id, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return

@@ -177,7 +177,7 @@ class Allocation(TypedDict):
 
 Attributes: TypeAlias = dict[str, Any]
 """
-Properties of a product, sorted by name. A value is a string, a number, a boolean, or an array of up to 64 of these.
+Properties of a product or a variant, sorted by name. A value is a string, a number, a boolean, or an array of up to 64 of these.
 """
 
 
@@ -223,13 +223,13 @@ class Category(TypedDict):
     A node in the category tree. It is created automatically when a product first uses it.
     """
 
+    key: str
+    """
+    Key by which products and filters refer to the category. It never changes.
+    """
     name: str
     """
-    Name by which products and filters refer to the category. It never changes.
-    """
-    label: str
-    """
-    Text for menus and headings.
+    Name for menus and headings.
     """
     slug: str
     """
@@ -237,7 +237,7 @@ class Category(TypedDict):
     """
     parent: NotRequired[str | None]
     """
-    Name of the parent; `null` at the top level.
+    Key of the parent; `null` at the top level.
     """
     position: int
     """
@@ -247,9 +247,21 @@ class Category(TypedDict):
     """
     Description.
     """
+    seo_title: NotRequired[str | None]
+    """
+    Title of the category's page for search engines.
+    """
+    seo_description: NotRequired[str | None]
+    """
+    Summary of the category's page for search engines.
+    """
+    in_menu: bool
+    """
+    Whether a storefront should show the category in its menu. It has no effect on lists and filters.
+    """
     featured: NotRequired[list[str]]
     """
-    Slugs of the products that `sort=featured` puts first, in order.
+    Ids of the products that `sort=featured` puts first, in order.
     """
     created_at: str
     """
@@ -262,17 +274,18 @@ class CategoryInput(TypedDict):
     Fields of a category that clients set.
     """
 
-    label: NotRequired[str | None]
+    name: NotRequired[str | None]
     """
-    Text for menus, 1 to 200 characters. The default is the last part of the name.
+    Name for menus and headings, 1 to 200 characters. The default is the last part of the key.
     """
     slug: NotRequired[str | None]
     """
-    Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The default is derived from the name.
+    Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The default is derived from the key.
+    The category's last 20 slugs keep working until another category takes them.
     """
     parent: NotRequired[str | None]
     """
-    Name of the parent, or `null` for the top level. The default is the name without its last part.
+    Key of the parent, or `null` for the top level. The default is the key without its last part.
     """
     position: NotRequired[int | None]
     """
@@ -282,9 +295,21 @@ class CategoryInput(TypedDict):
     """
     Description: at most 10,000 characters.
     """
+    seo_title: NotRequired[str | None]
+    """
+    Title of the category's page for search engines: 1 to 200 characters.
+    """
+    seo_description: NotRequired[str | None]
+    """
+    Summary of the category's page for search engines: 1 to 1,000 characters.
+    """
+    in_menu: NotRequired[bool | None]
+    """
+    Whether a storefront should show the category in its menu. The default is `true`.
+    """
     featured: NotRequired[list[str] | None]
     """
-    Slugs of up to 500 products that a listing shows first, in this order. They are updated when a product's slug changes.
+    Ids of up to 500 products that a listing shows first, in this order.
     """
 
 
@@ -293,13 +318,13 @@ class CategoryLink(TypedDict):
     The fields needed to link to a category.
     """
 
+    key: str
+    """
+    Key of the category.
+    """
     name: str
     """
-    Name of the category.
-    """
-    label: str
-    """
-    Text for menus and headings.
+    Name for menus and headings.
     """
     slug: str
     """
@@ -314,7 +339,7 @@ class CategoryList(TypedDict):
 
     items: list[Category]
     """
-    Categories by name, at most 10,000.
+    Categories by key, at most 10,000.
     """
 
 
@@ -580,12 +605,12 @@ class Completions(TypedDict):
 
 class Component(TypedDict):
     """
-    A product in a bundle.
+    A variant in a bundle.
     """
 
     sku: str
     """
-    SKU of the product.
+    SKU of the variant.
     """
     quantity: int
     """
@@ -899,13 +924,17 @@ class FacetValue(TypedDict):
     """
     Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`, it is the most common one.
     """
-    label: NotRequired[str | None]
+    name: NotRequired[str | None]
     """
-    Label of a category.
+    Name of a category, whose key is `value`.
     """
     slug: NotRequired[str | None]
     """
     Slug of a category.
+    """
+    in_menu: NotRequired[bool | None]
+    """
+    Whether a category belongs in a storefront's menu.
     """
     selected: NotRequired[bool]
     """
@@ -978,8 +1007,9 @@ class FieldChange(TypedDict):
 
     field: str
     """
-    A field of the product, `sale/price`, `sale/starts_at`, `sale/ends_at`, `attributes/NAME`, `private_attributes/NAME`, `quantity`,
-    `quantity/LOCATION`, or `confirmed` for the units in unshipped orders.
+    A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`, `options/NAME`, `attributes/NAME`,
+    `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
+    description and attributes have the prefix `variant/`. A variant whose new `sku` is `null` would be removed.
     """
     old: Any
     """
@@ -1024,7 +1054,7 @@ class FieldProblem(TypedDict):
 
 class FormerSku(TypedDict):
     """
-    An earlier SKU of a product, under which its history continues.
+    An earlier SKU of a variant, under which its history continues.
     """
 
     sku: str
@@ -1033,64 +1063,7 @@ class FormerSku(TypedDict):
     """
     cursor: str
     """
-    Value of `cursor` for the movements of that SKU, which skips those of any product that has taken it since.
-    """
-
-
-class GroupOption(TypedDict):
-    """
-    An attribute that distinguishes variants.
-    """
-
-    name: str
-    """
-    Name of the attribute.
-    """
-    values: list[str]
-    """
-    Its values as strings.
-    """
-
-
-class GroupSummary(TypedDict):
-    """
-    A group in a list of groups.
-    """
-
-    slug: str
-    """
-    Slug of the variants.
-    """
-    variant_count: int
-    """
-    Number of variants.
-    """
-    updated_at: str
-    """
-    Time of the last change of one of these variants.
-    """
-
-
-class GroupTexts(TypedDict):
-    """
-    The texts of the first variant. The others usually share them.
-    """
-
-    description: str
-    """
-    Description as plain text.
-    """
-    description_html: NotRequired[str | None]
-    """
-    Formatted description, which is sanitized.
-    """
-    seo_title: NotRequired[str | None]
-    """
-    Title for search engines.
-    """
-    seo_description: NotRequired[str | None]
-    """
-    Summary for search engines.
+    Value of `cursor` for the movements of that SKU, which skips those of any variant that has taken it since.
     """
 
 
@@ -1284,7 +1257,7 @@ State of the renditions of an image.
 
 class ImportedImages(TypedDict):
     """
-    Image counts by state at the time of an import. An image that a product's variants share counts once.
+    Image counts by state at the time of an import.
     """
 
     present: int
@@ -1840,12 +1813,12 @@ class PriceChange(Money):
 
 class PriceHistory(TypedDict):
     """
-    A page of a product's price history.
+    A page of a variant's price history.
     """
 
     items: list[PriceChange]
     """
-    Up to 300 changes, newest first. The oldest one is the price with which the product was created.
+    Up to 300 changes, newest first. The oldest one is the price with which the variant was created.
     """
     next_cursor: NotRequired[str | None]
     """
@@ -1876,7 +1849,7 @@ class PriceRange(TypedDict):
     """
     currency: str
     """
-    ISO 4217 currency code.
+    ISO 4217 code of the shop's currency.
     """
 
 
@@ -1913,7 +1886,7 @@ class Problem(TypedDict):
 
 class ProductChange(TypedDict):
     """
-    A product that an import would create or change.
+    A variant that an import would create or change. The changes of a product's own fields are listed once, with one of its variants.
     """
 
     sku: str
@@ -1922,15 +1895,30 @@ class ProductChange(TypedDict):
     """
     name: str
     """
-    Name after the import.
+    Name of its product after the import.
     """
     is_new: bool
     """
-    Whether the product would be created. Only its category, prices and status are listed then.
+    Whether the variant would be created. Only its categories, prices and status are listed then.
     """
     fields: list[FieldChange]
     """
     The fields that would change.
+    """
+
+
+class ProductOption(TypedDict):
+    """
+    An option with the values that a shopper can choose from.
+    """
+
+    name: str
+    """
+    Name, as the variants spell it.
+    """
+    values: list[str]
+    """
+    Values in order.
     """
 
 
@@ -2298,7 +2286,7 @@ class Sale(TypedDict):
 
 class SalePatch(TypedDict):
     """
-    Fields to change. Missing fields keep their values.
+    Fields to change. Missing fields keep their values, and `null` clears one.
     """
 
     price: NotRequired[int]
@@ -2349,6 +2337,14 @@ class SearchedCategory(CategoryLink):
     description: str
     """
     Its description.
+    """
+    seo_title: NotRequired[str | None]
+    """
+    Its title for search engines, if it has one.
+    """
+    seo_description: NotRequired[str | None]
+    """
+    Its description for search engines, if it has one.
     """
     ancestors: list[CategoryLink]
     """
@@ -2703,22 +2699,245 @@ class ValidDescendants(TypedDict):
     """
 
 
+class Variant(TypedDict):
+    """
+    One thing that a shopper can buy.
+    """
+
+    id: str
+    """
+    Id, a UUIDv7.
+    """
+    product_id: str
+    """
+    Id of its product.
+    """
+    sku: str
+    """
+    Stock keeping unit, unique in the shop.
+    """
+    options: dict[str, str]
+    """
+    Its value for each option.
+    """
+    position: int
+    """
+    Position among the variants.
+    """
+    enabled: bool
+    """
+    Whether it is for sale while its product is active. Only callers with `catalog:write` get disabled variants.
+    """
+    description: NotRequired[str]
+    """
+    Plain text that adds to the product's description.
+    """
+    regular_price: int
+    """
+    Price without a sale, in minor units.
+    """
+    sale: NotRequired[Sale | None]
+    price: Price
+    """
+    The price that a shopper pays. It follows the start or end of a sale within about a second.
+    """
+    cost: NotRequired[int | None]
+    """
+    The shop's cost for one unit, in minor units. Only callers with `catalog:write` get it.
+    """
+    barcode: NotRequired[str | None]
+    """
+    Barcode: a GTIN with 8, 12, 13 or 14 digits.
+    """
+    weight_grams: NotRequired[int | None]
+    """
+    Weight in grams.
+    """
+    track_stock: bool
+    """
+    Whether stock is tracked. If not, the variant is always available.
+    """
+    components: NotRequired[list[Component]]
+    """
+    The contents of a bundle. Only callers with `catalog:write` get them, because a component can be a draft. `GET /v1/availability`
+    lists the public ones.
+    """
+    image_ids: list[str]
+    """
+    Ids of the product's images that show this variant.
+    """
+    attributes: Attributes
+    """
+    Properties that add to the product's `attributes`.
+    """
+    private_attributes: NotRequired[Attributes]
+    """
+    Attributes that only callers with `catalog:write` get.
+    """
+    version: int
+    """
+    The version of the product in which this variant was last edited. Send it back with a change of the variant.
+    """
+
+
 class VariantCount(TypedDict):
     """
-    The counted units of a variant at one location.
+    The counted units of a variant at one location. Setting them needs the scope `stock:write`.
     """
 
     on_hand: int
     """
     Units on the shelf, including those in carts and in orders that have not shipped. Fewer than these cause a shortage.
     """
-    expected: int
+    expected: NotRequired[int]
     """
-    The units on hand that you last read; 0 for a new variant. The save is refused if they have changed since.
+    The units on hand that you last read; the default is 0, as for a new variant. The save is refused if they have changed since.
     """
     location: NotRequired[str | None]
     """
     Code of the location. Required if the SKU has ever had units at a sellable location other than `default`.
+    """
+
+
+class VariantInput(TypedDict):
+    """
+    The fields of one thing that a shopper can buy.
+    """
+
+    sku: str
+    """
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    """
+    options: NotRequired[dict[str, str]]
+    """
+    Its value for each of at most 8 options. No other variant of the product may have the same values.
+    """
+    position: NotRequired[int | None]
+    """
+    Position among the variants, 0 to 10^9. Without one, it goes after the others.
+    """
+    enabled: NotRequired[bool]
+    """
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    """
+    description: NotRequired[str]
+    """
+    Plain text that adds to the product's description: at most 50,000 characters.
+    """
+    regular_price: int
+    """
+    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+    """
+    sale: NotRequired[Sale | None]
+    cost: NotRequired[int | None]
+    """
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    """
+    barcode: NotRequired[str | None]
+    """
+    Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
+    """
+    weight_grams: NotRequired[int | None]
+    """
+    Weight in grams, 1 to 10^9 (1,000 tonnes).
+    """
+    track_stock: NotRequired[bool]
+    """
+    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    """
+    components: NotRequired[list[Component]]
+    """
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    """
+    image_ids: NotRequired[list[str]]
+    """
+    Ids of the product's images that show this variant.
+    """
+    attributes: NotRequired[Attributes]
+    """
+    Properties that add to the product's `attributes`, with the same bounds.
+    """
+    private_attributes: NotRequired[Attributes]
+    """
+    Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
+    """
+    stock: NotRequired[VariantCount]
+
+
+class VariantPatch(TypedDict):
+    """
+    Fields to change. Missing fields keep their values, and `null` clears one.
+    """
+
+    sku: NotRequired[str]
+    """
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    """
+    options: NotRequired[dict[str, Any] | None]
+    """
+    Option values to set; `null` removes one.
+    """
+    position: NotRequired[int | None]
+    """
+    Position among the variants, 0 to 10^9. Without one, it goes after the others.
+    """
+    enabled: NotRequired[bool]
+    """
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    """
+    description: NotRequired[str]
+    """
+    Plain text that adds to the product's description: at most 50,000 characters.
+    """
+    regular_price: NotRequired[int]
+    """
+    Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+    """
+    sale: NotRequired[SalePatch | None]
+    cost: NotRequired[int | None]
+    """
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    """
+    barcode: NotRequired[str | None]
+    """
+    Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
+    """
+    weight_grams: NotRequired[int | None]
+    """
+    Weight in grams, 1 to 10^9 (1,000 tonnes).
+    """
+    track_stock: NotRequired[bool]
+    """
+    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    """
+    components: NotRequired[list[Component] | None]
+    """
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    """
+    image_ids: NotRequired[list[str] | None]
+    """
+    Ids of the product's images that show this variant.
+    """
+    attributes: NotRequired[dict[str, Any] | None]
+    """
+    Attributes to set; `null` removes one.
+    """
+    private_attributes: NotRequired[dict[str, Any] | None]
+    """
+    Attributes to set; `null` removes one.
+    """
+    stock: NotRequired[VariantCount]
+    id: NotRequired[str | None]
+    """
+    Id of a stored variant.
+    """
+    version: NotRequired[int | None]
+    """
+    The variant's `version` as you have read it. The change fails with 412 if the variant has been edited since.
     """
 
 
@@ -2861,6 +3080,19 @@ class ChangeView(TypedDict):
     Time of the change.
     """
     kind: ChangeKind
+    slug: NotRequired[str]
+    """
+    For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
+    it, or could until this change.
+    """
+    former_slug: NotRequired[str]
+    """
+    For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it.
+    """
+    product_id: NotRequired[str]
+    """
+    For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+    """
 
 
 class ChangedJobs(TypedDict):
@@ -3113,7 +3345,7 @@ class Facet(TypedDict):
 
     name: str
     """
-    Name of the attribute, or `category`.
+    Name of the attribute or option, or `category`.
     """
     values: list[FacetValue]
     """
@@ -3192,21 +3424,6 @@ class Fulfillment(TypedDict):
     """
 
 
-class GroupPage(TypedDict):
-    """
-    A page of groups.
-    """
-
-    items: list[GroupSummary]
-    """
-    Groups by slug.
-    """
-    next_cursor: NotRequired[str | None]
-    """
-    `cursor` for the next page; `null` on the last page.
-    """
-
-
 class HeartbeatInput(TypedDict):
     """
     Heartbeat of a worker.
@@ -3260,6 +3477,11 @@ class Image(TypedDict):
     """
     Height of the original in pixels, after rotating it upright.
     """
+    url: NotRequired[str | None]
+    """
+    URL of the largest JPEG or PNG rendition, or of the largest rendition if there is neither. It is missing while the image has no
+    renditions, and is relative to the server unless `media.public_url` is set.
+    """
     renditions: list[Rendition]
     """
     Available sizes and formats.
@@ -3272,28 +3494,28 @@ class Image(TypedDict):
 
 class ImportSummary(TypedDict):
     """
-    Counts of an import.
+    Counts of an import. They count variants, except that a line or row without an accepted variant counts once.
     """
 
     lines: int
     """
-    Number of non-empty lines; for a shop export, the number of variants and invalid rows.
+    Sum of the next four counts.
     """
     created: int
     """
-    Products created.
+    Variants created.
     """
     updated: int
     """
-    Products changed.
+    Variants that were changed, or whose product's own fields were.
     """
     unchanged: int
     """
-    Products that had the same content already.
+    Variants that had the same content already.
     """
     failed: int
     """
-    Lines with errors.
+    Lines or rows with errors.
     """
     stock: NotRequired[ImportedStock | None]
     images: NotRequired[ImportedImages | None]
@@ -3873,7 +4095,7 @@ class MovementPage(TypedDict):
     """
     former_skus: NotRequired[list[FormerSku]]
     """
-    The SKUs that the product had before it was renamed, the latest first; only on the last page.
+    The SKUs that the variant had before it was renamed, the latest first; only on the last page.
     """
     next_cursor: NotRequired[str | None]
     """
@@ -3904,128 +4126,34 @@ class OverrideList(TypedDict):
     """
 
 
-class Product(TypedDict):
+class PageVariant(Variant):
     """
-    A stored product.
+    A variant with its availability.
     """
 
-    id: str
+    availability: Availability
     """
-    Id, a UUIDv7.
+    Stock level. A bundle has the worst level of its components.
     """
-    sku: str
+    locations: NotRequired[list[VariantStock]]
     """
-    Stock keeping unit. No other product has the same one, except for deleted products.
-    """
-    name: str
-    """
-    Name.
-    """
-    description: str
-    """
-    Description as plain text; can be empty. Escape it before you insert it into a page.
-    """
-    description_html: NotRequired[str | None]
-    """
-    Formatted description. It is sanitized, so that a page can insert it as it is.
-    """
-    seo_title: NotRequired[str | None]
-    """
-    Title for search engines.
-    """
-    seo_description: NotRequired[str | None]
-    """
-    Summary for search engines.
-    """
-    category: str
-    """
-    Name of the category.
-    """
-    regular_price: int
-    """
-    Price without a sale, in minor units.
-    """
-    sale: NotRequired[Sale | None]
-    price: Price
-    """
-    The price that a shopper pays. It follows the start or end of a sale within about a second.
-    """
-    cost: NotRequired[int | None]
-    """
-    The shop's cost for one unit, in minor units. It is returned only to callers with `catalog:write`.
-    """
-    attributes: Attributes
-    """
-    Further properties by name.
-    """
-    status: Status
-    """
-    Status; only active products are public.
-    """
-    track_stock: bool
-    """
-    Whether stock is tracked. If not, the product is always available.
-    """
-    barcode: NotRequired[str | None]
-    """
-    Barcode: a GTIN with 8, 12, 13 or 14 digits.
-    """
-    weight_grams: NotRequired[int | None]
-    """
-    Weight in grams.
-    """
-    slug: NotRequired[str | None]
-    """
-    URL name. Products with the same slug are variants of each other.
-    """
-    options: NotRequired[list[str]]
-    """
-    Names of the attributes that distinguish the variants.
-    """
-    position: NotRequired[int | None]
-    """
-    Position among the variants.
-    """
-    collections: NotRequired[list[str]]
-    """
-    Names of further categories.
-    """
-    private_attributes: NotRequired[Attributes | None]
-    components: NotRequired[list[Component]]
-    """
-    The contents of a bundle. They are returned only to callers with `catalog:write`, because a component can be a draft. `GET
-    /v1/availability` lists the public ones.
-    """
-    images: list[Image]
-    """
-    Images in order.
-    """
-    version: int
-    """
-    Version; 1 for a new product, increased by each change, and also when a sale starts or ends.
-    """
-    created_at: str
-    """
-    Time of creation.
-    """
-    updated_at: str
-    """
-    Time of the last change, not counting the start or end of a sale.
+    With `details=true` and the scope `stock:read`: the sellable locations that have units.
     """
 
 
 class ProductInput(TypedDict):
     """
-    Fields that clients set: the body of a request or a line of an import.
+    A new product with its variants.
     """
 
-    sku: str
-    """
-    Stock keeping unit: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to Unicode NFC.
-    """
     name: str
     """
     Name: 1 to 200 characters.
+    """
+    slug: NotRequired[str]
+    """
+    Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
+    empty, it is derived from the name. Earlier slugs keep working until another product takes them.
     """
     description: NotRequired[str]
     """
@@ -4033,8 +4161,8 @@ class ProductInput(TypedDict):
     """
     description_html: NotRequired[str | None]
     """
-    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. A patch with
-    only `description` removes it, and a patch with only this field replaces `description`.
+    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. An edit with
+    only `description` removes it, and an edit with only this field replaces `description`.
     """
     seo_title: NotRequired[str | None]
     """
@@ -4044,11 +4172,45 @@ class ProductInput(TypedDict):
     """
     Summary for search engines: 1 to 1,000 characters.
     """
-    category: str
+    status: NotRequired[Status]
     """
-    Name of the category: 1 to 200 characters. A missing category is created, and `Men/Tops` also creates its parent `Men`.
+    Status; the default is `draft`.
     """
-    regular_price: int
+    categories: NotRequired[list[str] | None]
+    """
+    Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
+    and `Men/Tops` also creates its parent `Men`.
+    """
+    options: NotRequired[list[ProductOption] | None]
+    """
+    The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added.
+    """
+    attributes: NotRequired[Attributes]
+    """
+    At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists.
+    """
+    private_attributes: NotRequired[Attributes]
+    """
+    Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
+    """
+    currency: NotRequired[str | None]
+    """
+    ISO 4217 code of the currency of the amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
+    """
+    variants: NotRequired[list[VariantInput] | None]
+    """
+    The variants. Leave it out to state the fields of a single variant, such as `sku` and `regular_price`, at the top level.
+    """
+    sku: NotRequired[str]
+    """
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    """
+    enabled: NotRequired[bool]
+    """
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    """
+    regular_price: NotRequired[int]
     """
     Price without a sale, in minor units of the shop's currency, 0 to 10^15.
     """
@@ -4056,22 +4218,6 @@ class ProductInput(TypedDict):
     cost: NotRequired[int | None]
     """
     The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
-    """
-    currency: NotRequired[str | None]
-    """
-    ISO 4217 code of the currency of these amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
-    """
-    attributes: NotRequired[Attributes]
-    """
-    At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists.
-    """
-    status: NotRequired[Status]
-    """
-    Status; the default is `draft`.
-    """
-    track_stock: NotRequired[bool]
-    """
-    Whether stock is tracked; the default is `true`. If not, the product is always available, and reservations move no units.
     """
     barcode: NotRequired[str | None]
     """
@@ -4081,93 +4227,54 @@ class ProductInput(TypedDict):
     """
     Weight in grams, 1 to 10^9 (1,000 tonnes).
     """
-    slug: NotRequired[str | None]
+    track_stock: NotRequired[bool]
     """
-    URL name: 1 to 200 letters and digits of any script, `-`, `_`, `.` and `~`. Products with the same slug are variants of each other.
+    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
     """
-    options: NotRequired[list[str]]
+    components: NotRequired[list[Component] | None]
     """
-    Names of at most 8 attributes that distinguish the variants. Their values are unique within a slug.
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
     """
-    position: NotRequired[int | None]
-    """
-    Position among the variants, 0 to 10^9. Variants without a position come last.
-    """
-    collections: NotRequired[list[str]]
-    """
-    Names of at most 32 further categories. Missing categories are created.
-    """
-    private_attributes: NotRequired[Attributes | None]
-    components: NotRequired[list[Component]]
-    """
-    At most 16 other products that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-    ignored. A component can be a draft, but not a bundle.
-    """
+    stock: NotRequired[VariantCount]
 
 
-class ProductLabel(TypedDict):
+class ProductLink(TypedDict):
     """
-    Details that help a person recognize a SKU's product.
+    The fields needed to name a product and link to it.
     """
 
     id: str
     """
     Id of the product.
     """
+    slug: str
+    """
+    Its slug.
+    """
     name: str
     """
-    Name.
+    Its name.
     """
     status: Status
     """
-    Status.
-    """
-    option_values: list[str]
-    """
-    The values of its options, in their order.
-    """
-    barcode: NotRequired[str | None]
-    """
-    Barcode.
-    """
-    thumbnail_url: NotRequired[str | None]
-    """
-    URL of the smallest rendition of its first image.
-    """
-
-
-class ProductPage(TypedDict):
-    """
-    A page of products.
-    """
-
-    items: list[Product]
-    """
-    Products in order. A page can have fewer than `limit` products even if more pages follow.
-    """
-    next_cursor: NotRequired[str | None]
-    """
-    `cursor` for the next page; `null` on the last page.
-    """
-    unmatched_filters: list[UnmatchedFilter]
-    """
-    Each `category`, `attribute` and `sku` of the request that no product has, whatever the text and the other filters. Only products
-    with a requested status that the caller may see count.
+    Its status.
     """
 
 
 class ProductPatch(TypedDict):
     """
-    Fields to change. Missing fields keep their values.
+    Fields to change. Missing fields keep their values, and `null` clears one.
     """
 
-    sku: NotRequired[str]
-    """
-    Stock keeping unit: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to Unicode NFC.
-    """
     name: NotRequired[str]
     """
     Name: 1 to 200 characters.
+    """
+    slug: NotRequired[str]
+    """
+    Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
+    empty, it is derived from the name. Earlier slugs keep working until another product takes them.
     """
     description: NotRequired[str]
     """
@@ -4175,8 +4282,8 @@ class ProductPatch(TypedDict):
     """
     description_html: NotRequired[str | None]
     """
-    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. A patch with
-    only `description` removes it, and a patch with only this field replaces `description`.
+    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. An edit with
+    only `description` removes it, and an edit with only this field replaces `description`.
     """
     seo_title: NotRequired[str | None]
     """
@@ -4186,9 +4293,48 @@ class ProductPatch(TypedDict):
     """
     Summary for search engines: 1 to 1,000 characters.
     """
-    category: NotRequired[str]
+    status: NotRequired[Status]
     """
-    Name of the category: 1 to 200 characters. A missing category is created, and `Men/Tops` also creates its parent `Men`.
+    Status; the default is `draft`.
+    """
+    categories: NotRequired[list[str] | None]
+    """
+    Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
+    and `Men/Tops` also creates its parent `Men`.
+    """
+    options: NotRequired[list[ProductOption] | None]
+    """
+    The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added.
+    """
+    attributes: NotRequired[dict[str, Any] | None]
+    """
+    Attributes to set; `null` removes one.
+    """
+    private_attributes: NotRequired[dict[str, Any] | None]
+    """
+    Attributes to set; `null` removes one.
+    """
+    currency: NotRequired[str | None]
+    """
+    ISO 4217 code of the currency of the amounts. It must be the shop's.
+    """
+    variants: NotRequired[list[VariantPatch] | None]
+    """
+    Variants to change, each found by its `id` or else by its `sku`, and variants to add. If the product has only one, its fields can
+    stand at the top level instead.
+    """
+    remove_variants: NotRequired[list[str] | None]
+    """
+    Ids of variants to delete. Their stock is written off. At least one variant must remain.
+    """
+    sku: NotRequired[str]
+    """
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    """
+    enabled: NotRequired[bool]
+    """
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
     """
     regular_price: NotRequired[int]
     """
@@ -4199,22 +4345,6 @@ class ProductPatch(TypedDict):
     """
     The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
     """
-    currency: NotRequired[str | None]
-    """
-    ISO 4217 code of the currency of these amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
-    """
-    attributes: NotRequired[dict[str, Any]]
-    """
-    Attributes to set; `null` removes one.
-    """
-    status: NotRequired[Status]
-    """
-    Status; the default is `draft`.
-    """
-    track_stock: NotRequired[bool]
-    """
-    Whether stock is tracked; the default is `true`. If not, the product is always available, and reservations move no units.
-    """
     barcode: NotRequired[str | None]
     """
     Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
@@ -4223,30 +4353,67 @@ class ProductPatch(TypedDict):
     """
     Weight in grams, 1 to 10^9 (1,000 tonnes).
     """
-    slug: NotRequired[str | None]
+    track_stock: NotRequired[bool]
     """
-    URL name: 1 to 200 letters and digits of any script, `-`, `_`, `.` and `~`. Products with the same slug are variants of each other.
+    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
     """
-    options: NotRequired[list[str]]
+    components: NotRequired[list[Component] | None]
     """
-    Names of at most 8 attributes that distinguish the variants. Their values are unique within a slug.
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
     """
-    position: NotRequired[int | None]
+    stock: NotRequired[VariantCount]
+
+
+class ProductSummary(TypedDict):
     """
-    Position among the variants, 0 to 10^9. Variants without a position come last.
+    The fields that a product has both on its page and in a list.
     """
-    collections: NotRequired[list[str]]
+
+    id: str
     """
-    Names of at most 32 further categories. Missing categories are created.
+    Id, a UUIDv7.
     """
-    private_attributes: NotRequired[dict[str, Any]]
+    slug: str
     """
-    Attributes to set; `null` removes one.
+    Unique name for URLs.
     """
-    components: NotRequired[list[Component]]
+    name: str
     """
-    At most 16 other products that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-    ignored. A component can be a draft, but not a bundle.
+    Name.
+    """
+    status: Status
+    """
+    Status; only active products are public.
+    """
+    categories: list[str]
+    """
+    Keys of its categories. The first one is the main category.
+    """
+    options: list[ProductOption]
+    """
+    The options that tell its variants apart, in order.
+    """
+    attributes: Attributes
+    """
+    Further properties by name.
+    """
+    private_attributes: NotRequired[Attributes]
+    """
+    Attributes that only callers with `catalog:write` get.
+    """
+    version: int
+    """
+    Version: 1 for a new product. It rises with every change of the product, its variants or its images, and when a sale starts or
+    ends, but not with its stock.
+    """
+    created_at: str
+    """
+    Time of creation.
+    """
+    updated_at: str
+    """
+    Time of the change to this version.
     """
 
 
@@ -4395,46 +4562,6 @@ class ScheduleDefinition(TypedDict):
     """
 
 
-class SearchVariant(TypedDict):
-    """
-    The fields of a variant that a listing shows.
-    """
-
-    id: str
-    """
-    Id of the variant.
-    """
-    sku: str
-    """
-    Its SKU.
-    """
-    slug: NotRequired[str | None]
-    """
-    Slug of its group, for `GET /v1/groups/{slug}`.
-    """
-    name: str
-    """
-    Its name.
-    """
-    category: str
-    """
-    Name of its category.
-    """
-    price: Price
-    """
-    The price that a shopper pays now.
-    """
-    options: NotRequired[list[str]]
-    """
-    Names of the attributes that distinguish it from the other variants.
-    """
-    attributes: Attributes
-    """
-    Its attributes.
-    """
-    image: NotRequired[Image | None]
-
-
 class ShopFileReport(TypedDict):
     """
     Findings about a file.
@@ -4475,9 +4602,29 @@ class Stock(TypedDict):
     """
     The SKU.
     """
-    product: NotRequired[ProductLabel]
+    product: NotRequired[ProductLink]
     """
-    The product; only in responses to `GET`. For callers without `catalog:write`, it is missing unless it is active.
+    The product; only in responses to `GET`. Callers without `catalog:write` get it only if the variant is for sale.
+    """
+    variant_id: NotRequired[str | None]
+    """
+    Id of the variant; only with `product`.
+    """
+    options: NotRequired[dict[str, str]]
+    """
+    The variant's value for each option; only with `product`.
+    """
+    enabled: NotRequired[bool | None]
+    """
+    Whether the variant is enabled; only with `product`.
+    """
+    barcode: NotRequired[str | None]
+    """
+    The variant's barcode; only with `product`.
+    """
+    thumbnail_url: NotRequired[str | None]
+    """
+    URL of the smallest rendition of the variant's image; only with `product`.
     """
     availability: NotRequired[Availability]
     """
@@ -4485,7 +4632,7 @@ class Stock(TypedDict):
     """
     track_stock: NotRequired[bool | None]
     """
-    The product's `track_stock`; only in responses to `GET`. If it is `false`, the product is available regardless of its units.
+    The variant's `track_stock`; only in responses to `GET`. If it is `false`, the variant is available regardless of its units.
     """
     on_hand: int
     """
@@ -4628,27 +4775,30 @@ class SwitchList(TypedDict):
     items: list[SwitchView]
 
 
-class VariantInput(TypedDict):
+class VariantItem(Variant):
     """
-    A new variant, or changes of a stored one.
+    A variant with what is needed to show it alone.
     """
 
-    id: NotRequired[str | None]
+    product: ProductLink
     """
-    Id of a variant of the group, or of a product without a slug that joins it. Without an id, the variant is created.
+    Its product.
     """
-    version: NotRequired[int | None]
+    image: NotRequired[Image | None]
+
+
+class VariantList(TypedDict):
     """
-    The `version` that the product must have. Required for a product that joins the group.
+    A page of variants.
     """
-    product: NotRequired[ProductPatch]
+
+    items: list[VariantItem]
     """
-    JSON Merge Patch for this variant, without `slug`. It takes precedence over `shared`.
+    Variants by SKU. A page can be short or empty even if more pages follow.
     """
-    stock: NotRequired[VariantCount | None]
-    copy_images: NotRequired[list[str]]
+    next_cursor: NotRequired[str | None]
     """
-    Ids of images to copy to this variant, from any product. A request can make up to 2,048 copies.
+    `cursor` for the next page; `null` on the last page.
     """
 
 
@@ -4702,7 +4852,7 @@ class ImportReport(TypedDict):
     file: NotRequired[ShopFileReport | None]
     changes: NotRequired[list[ProductChange] | None]
     """
-    In a dry run: the products that would be created or changed, with their fields. These are the first 200 by SKU.
+    In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU.
     """
     rejected: list[BadLine]
     """
@@ -4746,137 +4896,6 @@ A line of the response to stock counts.
 """
 
 
-class GroupInput(TypedDict):
-    """
-    Changes to a product and its variants. Anything not mentioned stays as it is.
-    """
-
-    shared: NotRequired[ProductPatch]
-    """
-    JSON Merge Patch for all variants, including new ones and those that `variants` does not list. It cannot contain `sku`,
-    `barcode`, `position` or `components`. A `slug` renames the group, and must be unused.
-    """
-    variants: NotRequired[list[VariantInput]]
-    """
-    Variants to create, or to change beyond `shared`.
-    """
-    remove: NotRequired[list[str]]
-    """
-    Ids of variants to delete. Their stock is written off, which needs the scope `stock:write` if they have units. At
-    least one variant must remain.
-    """
-
-
-class GroupProduct(TypedDict):
-    """
-    A product in a group. If `description` is missing, use the group's descriptions and search engine fields.
-    """
-
-    id: str
-    """
-    Id, a UUIDv7.
-    """
-    sku: str
-    """
-    Stock keeping unit. No other product has the same one, except for deleted products.
-    """
-    name: str
-    """
-    Name.
-    """
-    description: NotRequired[str]
-    """
-    Description as plain text; can be empty. Escape it before you insert it into a page.
-    """
-    description_html: NotRequired[str | None]
-    """
-    Formatted description. It is sanitized, so that a page can insert it as it is.
-    """
-    seo_title: NotRequired[str | None]
-    """
-    Title for search engines.
-    """
-    seo_description: NotRequired[str | None]
-    """
-    Summary for search engines.
-    """
-    category: str
-    """
-    Name of the category.
-    """
-    regular_price: int
-    """
-    Price without a sale, in minor units.
-    """
-    sale: NotRequired[Sale | None]
-    price: Price
-    """
-    The price that a shopper pays. It follows the start or end of a sale within about a second.
-    """
-    cost: NotRequired[int | None]
-    """
-    The shop's cost for one unit, in minor units. It is returned only to callers with `catalog:write`.
-    """
-    attributes: Attributes
-    """
-    Further properties by name.
-    """
-    status: Status
-    """
-    Status; only active products are public.
-    """
-    track_stock: bool
-    """
-    Whether stock is tracked. If not, the product is always available.
-    """
-    barcode: NotRequired[str | None]
-    """
-    Barcode: a GTIN with 8, 12, 13 or 14 digits.
-    """
-    weight_grams: NotRequired[int | None]
-    """
-    Weight in grams.
-    """
-    slug: NotRequired[str | None]
-    """
-    URL name. Products with the same slug are variants of each other.
-    """
-    options: NotRequired[list[str]]
-    """
-    Names of the attributes that distinguish the variants.
-    """
-    position: NotRequired[int | None]
-    """
-    Position among the variants.
-    """
-    collections: NotRequired[list[str]]
-    """
-    Names of further categories.
-    """
-    private_attributes: NotRequired[Attributes | None]
-    components: NotRequired[list[Component]]
-    """
-    The contents of a bundle. They are returned only to callers with `catalog:write`, because a component can be a draft. `GET
-    /v1/availability` lists the public ones.
-    """
-    images: list[Image]
-    """
-    Images in order.
-    """
-    version: int
-    """
-    Version; 1 for a new product, increased by each change, and also when a sale starts or ends.
-    """
-    created_at: str
-    """
-    Time of creation.
-    """
-    updated_at: str
-    """
-    Time of the last change, not counting the start or end of a sale.
-    """
-
-
 class ImportLine1(TypedDict):
     """
     The last line.
@@ -4893,7 +4912,7 @@ class ImportLine1(TypedDict):
     file: NotRequired[ShopFileReport | None]
     changes: NotRequired[list[ProductChange] | None]
     """
-    In a dry run: the products that would be created or changed, with their fields. These are the first 200 by SKU.
+    In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU.
     """
     error: NotRequired[Problem | None]
 
@@ -4995,12 +5014,21 @@ class IncidentPage(TypedDict):
 
 class Offer(TypedDict):
     """
-    Price and availability of a product.
+    Price and availability of a variant.
     """
 
     sku: str
     """
     The SKU.
+    """
+    variant_id: str
+    """
+    Id of the variant.
+    """
+    product: ProductLink
+    options: dict[str, str]
+    """
+    The variant's value for each option.
     """
     price: Price
     availability: Availability
@@ -5010,19 +5038,91 @@ class Offer(TypedDict):
     """
     components: NotRequired[list[Line]]
     """
-    The contents of a bundle, without the products that the caller cannot read.
+    The contents of a bundle, without the variants that the caller cannot read.
     """
-    variant: NotRequired[SearchVariant | None]
+    image: NotRequired[Image]
+    """
+    With `details=true`: the first ready image that shows the variant, or else the first one of its product.
+    """
 
 
 class OfferList(TypedDict):
     """
-    Prices and availability of products.
+    Prices and availability of variants.
     """
 
     items: list[Offer]
     """
-    Products in the order of the request, without unknown SKUs.
+    Variants in the order of the request, without unknown SKUs.
+    """
+
+
+class ProductDetails(ProductSummary):
+    """
+    A product without its variants.
+    """
+
+    description: str
+    """
+    Description as plain text; can be empty. Escape it before you insert it into a page.
+    """
+    description_html: NotRequired[str | None]
+    """
+    Formatted description. It is sanitized, so that a page can insert it as it is.
+    """
+    seo_title: NotRequired[str | None]
+    """
+    Title for search engines.
+    """
+    seo_description: NotRequired[str | None]
+    """
+    Summary for search engines.
+    """
+    images: list[Image]
+    """
+    Images in order. One that is not ready has no `url`.
+    """
+
+
+class ProductItem(ProductSummary):
+    """
+    A product in a list.
+    """
+
+    images: list[Image]
+    """
+    Up to two ready images, starting with those that show `variant`.
+    """
+    variant_count: int
+    """
+    Number of variants.
+    """
+    variant: Variant
+    """
+    The first variant, or in a search the best match. It has no `description`.
+    """
+    price_range: PriceRange
+    """
+    Prices of the variants.
+    """
+
+
+class ProductPage(ProductDetails):
+    """
+    A product with everything that its page shows.
+    """
+
+    availability: Availability
+    """
+    Best availability of any enabled variant.
+    """
+    breadcrumbs: list[CategoryLink]
+    """
+    The main category with its ancestors, from the top level down; empty without a category.
+    """
+    variants: list[PageVariant]
+    """
+    Variants by position, at most 2,048.
     """
 
 
@@ -5054,15 +5154,11 @@ class ScheduleList(TypedDict):
     """
 
 
-class SearchItem(SearchVariant):
+class SearchItem(ProductItem):
     """
-    The best matching variant of a group, with a summary of all its matching variants.
+    A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants.
     """
 
-    price_range: PriceRange
-    """
-    Prices of the matching variants.
-    """
     availability: Availability
     """
     Best availability among the matching variants.
@@ -5076,7 +5172,7 @@ class SearchPage(TypedDict):
 
     items: list[SearchItem]
     """
-    One item for each group of variants, in order.
+    Products in order.
     """
     total: int
     """
@@ -5111,58 +5207,54 @@ class SearchPage(TypedDict):
     """
 
 
-class Variant(TypedDict):
+class ListedProduct(ProductItem):
     """
-    A product in a group.
+    A product in a list, with all its variants on request.
     """
 
-    availability: Availability
-    product: GroupProduct
-    stock: NotRequired[list[VariantStock] | None]
+    variants: NotRequired[list[PageVariant]]
     """
-    With `details=true` and the scope `stock:read`: the sellable locations that have units.
+    With `details=true`: all variants by position, with their private fields.
     """
 
 
-class Group(GroupTexts):
+class Product(ProductDetails):
     """
-    The variants that share a slug, with everything that a product page shows.
+    A product with its variants.
     """
 
-    slug: str
-    """
-    Slug of the variants.
-    """
-    revision: str
-    """
-    Revision of the variants, not counting their stock or the start and end of sales. Send it in `If-Match`, in quotes, to update the
-    group.
-    """
-    availability: Availability
-    """
-    Best availability of any variant.
-    """
-    name: str
-    """
-    Name of the first variant.
-    """
-    categories: list[CategoryLink]
-    """
-    The category of the first variant with its ancestors, from the top level down, for breadcrumbs.
-    """
-    options: list[GroupOption]
-    """
-    Options with their values, in the order of the variants.
-    """
-    images: list[Image]
-    """
-    Ready images of all variants, in order. An image that several variants share appears once.
-    """
     variants: list[Variant]
     """
     Variants by position, at most 2,048.
     """
-    related: NotRequired[list[SearchItem] | None]
+
+
+class ProductList(TypedDict):
     """
-    Other products in the same category, featured ones first; only with the parameter `related`.
+    A page of products.
+    """
+
+    items: list[ListedProduct]
+    """
+    Products in order. A page can have fewer than `limit` products even if more pages follow.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    `cursor` for the next page; `null` on the last page.
+    """
+    unmatched_filters: list[UnmatchedFilter]
+    """
+    Each `category`, `id`, `sku` and `slug` of the request that no product has, whatever the other filters. Only products with a
+    requested status that the caller may see count.
+    """
+
+
+class RelatedProducts(TypedDict):
+    """
+    Products to recommend.
+    """
+
+    items: list[SearchItem]
+    """
+    Other active products in the main category: the featured ones, and then the newest.
     """

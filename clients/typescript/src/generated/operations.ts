@@ -68,8 +68,8 @@ export class Operations extends Transport {
    * Get prices and availability, for example for a cart (`GET /v1/availability`).
    *
    * The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers without
-   * `catalog:write` see only active products. Each `quantity` is checked on its own, so only a reservation shows whether there is
-   * enough for a bundle and for one of its components together.
+   * `catalog:write` see only variants that are for sale. Each `quantity` is checked on its own, so only a reservation shows whether
+   * there is enough for a bundle and for one of its components together.
    */
   getAvailability(options: RequestOptions & Query<"get_availability">): Promise<schema.OfferList> {
     return this.send(
@@ -79,7 +79,53 @@ export class Operations extends Transport {
   }
 
   /**
-   * List categories, sorted by name (`GET /v1/categories`).
+   * Export all products (`GET /v1/catalog/export`).
+   *
+   * The response has one product with its variants per line, sorted by id. An import with `replace=true` restores their fields. If the
+   * database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
+   * export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`, `cost` and sales that
+   * are not in effect.
+   *
+   * With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its columns.
+   * Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
+   */
+  exportCatalog(options?: RequestOptions & Query<"export_catalog">): Promise<Response> {
+    return this.send(
+      { method: "GET", path: `/v1/catalog/export`, retry: "safe", returns: "stream", options: ["format", "id", "complete"] },
+      options,
+    );
+  }
+
+  /**
+   * Import products (`POST /v1/catalog/import`).
+   *
+   * The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The format
+   * is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without that
+   * scope, a row fails if it would change the units or the backorder limit of an existing variant.
+   *
+   * NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a product is a JSON Merge Patch (RFC
+   * 7396): it changes only the fields and variants that it contains, so `{"sku": "A", "regular_price": 900}` changes one variant. Any
+   * other line creates a product. A line that names several products is rejected, and so is one with `stock`.
+   *
+   * The response is a stream: read it while sending the request. It has one line for each rejected line and ends with a line that
+   * contains the `summary`, which counts variants.
+   */
+  importCatalog(body: FileBody, options?: RequestOptions & Query<"import_catalog">): Promise<schema.ImportReport> {
+    return this.send(
+      {
+        method: "POST",
+        path: `/v1/catalog/import`,
+        retry: "never",
+        returns: "lines",
+        file: body,
+        options: ["replace", "allow_duplicates", "currency", "set_stock", "default_location", "dry_run"],
+      },
+      options,
+    );
+  }
+
+  /**
+   * List categories, sorted by key (`GET /v1/categories`).
    *
    * Callers without `catalog:write` see only categories that contain an active product, directly or in a descendant, and only active
    * products in `featured`.
@@ -89,40 +135,40 @@ export class Operations extends Transport {
   }
 
   /**
-   * Get a category (`GET /v1/categories/{name}`).
+   * Get a category (`GET /v1/categories/{key}`).
    *
-   * You can pass the category's slug instead of its name. The response is not cached, so a storefront should list the categories
-   * instead.
+   * You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront should
+   * list the categories instead.
    */
-  getCategory(name: string, options?: RequestOptions): Promise<schema.Category> {
-    return this.send({ method: "GET", path: `/v1/categories/${segment(name)}`, retry: "safe", returns: "json" }, options);
+  getCategory(key: string, options?: RequestOptions): Promise<schema.Category> {
+    return this.send({ method: "GET", path: `/v1/categories/${segment(key)}`, retry: "safe", returns: "json" }, options);
   }
 
   /**
-   * Create or replace a category (`PUT /v1/categories/{name}`).
+   * Create or replace a category (`PUT /v1/categories/{key}`).
    *
    * Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing.
    */
-  replaceCategory(name: string, body: schema.CategoryInput, options?: RequestOptions): Promise<schema.Category> {
-    return this.send({ method: "PUT", path: `/v1/categories/${segment(name)}`, retry: "never", returns: "json", body }, options);
+  replaceCategory(key: string, body: schema.CategoryInput, options?: RequestOptions): Promise<schema.Category> {
+    return this.send({ method: "PUT", path: `/v1/categories/${segment(key)}`, retry: "never", returns: "json", body }, options);
   }
 
   /**
-   * Delete an empty category (`DELETE /v1/categories/{name}`).
+   * Delete an empty category (`DELETE /v1/categories/{key}`).
    *
-   * It must have no subcategory, and no product may have it as its `category` or in its `collections`.
+   * It must have no subcategory, and no product may have it in its `categories`.
    */
-  deleteCategory(name: string, options?: RequestOptions): Promise<void> {
-    return this.send({ method: "DELETE", path: `/v1/categories/${segment(name)}`, retry: "never", returns: "json" }, options);
+  deleteCategory(key: string, options?: RequestOptions): Promise<void> {
+    return this.send({ method: "DELETE", path: `/v1/categories/${segment(key)}`, retry: "never", returns: "json" }, options);
   }
 
   /**
-   * Update some fields of a category (`PATCH /v1/categories/{name}`).
+   * Update some fields of a category (`PATCH /v1/categories/{key}`).
    *
    * The body is a JSON Merge Patch (RFC 7396). A new `parent` moves the category with its descendants, and changes no product.
    */
-  updateCategory(name: string, body: schema.CategoryInput, options?: RequestOptions): Promise<schema.Category> {
-    return this.send({ method: "PATCH", path: `/v1/categories/${segment(name)}`, retry: "never", returns: "json", body }, options);
+  updateCategory(key: string, body: schema.CategoryInput, options?: RequestOptions): Promise<schema.Category> {
+    return this.send({ method: "PATCH", path: `/v1/categories/${segment(key)}`, retry: "never", returns: "json", body }, options);
   }
 
   /**
@@ -156,77 +202,10 @@ export class Operations extends Transport {
   }
 
   /**
-   * List all slugs, for example for a sitemap (`GET /v1/groups`).
-   *
-   * For callers without `catalog:write`, only active variants count.
-   */
-  listGroups(options?: RequestOptions & Query<"list_groups">): Promise<schema.GroupPage> {
-    return this.send({ method: "GET", path: `/v1/groups`, retry: "safe", returns: "json", options: ["limit", "cursor"] }, options);
-  }
-
-  /** Iterates over the items of all pages of {@link listGroups}. */
-  iterateGroups(options?: RequestOptions & Query<"list_groups">): AsyncGenerator<schema.GroupSummary, void> {
-    return paginate((next) => this.listGroups({ ...options, ...next }));
-  }
-
-  /**
-   * Get a product with its variants (`GET /v1/groups/{slug}`).
-   *
-   * The response has everything for a product page: variants, options, images and availability. Callers without `catalog:write` see
-   * only active variants, and can get a response that is up to `cache.list_ms` old, unless they send `Cache-Control: no-cache`.
-   */
-  getGroup(slug: string, options?: RequestOptions & Query<"get_group">): Promise<schema.Group> {
-    return this.send(
-      { method: "GET", path: `/v1/groups/${segment(slug)}`, retry: "safe", returns: "json", options: ["related", "details"] },
-      options,
-    );
-  }
-
-  /**
-   * Save a product with its variants (`PUT /v1/groups/{slug}`).
-   *
-   * Creates, updates and deletes variants, copies images to them and sets their stock, all in one transaction. Fields and variants
-   * that the body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock, or deleting a variant
-   * that has units, also requires the scope `stock:write`. The response is the group, as returned with `details=true`.
-   */
-  saveGroup(slug: string, body: schema.GroupInput, options?: RequestOptions & Partial<Conditional>): Promise<schema.Group> {
-    return this.send(
-      { method: "PUT", path: `/v1/groups/${segment(slug)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
-      options,
-    );
-  }
-
-  /**
-   * Delete a product with all its variants (`DELETE /v1/groups/{slug}`).
-   *
-   * Deletes all variants or none. The rules are the same as for deleting a single product: writing off units also requires the scope
-   * `stock:write`, and no variant may be in a cart, in an unshipped order or in a bundle outside the group.
-   */
-  deleteGroup(slug: string, options: RequestOptions & Conditional): Promise<void> {
-    return this.send(
-      { method: "DELETE", path: `/v1/groups/${segment(slug)}`, retry: "never", returns: "json", options: ["ifMatch"] },
-      options,
-    );
-  }
-
-  /**
-   * Update all variants of a product (`PATCH /v1/groups/{slug}`).
-   *
-   * The body is a JSON Merge Patch (RFC 7396) that is applied to each variant, in one transaction. It cannot contain `sku`, `barcode`
-   * or `position`. A new `slug` renames the group, or merges it into the group that has this slug.
-   */
-  updateGroup(slug: string, body: schema.ProductPatch, options: RequestOptions & Conditional): Promise<schema.Group> {
-    return this.send(
-      { method: "PATCH", path: `/v1/groups/${segment(slug)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
-      options,
-    );
-  }
-
-  /**
    * Get a product image (`GET /v1/images/{id}`).
    *
-   * Callers without `catalog:write` see only the images of active products. `renditions` grows while the image is being processed:
-   * JPEG renditions come first, then WebP. A failed image has the reason in `failure`.
+   * Callers without `catalog:write` see only the images of public products, and none that shows only disabled variants. `renditions`
+   * grows while the image is being processed: JPEG renditions come first, then WebP. A failed image has the reason in `failure`.
    */
   getImage(id: string, options?: RequestOptions): Promise<schema.Image> {
     return this.send({ method: "GET", path: `/v1/images/${segment(id)}`, retry: "safe", returns: "json" }, options);
@@ -235,7 +214,7 @@ export class Operations extends Transport {
   /**
    * Delete a product image (`DELETE /v1/images/{id}`).
    *
-   * The URLs of its renditions may keep working for a while.
+   * It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while.
    */
   deleteImage(id: string, options?: RequestOptions): Promise<void> {
     return this.send({ method: "DELETE", path: `/v1/images/${segment(id)}`, retry: "never", returns: "json" }, options);
@@ -716,35 +695,39 @@ export class Operations extends Transport {
   }
 
   /**
-   * List or search products (`GET /v1/products`).
+   * List products (`GET /v1/products`).
+   *
+   * Repeat a filter to accept any of its values. A value that no product has is not an error. It matches nothing, and is named in
+   * `unmatched_filters`. To filter by text, attributes or price, use `GET /v1/search`.
    *
    * Pagination is stable: a product that does not change is returned exactly once, even if other products are written between two
-   * pages. With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early after
-   * about 1 MB. Callers without `catalog:write` see only active products, and their page may lack changes made in the last
+   * pages. With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early if its
+   * products are large. Callers without `catalog:write` see only active products, and their page may lack changes made in the last
    * `cache.list_ms`, unless they send `Cache-Control: no-cache`.
-   *
-   * A filter value that no product has is not an error. It matches nothing, and is named in `unmatched_filters`.
    */
-  listProducts(options?: RequestOptions & Query<"list_products">): Promise<schema.ProductPage> {
+  listProducts(options?: RequestOptions & Query<"list_products">): Promise<schema.ProductList> {
     return this.send(
       {
         method: "GET",
         path: `/v1/products`,
         retry: "safe",
         returns: "json",
-        options: ["limit", "cursor", "q", "sku", "category", "status", "attribute", "has_image", "sort", "details"],
+        options: ["limit", "cursor", "id", "slug", "sku", "category", "status", "sort", "details"],
       },
       options,
     );
   }
 
   /** Iterates over the items of all pages of {@link listProducts}. */
-  iterateProducts(options?: RequestOptions & Query<"list_products">): AsyncGenerator<schema.Product, void> {
+  iterateProducts(options?: RequestOptions & Query<"list_products">): AsyncGenerator<schema.ListedProduct, void> {
     return paginate((next) => this.listProducts({ ...options, ...next }));
   }
 
   /**
    * Create a product (`POST /v1/products`).
+   *
+   * List its variants in `variants`. A product with one variant can have that variant's fields at the top level instead, as in
+   * `{"name": "Lamp", "sku": "LAMP-1", "regular_price": 4900}`. Setting `stock` also requires the scope `stock:write`.
    *
    * With an `Idempotency-Key`, a retry returns the first response and does not create a second product.
    */
@@ -753,101 +736,71 @@ export class Operations extends Transport {
   }
 
   /**
-   * Export all products (`GET /v1/products/export`).
+   * Get a product (`GET /v1/products/{product}`).
    *
-   * The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If the
-   * database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
-   * export. Only callers with `catalog:write` get `private_attributes`, `components`, `cost` and sales that are not in effect.
+   * The response has everything for a product page: variants, options, images, availability and breadcrumbs. Only callers with
+   * `catalog:write` get products that are not active, disabled variants, and private fields such as `cost`.
    *
-   * With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns. Callers
-   * with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
+   * The response may come from the server's cache, which reflects every change of the product that this server has acknowledged.
+   * `availability` follows the stock within moments. Send `Cache-Control: no-cache` to see everything that any server has committed.
+   * While the database is unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`.
    */
-  exportProducts(options?: RequestOptions & Query<"export_products">): Promise<Response> {
+  getProduct(product: string, options?: RequestOptions & Query<"get_product">): Promise<schema.ProductPage> {
     return this.send(
-      { method: "GET", path: `/v1/products/export`, retry: "safe", returns: "stream", options: ["format", "complete"] },
+      { method: "GET", path: `/v1/products/${segment(product)}`, retry: "safe", returns: "json", options: ["details"] },
       options,
     );
   }
 
   /**
-   * Import products (`POST /v1/products/import`).
+   * Save a product that you have read (`PUT /v1/products/{product}`).
    *
-   * The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The format
-   * is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without that
-   * scope, a row fails if it would change the units or the backorder limit of an existing product.
-   *
-   * NDJSON has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it changes
-   * only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while sending the
-   * request. It has one line for each rejected line and ends with a line that contains the `summary`.
+   * Works like `PATCH`, with two differences. The body can be the response to a `GET`: read-only fields are ignored, and so is a
+   * `price` that you have not changed. And each field that it has is replaced as a whole, so an attribute that is missing from
+   * `attributes` is removed. Fields and variants that the body omits stay as they are, so saving a public page loses nothing private.
    */
-  importProducts(body: FileBody, options?: RequestOptions & Query<"import_products">): Promise<schema.ImportReport> {
+  replaceProduct(product: string, body: schema.ProductPatch, options: RequestOptions & Conditional): Promise<schema.Product> {
     return this.send(
-      {
-        method: "POST",
-        path: `/v1/products/import`,
-        retry: "never",
-        returns: "lines",
-        file: body,
-        options: ["replace", "allow_duplicates", "currency", "set_stock", "default_location", "dry_run"],
-      },
+      { method: "PUT", path: `/v1/products/${segment(product)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
       options,
     );
   }
 
   /**
-   * Get a product (`GET /v1/products/{id}`).
+   * Delete a product (`DELETE /v1/products/{product}`).
    *
-   * Callers without `catalog:write` see only active products. The response may come from the server's cache, which reflects every
-   * write that this server has acknowledged. Send `Cache-Control: no-cache` to see writes made through other servers too. While the
-   * database is unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`. Only callers with
-   * `catalog:write` get `private_attributes` and `components`.
+   * Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they have not
+   * seen. The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location also requires
+   * the scope `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in a bundle of another
+   * product.
    */
-  getProduct(id: string, options?: RequestOptions): Promise<schema.Product> {
-    return this.send({ method: "GET", path: `/v1/products/${segment(id)}`, retry: "safe", returns: "json" }, options);
-  }
-
-  /**
-   * Replace a product (`PUT /v1/products/{id}`).
-   *
-   * Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU, unless
-   * carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored,
-   * and so is a `price` that you have not changed.
-   */
-  replaceProduct(id: string, body: schema.ProductInput, options: RequestOptions & Conditional): Promise<schema.Product> {
+  deleteProduct(product: string, options: RequestOptions & Conditional): Promise<void> {
     return this.send(
-      { method: "PUT", path: `/v1/products/${segment(id)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
+      { method: "DELETE", path: `/v1/products/${segment(product)}`, retry: "never", returns: "json", options: ["ifMatch"] },
       options,
     );
   }
 
   /**
-   * Delete a product (`DELETE /v1/products/{id}`).
+   * Update a product and its variants (`PATCH /v1/products/{product}`).
    *
-   * Its SKU can be used again. Its stock is written off, so a product that has units at any location also requires the scope
-   * `stock:write`. A product cannot be deleted while it is in a cart, in an unshipped order or in a bundle.
+   * Changes the product's own fields, adds, changes and removes variants, and sets their stock, all or nothing. The body is a JSON
+   * Merge Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a new
+   * variant. Variants that it does not list stay as they are.
+   *
+   * `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove.
+   * Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units, also
+   * requires the scope `stock:write`.
    */
-  deleteProduct(id: string, options: RequestOptions & Conditional): Promise<void> {
+  updateProduct(product: string, body: schema.ProductPatch, options: RequestOptions & Conditional): Promise<schema.Product> {
     return this.send(
-      { method: "DELETE", path: `/v1/products/${segment(id)}`, retry: "never", returns: "json", options: ["ifMatch"] },
+      { method: "PATCH", path: `/v1/products/${segment(product)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
       options,
     );
   }
 
   /**
-   * Update some fields of a product (`PATCH /v1/products/{id}`).
-   *
-   * The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock and the
-   * unshipped orders move to this SKU, unless carts hold units.
-   */
-  updateProduct(id: string, body: schema.ProductPatch, options: RequestOptions & Conditional): Promise<schema.Product> {
-    return this.send(
-      { method: "PATCH", path: `/v1/products/${segment(id)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
-      options,
-    );
-  }
-
-  /**
-   * Upload a product image (`POST /v1/products/{id}/images`).
+   * Upload a product image (`POST /v1/products/{product}/images`).
    *
    * Accepts JPEG, PNG, WebP and GIF, either as the request body or as the `file` parts of a form. The format is detected from the
    * content; the file name and the declared media type are ignored. Renditions are created in the background, JPEG first. A form
@@ -856,48 +809,42 @@ export class Operations extends Transport {
    *
    * With the media type `application/json` and the body `{"url": "https://…"}`, the server downloads the image before it responds.
    */
-  createImage(id: string, body: FileBody, options?: RequestOptions & Query<"create_image">): Promise<schema.AcceptedImage> {
+  createImage(product: string, body: FileBody, options?: RequestOptions & Query<"create_image">): Promise<schema.AcceptedImage> {
     return this.send(
       {
         method: "POST",
-        path: `/v1/products/${segment(id)}/images`,
+        path: `/v1/products/${segment(product)}/images`,
         retry: "never",
         returns: "json",
         file: body,
-        options: ["alt", "position"],
+        options: ["alt", "position", "variant"],
       },
       options,
     );
   }
 
   /**
-   * List the changes of a product's price (`GET /v1/products/{id}/prices`).
+   * List related products (`GET /v1/products/{product}/related`).
    *
-   * Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show the
-   * lowest price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was
-   * published.
+   * The list is empty if the product has no category, and while the search is unavailable, because a product page is useful without
+   * it.
    */
-  listPriceChanges(id: string, options?: RequestOptions & Query<"list_price_changes">): Promise<schema.PriceHistory> {
+  listRelatedProducts(product: string, options?: RequestOptions & Query<"list_related_products">): Promise<schema.RelatedProducts> {
     return this.send(
-      { method: "GET", path: `/v1/products/${segment(id)}/prices`, retry: "safe", returns: "json", options: ["cursor"] },
+      { method: "GET", path: `/v1/products/${segment(product)}/related`, retry: "safe", returns: "json", options: ["limit"] },
       options,
     );
   }
 
-  /** Iterates over the items of all pages of {@link listPriceChanges}. */
-  iteratePriceChanges(id: string, options?: RequestOptions & Query<"list_price_changes">): AsyncGenerator<schema.PriceChange, void> {
-    return paginate((next) => this.listPriceChanges(id, { ...options, ...next }));
-  }
-
   /**
-   * Record a product view (`POST /v1/products/{id}/views`).
+   * Record a product view (`POST /v1/products/{product}/views`).
    *
    * Send this request when a customer opens a product page. `GET` requests are not counted, because crawlers and caches would distort
    * the numbers. `sort=popular` sorts products by their views. The response is sent once the view is stored, and a retry can count a
    * view twice. While the switch `read-only` is on, the request succeeds but is not counted.
    */
-  countProductView(id: string, options?: RequestOptions): Promise<void> {
-    return this.send({ method: "POST", path: `/v1/products/${segment(id)}/views`, retry: "never", returns: "json" }, options);
+  countProductView(product: string, options?: RequestOptions): Promise<void> {
+    return this.send({ method: "POST", path: `/v1/products/${segment(product)}/views`, retry: "never", returns: "json" }, options);
   }
 
   /**
@@ -990,7 +937,7 @@ export class Operations extends Transport {
    * Confirm a reservation (`POST /v1/reservations/{id}/confirm`).
    *
    * Call this after the payment. The units no longer expire, and stay on hand until you fulfill the reservation. An expired cart is
-   * confirmed if its products are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating the
+   * confirmed if its variants are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating the
    * request is safe, even after the order has shipped. With `If-Match`, nothing is sold if the cart has changed since you read it; its
    * expiry is no such change.
    */
@@ -1106,11 +1053,11 @@ export class Operations extends Transport {
   }
 
   /**
-   * Search the catalog for a storefront (`GET /v1/search`).
+   * Search the catalog (`GET /v1/search`).
    *
-   * Returns active products, grouped by slug, with a total and facets. A product matches if a single variant meets all filters. Search
-   * does not need the database, and reflects each change within a second. For callers with `catalog:write`, the request waits until
-   * the index has all changes.
+   * Returns active products with a total and facets. A product matches if a single variant meets all filters. Search does not need the
+   * database, and reflects each change within a second. For callers with `catalog:write`, the request waits until the index has all
+   * changes. They also find drafts, archived products and disabled variants if they send `status` or `sku`.
    *
    * A filter value that no active product has is not an error. It matches nothing, and is named in `unmatched_filters`.
    */
@@ -1126,6 +1073,7 @@ export class Operations extends Transport {
           "category",
           "slug",
           "sku",
+          "status",
           "attribute",
           "price_min",
           "price_max",
@@ -1176,9 +1124,9 @@ export class Operations extends Transport {
   /**
    * List stock levels (`GET /v1/stock`).
    *
-   * A product that has never received stock is sold out, and one that does not track its stock is always in stock. Callers without
-   * `catalog:write` see only active products. If you sort by units, a SKU whose stock changes between two pages can be skipped or
-   * repeated.
+   * A variant that has never received stock is sold out, and one that does not track its stock is always in stock. Callers without
+   * `catalog:write` see only variants that are for sale. If you sort by units, a SKU whose stock changes between two pages can be
+   * skipped or repeated.
    */
   listStock(options?: RequestOptions & Query<"list_stock">): Promise<schema.StockPage> {
     return this.send(
@@ -1235,7 +1183,7 @@ export class Operations extends Transport {
   /**
    * Get a SKU's stock level (`GET /v1/stock/{sku}`).
    *
-   * The stock level of a product without any stock movement is 0.
+   * The stock level of a variant without any stock movement is 0.
    */
   getStock(sku: string, options?: RequestOptions): Promise<schema.Stock> {
     return this.send({ method: "GET", path: `/v1/stock/${segment(sku)}`, retry: "safe", returns: "json" }, options);
@@ -1271,7 +1219,7 @@ export class Operations extends Transport {
   /**
    * List a SKU's stock movements (`GET /v1/stock/{sku}/movements`).
    *
-   * The movements and the opening balances add up to the stock level. They remain after the product is deleted, and an unknown SKU has
+   * The movements and the opening balances add up to the stock level. They remain after the variant is deleted, and an unknown SKU has
    * none.
    */
   listMovements(sku: string, options?: RequestOptions & Query<"list_movements">): Promise<schema.MovementPage> {
@@ -1325,6 +1273,9 @@ export class Operations extends Transport {
    * needs the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories,
    * `stock:read` for stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the
    * response with the secret was lost, rotate the secret.
+   *
+   * Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a webhook
+   * requires that scope too.
    */
   putSubscription(name: string, body: schema.WebhookInput, options?: RequestOptions): Promise<schema.StoredSubscription> {
     return this.send({ method: "PUT", path: `/v1/subscriptions/${segment(name)}`, retry: "never", returns: "json", body }, options);
@@ -1421,5 +1372,92 @@ export class Operations extends Transport {
    */
   updateSwitch(name: string, body: schema.SwitchInput, options?: RequestOptions): Promise<schema.GuardResult> {
     return this.send({ method: "PUT", path: `/v1/switches/${segment(name)}`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * List variants (`GET /v1/variants`).
+   *
+   * Use it to find the variant of a SKU or a barcode. Callers without `catalog:write` see only variants that are for sale, and no
+   * private fields. The response always comes from the database.
+   */
+  listVariants(options?: RequestOptions & Query<"list_variants">): Promise<schema.VariantList> {
+    return this.send(
+      { method: "GET", path: `/v1/variants`, retry: "safe", returns: "json", options: ["sku", "barcode", "limit", "cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link listVariants}. */
+  iterateVariants(options?: RequestOptions & Query<"list_variants">): AsyncGenerator<schema.VariantItem, void> {
+    return paginate((next) => this.listVariants({ ...options, ...next }));
+  }
+
+  /**
+   * Get a variant (`GET /v1/variants/{id}`).
+   *
+   * Callers without `catalog:write` see only variants that are for sale, and no private fields. The response always comes from the
+   * database; a storefront should read the product, which is cached.
+   */
+  getVariant(id: string, options?: RequestOptions): Promise<schema.VariantItem> {
+    return this.send({ method: "GET", path: `/v1/variants/${segment(id)}`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Save a variant that you have read (`PUT /v1/variants/{id}`).
+   *
+   * Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored, and so is a `price` that you have
+   * not changed. Each field that the body has is replaced as a whole, and the others stay as they are.
+   */
+  replaceVariant(id: string, body: schema.VariantPatch, options: RequestOptions & Conditional): Promise<schema.Variant> {
+    return this.send(
+      { method: "PUT", path: `/v1/variants/${segment(id)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
+      options,
+    );
+  }
+
+  /**
+   * Delete a variant (`DELETE /v1/variants/{id}`).
+   *
+   * Its stock is written off, so a variant that has units at any location also requires the scope `stock:write`. A variant cannot be
+   * deleted while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product.
+   */
+  deleteVariant(id: string, options: RequestOptions & Conditional): Promise<void> {
+    return this.send(
+      { method: "DELETE", path: `/v1/variants/${segment(id)}`, retry: "never", returns: "json", options: ["ifMatch"] },
+      options,
+    );
+  }
+
+  /**
+   * Update a variant (`PATCH /v1/variants/{id}`).
+   *
+   * The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of the
+   * variant or of its product, and fails only if this variant has been edited since. So price updates conflict neither with those of
+   * other variants nor with a merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`.
+   */
+  updateVariant(id: string, body: schema.VariantPatch, options: RequestOptions & Conditional): Promise<schema.Variant> {
+    return this.send(
+      { method: "PATCH", path: `/v1/variants/${segment(id)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
+      options,
+    );
+  }
+
+  /**
+   * List the changes of a variant's price (`GET /v1/variants/{id}/prices`).
+   *
+   * Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show the
+   * lowest price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was
+   * published.
+   */
+  listPriceChanges(id: string, options?: RequestOptions & Query<"list_price_changes">): Promise<schema.PriceHistory> {
+    return this.send(
+      { method: "GET", path: `/v1/variants/${segment(id)}/prices`, retry: "safe", returns: "json", options: ["cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link listPriceChanges}. */
+  iteratePriceChanges(id: string, options?: RequestOptions & Query<"list_price_changes">): AsyncGenerator<schema.PriceChange, void> {
+    return paginate((next) => this.listPriceChanges(id, { ...options, ...next }));
   }
 }

@@ -135,12 +135,67 @@ export interface paths {
         /**
          * Get prices and availability, for example for a cart
          * @description The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers without
-         *     `catalog:write` see only active products. Each `quantity` is checked on its own, so only a reservation shows whether there is enough for
-         *     a bundle and for one of its components together.
+         *     `catalog:write` see only variants that are for sale. Each `quantity` is checked on its own, so only a reservation shows whether there is
+         *     enough for a bundle and for one of its components together.
          */
         get: operations["get_availability"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/catalog/export": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Export all products
+         * @description The response has one product with its variants per line, sorted by id. An import with `replace=true` restores their fields. If the
+         *     database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
+         *     export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`, `cost` and sales that are
+         *     not in effect.
+         *
+         *     With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its columns.
+         *     Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
+         */
+        get: operations["export_catalog"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/catalog/import": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Import products
+         * @description The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The format is
+         *     detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without
+         *     that scope, a row fails if it would change the units or the backorder limit of an existing variant.
+         *
+         *     NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a product is a JSON Merge Patch (RFC 7396):
+         *     it changes only the fields and variants that it contains, so `{"sku": "A", "regular_price": 900}` changes one variant. Any other line
+         *     creates a product. A line that names several products is rejected, and so is one with `stock`.
+         *
+         *     The response is a stream: read it while sending the request. It has one line for each rejected line and ends with a line that contains
+         *     the `summary`, which counts variants.
+         */
+        post: operations["import_catalog"];
         delete?: never;
         options?: never;
         head?: never;
@@ -155,7 +210,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List categories, sorted by name
+         * List categories, sorted by key
          * @description Callers without `catalog:write` see only categories that contain an active product, directly or in a descendant, and only active
          *     products in `featured`.
          */
@@ -168,7 +223,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/categories/{name}": {
+    "/v1/categories/{key}": {
         parameters: {
             query?: never;
             header?: never;
@@ -177,7 +232,8 @@ export interface paths {
         };
         /**
          * Get a category
-         * @description You can pass the category's slug instead of its name. The response is not cached, so a storefront should list the categories instead.
+         * @description You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront should list the
+         *     categories instead.
          */
         get: operations["get_category"];
         /**
@@ -188,7 +244,7 @@ export interface paths {
         post?: never;
         /**
          * Delete an empty category
-         * @description It must have no subcategory, and no product may have it as its `category` or in its `collections`.
+         * @description It must have no subcategory, and no product may have it in its `categories`.
          */
         delete: operations["delete_category"];
         options?: never;
@@ -243,63 +299,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/groups": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List all slugs, for example for a sitemap
-         * @description For callers without `catalog:write`, only active variants count.
-         */
-        get: operations["list_groups"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/groups/{slug}": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Get a product with its variants
-         * @description The response has everything for a product page: variants, options, images and availability. Callers without `catalog:write` see only
-         *     active variants, and can get a response that is up to `cache.list_ms` old, unless they send `Cache-Control: no-cache`.
-         */
-        get: operations["get_group"];
-        /**
-         * Save a product with its variants
-         * @description Creates, updates and deletes variants, copies images to them and sets their stock, all in one transaction. Fields and variants that the
-         *     body does not mention stay as they are. Without `If-Match`, the slug must be unused. Setting stock, or deleting a variant
-         *     that has units, also requires the scope `stock:write`. The response is the group, as returned with `details=true`.
-         */
-        put: operations["save_group"];
-        post?: never;
-        /**
-         * Delete a product with all its variants
-         * @description Deletes all variants or none. The rules are the same as for deleting a single product: writing off units also requires the scope
-         *     `stock:write`, and no variant may be in a cart, in an unshipped order or in a bundle outside the group.
-         */
-        delete: operations["delete_group"];
-        options?: never;
-        head?: never;
-        /**
-         * Update all variants of a product
-         * @description The body is a JSON Merge Patch (RFC 7396) that is applied to each variant, in one transaction. It cannot contain `sku`, `barcode` or
-         *     `position`. A new `slug` renames the group, or merges it into the group that has this slug.
-         */
-        patch: operations["update_group"];
-        trace?: never;
-    };
     "/v1/images/{id}": {
         parameters: {
             query?: never;
@@ -309,15 +308,15 @@ export interface paths {
         };
         /**
          * Get a product image
-         * @description Callers without `catalog:write` see only the images of active products. `renditions` grows while the image is being
-         *     processed: JPEG renditions come first, then WebP. A failed image has the reason in `failure`.
+         * @description Callers without `catalog:write` see only the images of public products, and none that shows only disabled variants. `renditions` grows
+         *     while the image is being processed: JPEG renditions come first, then WebP. A failed image has the reason in `failure`.
          */
         get: operations["get_image"];
         put?: never;
         post?: never;
         /**
          * Delete a product image
-         * @description The URLs of its renditions may keep working for a while.
+         * @description It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while.
          */
         delete: operations["delete_image"];
         options?: never;
@@ -1045,19 +1044,23 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List or search products
-         * @description Pagination is stable: a product that does not change is returned exactly once, even if other products are written between two pages.
-         *     With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early after about 1 MB.
-         *     Callers without `catalog:write` see only active products, and their page may lack changes made in the last `cache.list_ms`, unless they
-         *     send `Cache-Control: no-cache`.
+         * List products
+         * @description Repeat a filter to accept any of its values. A value that no product has is not an error. It matches nothing, and is named in
+         *     `unmatched_filters`. To filter by text, attributes or price, use `GET /v1/search`.
          *
-         *     A filter value that no product has is not an error. It matches nothing, and is named in `unmatched_filters`.
+         *     Pagination is stable: a product that does not change is returned exactly once, even if other products are written between two pages.
+         *     With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early if its products are
+         *     large. Callers without `catalog:write` see only active products, and their page may lack changes made in the last `cache.list_ms`,
+         *     unless they send `Cache-Control: no-cache`.
          */
         get: operations["list_products"];
         put?: never;
         /**
          * Create a product
-         * @description With an `Idempotency-Key`, a retry returns the first response and does not create a second product.
+         * @description List its variants in `variants`. A product with one variant can have that variant's fields at the top level instead, as in
+         *     `{"name": "Lamp", "sku": "LAMP-1", "regular_price": 4900}`. Setting `stock` also requires the scope `stock:write`.
+         *
+         *     With an `Idempotency-Key`, a retry returns the first response and does not create a second product.
          */
         post: operations["create_product"];
         delete?: never;
@@ -1066,58 +1069,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/products/export": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Export all products
-         * @description The response has one JSON object per line, sorted by SKU. An import with `replace=true` restores exactly these products. If the
-         *     database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
-         *     export. Only callers with `catalog:write` get `private_attributes`, `components`, `cost` and sales that are not in effect.
-         *
-         *     With `format=csv`, the response is a file for spreadsheets, which you can import again with any subset of its columns. Callers with
-         *     `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
-         */
-        get: operations["export_products"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/products/import": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Import products
-         * @description The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The format is
-         *     detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without
-         *     that scope, a row fails if it would change the units or the backorder limit of an existing product.
-         *
-         *     NDJSON has one JSON object per line, with at least the `sku`. A line with a known SKU is a JSON Merge Patch (RFC 7396): it
-         *     changes only the fields that it contains. A line with a new SKU creates a product. The response is a stream: read it while
-         *     sending the request. It has one line for each rejected line and ends with a line that contains the `summary`.
-         */
-        post: operations["import_products"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/products/{id}": {
+    "/v1/products/{product}": {
         parameters: {
             query?: never;
             header?: never;
@@ -1126,37 +1078,45 @@ export interface paths {
         };
         /**
          * Get a product
-         * @description Callers without `catalog:write` see only active products. The response may come from the server's cache, which reflects every write that
-         *     this server has acknowledged. Send `Cache-Control: no-cache` to see writes made through other servers too. While the database is
-         *     unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`. Only callers with `catalog:write` get
-         *     `private_attributes` and `components`.
+         * @description The response has everything for a product page: variants, options, images, availability and breadcrumbs. Only callers with
+         *     `catalog:write` get products that are not active, disabled variants, and private fields such as `cost`.
+         *
+         *     The response may come from the server's cache, which reflects every change of the product that this server has acknowledged.
+         *     `availability` follows the stock within moments. Send `Cache-Control: no-cache` to see everything that any server has committed. While
+         *     the database is unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`.
          */
         get: operations["get_product"];
         /**
-         * Replace a product
-         * @description Replaces all writable fields. A missing field is set to its default value. With a new `sku` the stock moves to this SKU, unless
-         *     carts hold units. The body can be the response to a `GET`: `id`, `images`, `version`, `created_at` and `updated_at` are ignored,
-         *     and so is a `price` that you have not changed.
+         * Save a product that you have read
+         * @description Works like `PATCH`, with two differences. The body can be the response to a `GET`: read-only fields are ignored, and so is a `price`
+         *     that you have not changed. And each field that it has is replaced as a whole, so an attribute that is missing from `attributes` is
+         *     removed. Fields and variants that the body omits stay as they are, so saving a public page loses nothing private.
          */
         put: operations["replace_product"];
         post?: never;
         /**
          * Delete a product
-         * @description Its SKU can be used again. Its stock is written off, so a product that has units at any location also requires the scope `stock:write`.
-         *     A product cannot be deleted while it is in a cart, in an unshipped order or in a bundle.
+         * @description Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they have not seen.
+         *     The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location also requires the scope
+         *     `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in a bundle of another product.
          */
         delete: operations["delete_product"];
         options?: never;
         head?: never;
         /**
-         * Update some fields of a product
-         * @description The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. With a new `sku` the stock and the
-         *     unshipped orders move to this SKU, unless carts hold units.
+         * Update a product and its variants
+         * @description Changes the product's own fields, adds, changes and removes variants, and sets their stock, all or nothing. The body is a JSON Merge
+         *     Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a new variant. Variants
+         *     that it does not list stay as they are.
+         *
+         *     `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove. Removing
+         *     a variant or changing a SKU counts as an edit of the product. Setting `stock`, or removing a variant that has units, also
+         *     requires the scope `stock:write`.
          */
         patch: operations["update_product"];
         trace?: never;
     };
-    "/v1/products/{id}/images": {
+    "/v1/products/{product}/images": {
         parameters: {
             query?: never;
             header?: never;
@@ -1180,7 +1140,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/products/{id}/prices": {
+    "/v1/products/{product}/related": {
         parameters: {
             query?: never;
             header?: never;
@@ -1188,11 +1148,10 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List the changes of a product's price
-         * @description Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show the lowest
-         *     price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was published.
+         * List related products
+         * @description The list is empty if the product has no category, and while the search is unavailable, because a product page is useful without it.
          */
-        get: operations["list_price_changes"];
+        get: operations["list_related_products"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1201,7 +1160,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/products/{id}/views": {
+    "/v1/products/{product}/views": {
         parameters: {
             query?: never;
             header?: never;
@@ -1329,7 +1288,7 @@ export interface paths {
         /**
          * Confirm a reservation
          * @description Call this after the payment. The units no longer expire, and stay on hand until you fulfill the reservation. An expired cart is confirmed
-         *     if its products are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating the request is safe, even
+         *     if its variants are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating the request is safe, even
          *     after the order has shipped. With `If-Match`, nothing is sold if the cart has changed since you read it; its expiry is no such change.
          */
         post: operations["confirm_reservation"];
@@ -1458,10 +1417,10 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Search the catalog for a storefront
-         * @description Returns active products, grouped by slug, with a total and facets. A product matches if a single variant meets all filters. Search does
-         *     not need the database, and reflects each change within a second. For callers with `catalog:write`, the request waits until the index has
-         *     all changes.
+         * Search the catalog
+         * @description Returns active products with a total and facets. A product matches if a single variant meets all filters. Search does not need the
+         *     database, and reflects each change within a second. For callers with `catalog:write`, the request waits until the index has all changes.
+         *     They also find drafts, archived products and disabled variants if they send `status` or `sku`.
          *
          *     A filter value that no active product has is not an error. It matches nothing, and is named in `unmatched_filters`.
          */
@@ -1525,8 +1484,9 @@ export interface paths {
         };
         /**
          * List stock levels
-         * @description A product that has never received stock is sold out, and one that does not track its stock is always in stock. Callers without
-         *     `catalog:write` see only active products. If you sort by units, a SKU whose stock changes between two pages can be skipped or repeated.
+         * @description A variant that has never received stock is sold out, and one that does not track its stock is always in stock. Callers without
+         *     `catalog:write` see only variants that are for sale. If you sort by units, a SKU whose stock changes between two pages can be skipped or
+         *     repeated.
          */
         get: operations["list_stock"];
         put?: never;
@@ -1595,7 +1555,7 @@ export interface paths {
         };
         /**
          * Get a SKU's stock level
-         * @description The stock level of a product without any stock movement is 0.
+         * @description The stock level of a variant without any stock movement is 0.
          */
         get: operations["get_stock"];
         put?: never;
@@ -1641,7 +1601,7 @@ export interface paths {
         };
         /**
          * List a SKU's stock movements
-         * @description The movements and the opening balances add up to the stock level. They remain after the product is deleted, and an unknown SKU has none.
+         * @description The movements and the opening balances add up to the stock level. They remain after the variant is deleted, and an unknown SKU has none.
          */
         get: operations["list_movements"];
         put?: never;
@@ -1712,6 +1672,9 @@ export interface paths {
          *     the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories, `stock:read` for
          *     stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the response with the secret
          *     was lost, rotate the secret.
+         *
+         *     Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a webhook
+         *     requires that scope too.
          */
         put: operations["put_subscription"];
         post?: never;
@@ -1893,6 +1856,85 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/variants": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List variants
+         * @description Use it to find the variant of a SKU or a barcode. Callers without `catalog:write` see only variants that are for sale, and no private
+         *     fields. The response always comes from the database.
+         */
+        get: operations["list_variants"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/variants/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get a variant
+         * @description Callers without `catalog:write` see only variants that are for sale, and no private fields. The response always comes from the database;
+         *     a storefront should read the product, which is cached.
+         */
+        get: operations["get_variant"];
+        /**
+         * Save a variant that you have read
+         * @description Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored, and so is a `price` that you have not
+         *     changed. Each field that the body has is replaced as a whole, and the others stay as they are.
+         */
+        put: operations["replace_variant"];
+        post?: never;
+        /**
+         * Delete a variant
+         * @description Its stock is written off, so a variant that has units at any location also requires the scope `stock:write`. A variant cannot be deleted
+         *     while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product.
+         */
+        delete: operations["delete_variant"];
+        options?: never;
+        head?: never;
+        /**
+         * Update a variant
+         * @description The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of the variant
+         *     or of its product, and fails only if this variant has been edited since. So price updates conflict neither with those of other variants
+         *     nor with a merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`.
+         */
+        patch: operations["update_variant"];
+        trace?: never;
+    };
+    "/v1/variants/{id}/prices": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the changes of a variant's price
+         * @description Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. Use it to show the lowest
+         *     price of the last 30 days. It requires `catalog:write`, because it includes the prices from before the product was published.
+         */
+        get: operations["list_price_changes"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
 }
 export type webhooks = Record<string, never>;
 export interface components {
@@ -2065,7 +2107,7 @@ export interface components {
             message: string;
         };
         /**
-         * @description Properties of a product, sorted by name. A value is a string, a number, a boolean, or an array of up to 64 of these.
+         * @description Properties of a product or a variant, sorted by name. A value is a string, a number, a boolean, or an array of up to 64 of these.
          * @example {
          *       "color": "moss",
          *       "weight_g": 420
@@ -2119,21 +2161,21 @@ export interface components {
         /** @description A node in the category tree. It is created automatically when a product first uses it. */
         Category: {
             /**
-             * @description Name by which products and filters refer to the category. It never changes.
+             * @description Key by which products and filters refer to the category. It never changes.
              * @example Men/Tops
              */
-            name: string;
+            key: string;
             /**
-             * @description Text for menus and headings.
+             * @description Name for menus and headings.
              * @example Tops
              */
-            label: string;
+            name: string;
             /**
              * @description Unique name for URLs.
              * @example men-tops
              */
             slug: string;
-            /** @description Name of the parent; `null` at the top level. */
+            /** @description Key of the parent; `null` at the top level. */
             parent?: string | null;
             /**
              * Format: int64
@@ -2142,7 +2184,13 @@ export interface components {
             position: number;
             /** @description Description. */
             description: string;
-            /** @description Slugs of the products that `sort=featured` puts first, in order. */
+            /** @description Title of the category's page for search engines. */
+            seo_title?: string | null;
+            /** @description Summary of the category's page for search engines. */
+            seo_description?: string | null;
+            /** @description Whether a storefront should show the category in its menu. It has no effect on lists and filters. */
+            in_menu: boolean;
+            /** @description Ids of the products that `sort=featured` puts first, in order. */
             featured?: string[];
             /**
              * Format: date-time
@@ -2153,17 +2201,18 @@ export interface components {
         /** @description Fields of a category that clients set. */
         CategoryInput: {
             /**
-             * @description Text for menus, 1 to 200 characters. The default is the last part of the name.
+             * @description Name for menus and headings, 1 to 200 characters. The default is the last part of the key.
              * @default null
              */
-            label?: string | null;
+            name?: string | null;
             /**
-             * @description Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The default is derived from the name.
+             * @description Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The default is derived from the key.
+             *     The category's last 20 slugs keep working until another category takes them.
              * @default null
              */
             slug?: string | null;
             /**
-             * @description Name of the parent, or `null` for the top level. The default is the name without its last part.
+             * @description Key of the parent, or `null` for the top level. The default is the key without its last part.
              * @default null
              */
             parent?: string | null;
@@ -2179,23 +2228,38 @@ export interface components {
              */
             description?: string | null;
             /**
-             * @description Slugs of up to 500 products that a listing shows first, in this order. They are updated when a product's slug changes.
+             * @description Title of the category's page for search engines: 1 to 200 characters.
+             * @default null
+             */
+            seo_title?: string | null;
+            /**
+             * @description Summary of the category's page for search engines: 1 to 1,000 characters.
+             * @default null
+             */
+            seo_description?: string | null;
+            /**
+             * @description Whether a storefront should show the category in its menu. The default is `true`.
+             * @default null
+             */
+            in_menu?: boolean | null;
+            /**
+             * @description Ids of up to 500 products that a listing shows first, in this order.
              * @default null
              */
             featured?: string[] | null;
         };
         /** @description The fields needed to link to a category. */
         CategoryLink: {
-            /** @description Name of the category. */
+            /** @description Key of the category. */
+            key: string;
+            /** @description Name for menus and headings. */
             name: string;
-            /** @description Text for menus and headings. */
-            label: string;
             /** @description Name for URLs. */
             slug: string;
         };
         /** @description List of categories. */
         CategoryList: {
-            /** @description Categories by name, at most 10,000. */
+            /** @description Categories by key, at most 10,000. */
             items: components["schemas"]["Category"][];
         };
         /**
@@ -2231,6 +2295,18 @@ export interface components {
              */
             time: string;
             kind: components["schemas"]["ChangeKind"];
+            /**
+             * @description For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
+             *     it, or could until this change.
+             */
+            slug?: string;
+            /** @description For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it. */
+            former_slug?: string;
+            /**
+             * Format: uuid
+             * @description For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+             */
+            product_id?: string;
         };
         /** @description Result of one batch. */
         ChangedJobs: {
@@ -2476,10 +2552,10 @@ export interface components {
             /** @description Jobs to complete, each with its `attempt` and `lease`. */
             jobs: components["schemas"]["Completion"][];
         };
-        /** @description A product in a bundle. */
+        /** @description A variant in a bundle. */
         Component: {
             /**
-             * @description SKU of the product.
+             * @description SKU of the variant.
              * @example TENT-1
              */
             sku: string;
@@ -2783,7 +2859,7 @@ export interface components {
         };
         /** @description An attribute's values among the matches. The filter on this attribute is ignored, so that a shopper can select more values. */
         Facet: {
-            /** @description Name of the attribute, or `category`. */
+            /** @description Name of the attribute or option, or `category`. */
             name: string;
             /** @description The 100 most common values and the selected ones. Sizes and numbers are in their natural order, and other values by count. */
             values: components["schemas"]["FacetValue"][];
@@ -2794,10 +2870,12 @@ export interface components {
         FacetValue: {
             /** @description Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`, it is the most common one. */
             value: string;
-            /** @description Label of a category. */
-            label?: string | null;
+            /** @description Name of a category, whose key is `value`. */
+            name?: string | null;
             /** @description Slug of a category. */
             slug?: string | null;
+            /** @description Whether a category belongs in a storefront's menu. */
+            in_menu?: boolean | null;
             /** @description Whether the request filters by this value, in any spelling; missing if it does not. */
             selected?: boolean;
             /** @description The `total` that the search would return if only this value were selected in its facet. */
@@ -2880,8 +2958,9 @@ export interface components {
         /** @description A field that an import would change. A value of more than 160 characters is shortened to the text around its first difference. */
         FieldChange: {
             /**
-             * @description A field of the product, `sale/price`, `sale/starts_at`, `sale/ends_at`, `attributes/NAME`, `private_attributes/NAME`, `quantity`,
-             *     `quantity/LOCATION`, or `confirmed` for the units in unshipped orders.
+             * @description A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`, `options/NAME`, `attributes/NAME`,
+             *     `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
+             *     description and attributes have the prefix `variant/`. A variant whose new `sku` is `null` would be removed.
              * @example regular_price
              */
             field: string;
@@ -2919,11 +2998,11 @@ export interface components {
              */
             message: string;
         };
-        /** @description An earlier SKU of a product, under which its history continues. */
+        /** @description An earlier SKU of a variant, under which its history continues. */
         FormerSku: {
             /** @description The SKU. */
             sku: string;
-            /** @description Value of `cursor` for the movements of that SKU, which skips those of any product that has taken it since. */
+            /** @description Value of `cursor` for the movements of that SKU, which skips those of any variant that has taken it since. */
             cursor: string;
         };
         /** @description A shipment. */
@@ -2936,176 +3015,6 @@ export interface components {
              * @example berlin
              */
             location?: string | null;
-        };
-        /** @description The variants that share a slug, with everything that a product page shows. */
-        Group: components["schemas"]["GroupTexts"] & {
-            /** @description Slug of the variants. */
-            slug: string;
-            /**
-             * @description Revision of the variants, not counting their stock or the start and end of sales. Send it in `If-Match`, in quotes, to update the
-             *     group.
-             */
-            revision: string;
-            /** @description Best availability of any variant. */
-            availability: components["schemas"]["Availability"];
-            /** @description Name of the first variant. */
-            name: string;
-            /** @description The category of the first variant with its ancestors, from the top level down, for breadcrumbs. */
-            categories: components["schemas"]["CategoryLink"][];
-            /** @description Options with their values, in the order of the variants. */
-            options: components["schemas"]["GroupOption"][];
-            /** @description Ready images of all variants, in order. An image that several variants share appears once. */
-            images: components["schemas"]["Image"][];
-            /** @description Variants by position, at most 2,048. */
-            variants: components["schemas"]["Variant"][];
-            /** @description Other products in the same category, featured ones first; only with the parameter `related`. */
-            related?: components["schemas"]["SearchItem"][] | null;
-        };
-        /** @description Changes to a product and its variants. Anything not mentioned stays as it is. */
-        GroupInput: {
-            /**
-             * @description JSON Merge Patch for all variants, including new ones and those that `variants` does not list. It cannot contain `sku`,
-             *     `barcode`, `position` or `components`. A `slug` renames the group, and must be unused.
-             */
-            shared?: components["schemas"]["ProductPatch"];
-            /** @description Variants to create, or to change beyond `shared`. */
-            variants?: components["schemas"]["VariantInput"][];
-            /**
-             * @description Ids of variants to delete. Their stock is written off, which needs the scope `stock:write` if they have units. At
-             *     least one variant must remain.
-             */
-            remove?: string[];
-        };
-        /** @description An attribute that distinguishes variants. */
-        GroupOption: {
-            /** @description Name of the attribute. */
-            name: string;
-            /** @description Its values as strings. */
-            values: string[];
-        };
-        /** @description A page of groups. */
-        GroupPage: {
-            /** @description Groups by slug. */
-            items: components["schemas"]["GroupSummary"][];
-            /** @description `cursor` for the next page; `null` on the last page. */
-            next_cursor?: string | null;
-        };
-        /** @description A product in a group. If `description` is missing, use the group's descriptions and search engine fields. */
-        GroupProduct: {
-            /**
-             * Format: uuid
-             * @description Id, a UUIDv7.
-             */
-            id: string;
-            /** @description Stock keeping unit. No other product has the same one, except for deleted products. */
-            sku: string;
-            /** @description Name. */
-            name: string;
-            /** @description Description as plain text; can be empty. Escape it before you insert it into a page. */
-            description?: string;
-            /** @description Formatted description. It is sanitized, so that a page can insert it as it is. */
-            description_html?: string | null;
-            /** @description Title for search engines. */
-            seo_title?: string | null;
-            /** @description Summary for search engines. */
-            seo_description?: string | null;
-            /** @description Name of the category. */
-            category: string;
-            /**
-             * Format: int64
-             * @description Price without a sale, in minor units.
-             * @example 4999
-             */
-            regular_price: number;
-            sale?: components["schemas"]["Sale"] | null;
-            /** @description The price that a shopper pays. It follows the start or end of a sale within about a second. */
-            price: components["schemas"]["Price"];
-            /**
-             * Format: int64
-             * @description The shop's cost for one unit, in minor units. It is returned only to callers with `catalog:write`.
-             * @example 2150
-             */
-            cost?: number | null;
-            /** @description Further properties by name. */
-            attributes: components["schemas"]["Attributes"];
-            /** @description Status; only active products are public. */
-            status: components["schemas"]["Status"];
-            /** @description Whether stock is tracked. If not, the product is always available. */
-            track_stock: boolean;
-            /**
-             * @description Barcode: a GTIN with 8, 12, 13 or 14 digits.
-             * @example 4006381333931
-             */
-            barcode?: string | null;
-            /**
-             * Format: int64
-             * @description Weight in grams.
-             * @example 2350
-             */
-            weight_grams?: number | null;
-            /**
-             * @description URL name. Products with the same slug are variants of each other.
-             * @example two-person-tent
-             */
-            slug?: string | null;
-            /** @description Names of the attributes that distinguish the variants. */
-            options?: string[];
-            /**
-             * Format: int64
-             * @description Position among the variants.
-             */
-            position?: number | null;
-            /** @description Names of further categories. */
-            collections?: string[];
-            private_attributes?: components["schemas"]["Attributes"] | null;
-            /**
-             * @description The contents of a bundle. They are returned only to callers with `catalog:write`, because a component can be a draft. `GET
-             *     /v1/availability` lists the public ones.
-             */
-            components?: components["schemas"]["Component"][];
-            /** @description Images in order. */
-            images: components["schemas"]["Image"][];
-            /**
-             * Format: int64
-             * @description Version; 1 for a new product, increased by each change, and also when a sale starts or ends.
-             */
-            version: number;
-            /**
-             * Format: date-time
-             * @description Time of creation.
-             */
-            created_at: string;
-            /**
-             * Format: date-time
-             * @description Time of the last change, not counting the start or end of a sale.
-             */
-            updated_at: string;
-        };
-        /** @description A group in a list of groups. */
-        GroupSummary: {
-            /** @description Slug of the variants. */
-            slug: string;
-            /**
-             * Format: int64
-             * @description Number of variants.
-             */
-            variant_count: number;
-            /**
-             * Format: date-time
-             * @description Time of the last change of one of these variants.
-             */
-            updated_at: string;
-        };
-        /** @description The texts of the first variant. The others usually share them. */
-        GroupTexts: {
-            /** @description Description as plain text. */
-            description: string;
-            /** @description Formatted description, which is sanitized. */
-            description_html?: string | null;
-            /** @description Title for search engines. */
-            seo_title?: string | null;
-            /** @description Summary for search engines. */
-            seo_description?: string | null;
         };
         /**
          * @description Kind of a change.
@@ -3262,6 +3171,11 @@ export interface components {
              * @description Height of the original in pixels, after rotating it upright.
              */
             height: number;
+            /**
+             * @description URL of the largest JPEG or PNG rendition, or of the largest rendition if there is neither. It is missing while the image has no
+             *     renditions, and is relative to the server unless `media.public_url` is set.
+             */
+            url?: string | null;
             /** @description Available sizes and formats. */
             renditions: components["schemas"]["Rendition"][];
             /** @description Reason for the state `failed`. Only `GET /v1/images/{id}` returns it. */
@@ -3303,41 +3217,41 @@ export interface components {
             /** @description Findings from the comparison with the stored products, such as a change of status or a tenfold price. */
             warnings?: components["schemas"]["ShopFileWarning"][] | null;
             file?: components["schemas"]["ShopFileReport"] | null;
-            /** @description In a dry run: the products that would be created or changed, with their fields. These are the first 200 by SKU. */
+            /** @description In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU. */
             changes?: components["schemas"]["ProductChange"][] | null;
             error?: components["schemas"]["Problem"] | null;
         };
-        /** @description Counts of an import. */
+        /** @description Counts of an import. They count variants, except that a line or row without an accepted variant counts once. */
         ImportSummary: {
             /**
              * Format: int64
-             * @description Number of non-empty lines; for a shop export, the number of variants and invalid rows.
+             * @description Sum of the next four counts.
              */
             lines: number;
             /**
              * Format: int64
-             * @description Products created.
+             * @description Variants created.
              */
             created: number;
             /**
              * Format: int64
-             * @description Products changed.
+             * @description Variants that were changed, or whose product's own fields were.
              */
             updated: number;
             /**
              * Format: int64
-             * @description Products that had the same content already.
+             * @description Variants that had the same content already.
              */
             unchanged: number;
             /**
              * Format: int64
-             * @description Lines with errors.
+             * @description Lines or rows with errors.
              */
             failed: number;
             stock?: components["schemas"]["ImportedStock"] | null;
             images?: components["schemas"]["ImportedImages"] | null;
         };
-        /** @description Image counts by state at the time of an import. An image that a product's variants share counts once. */
+        /** @description Image counts by state at the time of an import. */
         ImportedImages: {
             /**
              * Format: int64
@@ -4006,6 +3920,11 @@ export interface components {
              */
             quantity: number;
         };
+        /** @description A product in a list, with all its variants on request. */
+        ListedProduct: components["schemas"]["ProductItem"] & {
+            /** @description With `details=true`: all variants by position, with their private fields. */
+            variants?: components["schemas"]["PageVariant"][];
+        };
         /** @description A place that keeps stock, such as a warehouse or a store. */
         Location: {
             /**
@@ -4158,26 +4077,42 @@ export interface components {
             items: components["schemas"]["LedgerEntry"][];
             /** @description Totals by location of the older movements that `stock.retention_days` has removed; only on the last page. */
             opening_balances?: components["schemas"]["OpeningBalance"][];
-            /** @description The SKUs that the product had before it was renamed, the latest first; only on the last page. */
+            /** @description The SKUs that the variant had before it was renamed, the latest first; only on the last page. */
             former_skus?: components["schemas"]["FormerSku"][];
             /** @description Value of `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
         };
-        /** @description Price and availability of a product. */
+        /** @description Price and availability of a variant. */
         Offer: {
             /** @description The SKU. */
             sku: string;
+            /**
+             * Format: uuid
+             * @description Id of the variant.
+             */
+            variant_id: string;
+            product: components["schemas"]["ProductLink"];
+            /**
+             * @description The variant's value for each option.
+             * @example {
+             *       "Size": "M"
+             *     }
+             */
+            options: {
+                [key: string]: string;
+            };
             price: components["schemas"]["Price"];
             availability: components["schemas"]["Availability"];
             /** @description With `quantity`: whether a new cart could reserve that many now, including backorders. */
             can_order?: boolean;
-            /** @description The contents of a bundle, without the products that the caller cannot read. */
+            /** @description The contents of a bundle, without the variants that the caller cannot read. */
             components?: components["schemas"]["Line"][];
-            variant?: components["schemas"]["SearchVariant"] | null;
+            /** @description With `details=true`: the first ready image that shows the variant, or else the first one of its product. */
+            image?: components["schemas"]["Image"];
         };
-        /** @description Prices and availability of products. */
+        /** @description Prices and availability of variants. */
         OfferList: {
-            /** @description Products in the order of the request, without unknown SKUs. */
+            /** @description Variants in the order of the request, without unknown SKUs. */
             items: components["schemas"]["Offer"][];
         };
         /** @description The sum of the removed movements of a SKU at one location. */
@@ -4234,6 +4169,13 @@ export interface components {
             points: components["schemas"]["Activity"][];
             /** @description Services that this server uses, by name. */
             dependencies: components["schemas"]["DependencyState"][];
+        };
+        /** @description A variant with its availability. */
+        PageVariant: components["schemas"]["Variant"] & {
+            /** @description Stock level. A bundle has the worst level of its components. */
+            availability: components["schemas"]["Availability"];
+            /** @description With `details=true` and the scope `stock:read`: the sellable locations that have units. */
+            locations?: components["schemas"]["VariantStock"][];
         };
         /** @description Limits and retries of a job. Missing fields have the default of the kind. */
         PolicyInput: {
@@ -4330,9 +4272,9 @@ export interface components {
              */
             changed_at: string;
         };
-        /** @description A page of a product's price history. */
+        /** @description A page of a variant's price history. */
         PriceHistory: {
-            /** @description Up to 300 changes, newest first. The oldest one is the price with which the product was created. */
+            /** @description Up to 300 changes, newest first. The oldest one is the price with which the variant was created. */
             items: components["schemas"]["PriceChange"][];
             /** @description `cursor` for the next page; `null` on the last page. Even an empty page can have a successor. */
             next_cursor?: string | null;
@@ -4353,7 +4295,7 @@ export interface components {
             min_decimal: string;
             /** @description Highest price as a decimal number. */
             max_decimal: string;
-            /** @description ISO 4217 currency code. */
+            /** @description ISO 4217 code of the shop's currency. */
             currency: string;
         };
         /** @description Error in the format of RFC 9457. */
@@ -4384,17 +4326,24 @@ export interface components {
             /** @description Invalid fields. */
             errors?: components["schemas"]["FieldProblem"][] | null;
         };
-        /** @description A stored product. */
-        Product: {
-            /**
-             * Format: uuid
-             * @description Id, a UUIDv7.
-             */
-            id: string;
-            /** @description Stock keeping unit. No other product has the same one, except for deleted products. */
+        /** @description A product with its variants. */
+        Product: components["schemas"]["ProductDetails"] & {
+            /** @description Variants by position, at most 2,048. */
+            variants: components["schemas"]["Variant"][];
+        };
+        /** @description A variant that an import would create or change. The changes of a product's own fields are listed once, with one of its variants. */
+        ProductChange: {
+            /** @description SKU after the import. */
             sku: string;
-            /** @description Name. */
+            /** @description Name of its product after the import. */
             name: string;
+            /** @description Whether the variant would be created. Only its categories, prices and status are listed then. */
+            is_new: boolean;
+            /** @description The fields that would change. */
+            fields: components["schemas"]["FieldChange"][];
+        };
+        /** @description A product without its variants. */
+        ProductDetails: components["schemas"]["ProductSummary"] & {
             /** @description Description as plain text; can be empty. Escape it before you insert it into a page. */
             description: string;
             /** @description Formatted description. It is sanitized, so that a page can insert it as it is. */
@@ -4403,106 +4352,27 @@ export interface components {
             seo_title?: string | null;
             /** @description Summary for search engines. */
             seo_description?: string | null;
-            /** @description Name of the category. */
-            category: string;
-            /**
-             * Format: int64
-             * @description Price without a sale, in minor units.
-             * @example 4999
-             */
-            regular_price: number;
-            sale?: components["schemas"]["Sale"] | null;
-            /** @description The price that a shopper pays. It follows the start or end of a sale within about a second. */
-            price: components["schemas"]["Price"];
-            /**
-             * Format: int64
-             * @description The shop's cost for one unit, in minor units. It is returned only to callers with `catalog:write`.
-             * @example 2150
-             */
-            cost?: number | null;
-            /** @description Further properties by name. */
-            attributes: components["schemas"]["Attributes"];
-            /** @description Status; only active products are public. */
-            status: components["schemas"]["Status"];
-            /** @description Whether stock is tracked. If not, the product is always available. */
-            track_stock: boolean;
-            /**
-             * @description Barcode: a GTIN with 8, 12, 13 or 14 digits.
-             * @example 4006381333931
-             */
-            barcode?: string | null;
-            /**
-             * Format: int64
-             * @description Weight in grams.
-             * @example 2350
-             */
-            weight_grams?: number | null;
-            /**
-             * @description URL name. Products with the same slug are variants of each other.
-             * @example two-person-tent
-             */
-            slug?: string | null;
-            /** @description Names of the attributes that distinguish the variants. */
-            options?: string[];
-            /**
-             * Format: int64
-             * @description Position among the variants.
-             */
-            position?: number | null;
-            /** @description Names of further categories. */
-            collections?: string[];
-            private_attributes?: components["schemas"]["Attributes"] | null;
-            /**
-             * @description The contents of a bundle. They are returned only to callers with `catalog:write`, because a component can be a draft. `GET
-             *     /v1/availability` lists the public ones.
-             */
-            components?: components["schemas"]["Component"][];
-            /** @description Images in order. */
+            /** @description Images in order. One that is not ready has no `url`. */
             images: components["schemas"]["Image"][];
-            /**
-             * Format: int64
-             * @description Version; 1 for a new product, increased by each change, and also when a sale starts or ends.
-             */
-            version: number;
-            /**
-             * Format: date-time
-             * @description Time of creation.
-             */
-            created_at: string;
-            /**
-             * Format: date-time
-             * @description Time of the last change, not counting the start or end of a sale.
-             */
-            updated_at: string;
         };
-        /** @description A product that an import would create or change. */
-        ProductChange: {
-            /** @description SKU after the import. */
-            sku: string;
-            /** @description Name after the import. */
-            name: string;
-            /** @description Whether the product would be created. Only its category, prices and status are listed then. */
-            is_new: boolean;
-            /** @description The fields that would change. */
-            fields: components["schemas"]["FieldChange"][];
-        };
-        /** @description Fields that clients set: the body of a request or a line of an import. */
+        /** @description A new product with its variants. */
         ProductInput: {
-            /**
-             * @description Stock keeping unit: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to Unicode NFC.
-             * @example TENT-0042
-             */
-            sku: string;
             /**
              * @description Name: 1 to 200 characters.
              * @example Two-person tent
              */
             name: string;
+            /**
+             * @description Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
+             *     empty, it is derived from the name. Earlier slugs keep working until another product takes them.
+             * @example two-person-tent
+             */
+            slug?: string;
             /** @description Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`. */
             description?: string;
             /**
-             * @description Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. A patch with
-             *     only `description` removes it, and a patch with only this field replaces `description`.
+             * @description Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. An edit with
+             *     only `description` removes it, and an edit with only this field replaces `description`.
              * @example <p>Pitched in <b>five</b> minutes.</p>
              */
             description_html?: string | null;
@@ -4510,17 +4380,43 @@ export interface components {
             seo_title?: string | null;
             /** @description Summary for search engines: 1 to 1,000 characters. */
             seo_description?: string | null;
+            /** @description Status; the default is `draft`. */
+            status?: components["schemas"]["Status"];
             /**
-             * @description Name of the category: 1 to 200 characters. A missing category is created, and `Men/Tops` also creates its parent `Men`.
-             * @example camping
+             * @description Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
+             *     and `Men/Tops` also creates its parent `Men`.
+             * @example [
+             *       "camping"
+             *     ]
              */
-            category: string;
+            categories?: string[] | null;
+            /** @description The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added. */
+            options?: components["schemas"]["ProductOption"][] | null;
+            /** @description At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists. */
+            attributes?: components["schemas"]["Attributes"];
+            /** @description Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched. */
+            private_attributes?: components["schemas"]["Attributes"];
+            /**
+             * @description ISO 4217 code of the currency of the amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
+             * @example EUR
+             */
+            currency?: string | null;
+            /** @description The variants. Leave it out to state the fields of a single variant, such as `sku` and `regular_price`, at the top level. */
+            variants?: components["schemas"]["VariantInput"][] | null;
+            /**
+             * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+             *     Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+             * @example TENT-0042
+             */
+            sku?: string;
+            /** @description Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant. */
+            enabled?: boolean;
             /**
              * Format: int64
              * @description Price without a sale, in minor units of the shop's currency, 0 to 10^15.
              * @example 4999
              */
-            regular_price: number;
+            regular_price?: number;
             sale?: components["schemas"]["Sale"] | null;
             /**
              * Format: int64
@@ -4528,17 +4424,6 @@ export interface components {
              * @example 2150
              */
             cost?: number | null;
-            /**
-             * @description ISO 4217 code of the currency of these amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
-             * @example EUR
-             */
-            currency?: string | null;
-            /** @description At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists. */
-            attributes?: components["schemas"]["Attributes"];
-            /** @description Status; the default is `draft`. */
-            status?: components["schemas"]["Status"];
-            /** @description Whether stock is tracked; the default is `true`. If not, the product is always available, and reservations move no units. */
-            track_stock?: boolean;
             /**
              * @description Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
              * @example 4006381333931
@@ -4550,85 +4435,96 @@ export interface components {
              * @example 2350
              */
             weight_grams?: number | null;
+            /** @description Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units. */
+            track_stock?: boolean;
             /**
-             * @description URL name: 1 to 200 letters and digits of any script, `-`, `_`, `.` and `~`. Products with the same slug are variants of each other.
-             * @example two-person-tent
+             * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+             *     ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
              */
-            slug?: string | null;
-            /**
-             * @description Names of at most 8 attributes that distinguish the variants. Their values are unique within a slug.
-             * @example [
-             *       "color"
-             *     ]
-             */
-            options?: string[];
-            /**
-             * Format: int64
-             * @description Position among the variants, 0 to 10^9. Variants without a position come last.
-             */
-            position?: number | null;
-            /** @description Names of at most 32 further categories. Missing categories are created. */
-            collections?: string[];
-            private_attributes?: components["schemas"]["Attributes"] | null;
-            /**
-             * @description At most 16 other products that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-             *     ignored. A component can be a draft, but not a bundle.
-             */
-            components?: components["schemas"]["Component"][];
+            components?: components["schemas"]["Component"][] | null;
+            stock?: components["schemas"]["VariantCount"];
         };
-        /** @description Details that help a person recognize a SKU's product. */
-        ProductLabel: {
+        /** @description A product in a list. */
+        ProductItem: components["schemas"]["ProductSummary"] & {
+            /** @description Up to two ready images, starting with those that show `variant`. */
+            images: components["schemas"]["Image"][];
+            /** @description Number of variants. */
+            variant_count: number;
+            /** @description The first variant, or in a search the best match. It has no `description`. */
+            variant: components["schemas"]["Variant"];
+            /** @description Prices of the variants. */
+            price_range: components["schemas"]["PriceRange"];
+        };
+        /** @description The fields needed to name a product and link to it. */
+        ProductLink: {
             /**
              * Format: uuid
              * @description Id of the product.
              */
             id: string;
-            /** @description Name. */
+            /** @description Its slug. */
+            slug: string;
+            /** @description Its name. */
             name: string;
-            /** @description Status. */
+            /** @description Its status. */
             status: components["schemas"]["Status"];
-            /**
-             * @description The values of its options, in their order.
-             * @example [
-             *       "M",
-             *       "Blue"
-             *     ]
-             */
-            option_values: string[];
-            /** @description Barcode. */
-            barcode?: string | null;
-            /** @description URL of the smallest rendition of its first image. */
-            thumbnail_url?: string | null;
         };
         /** @description A page of products. */
-        ProductPage: {
+        ProductList: {
             /** @description Products in order. A page can have fewer than `limit` products even if more pages follow. */
-            items: components["schemas"]["Product"][];
+            items: components["schemas"]["ListedProduct"][];
             /** @description `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
             /**
-             * @description Each `category`, `attribute` and `sku` of the request that no product has, whatever the text and the other filters. Only products
-             *     with a requested status that the caller may see count.
+             * @description Each `category`, `id`, `sku` and `slug` of the request that no product has, whatever the other filters. Only products with a
+             *     requested status that the caller may see count.
              */
             unmatched_filters: components["schemas"]["UnmatchedFilter"][];
         };
-        /** @description Fields to change. Missing fields keep their values. */
-        ProductPatch: {
+        /** @description An option with the values that a shopper can choose from. */
+        ProductOption: {
             /**
-             * @description Stock keeping unit: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to Unicode NFC.
-             * @example TENT-0042
+             * @description Name, as the variants spell it.
+             * @example Size
              */
-            sku?: string;
+            name: string;
+            /**
+             * @description Values in order.
+             * @example [
+             *       "S",
+             *       "M",
+             *       "L"
+             *     ]
+             */
+            values: string[];
+        };
+        /** @description A product with everything that its page shows. */
+        ProductPage: components["schemas"]["ProductDetails"] & {
+            /** @description Best availability of any enabled variant. */
+            availability: components["schemas"]["Availability"];
+            /** @description The main category with its ancestors, from the top level down; empty without a category. */
+            breadcrumbs: components["schemas"]["CategoryLink"][];
+            /** @description Variants by position, at most 2,048. */
+            variants: components["schemas"]["PageVariant"][];
+        };
+        /** @description Fields to change. Missing fields keep their values, and `null` clears one. */
+        ProductPatch: {
             /**
              * @description Name: 1 to 200 characters.
              * @example Two-person tent
              */
             name?: string;
+            /**
+             * @description Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
+             *     empty, it is derived from the name. Earlier slugs keep working until another product takes them.
+             * @example two-person-tent
+             */
+            slug?: string;
             /** @description Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`. */
             description?: string;
             /**
-             * @description Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. A patch with
-             *     only `description` removes it, and a patch with only this field replaces `description`.
+             * @description Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. An edit with
+             *     only `description` removes it, and an edit with only this field replaces `description`.
              * @example <p>Pitched in <b>five</b> minutes.</p>
              */
             description_html?: string | null;
@@ -4636,11 +4532,46 @@ export interface components {
             seo_title?: string | null;
             /** @description Summary for search engines: 1 to 1,000 characters. */
             seo_description?: string | null;
+            /** @description Status; the default is `draft`. */
+            status?: components["schemas"]["Status"];
             /**
-             * @description Name of the category: 1 to 200 characters. A missing category is created, and `Men/Tops` also creates its parent `Men`.
-             * @example camping
+             * @description Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
+             *     and `Men/Tops` also creates its parent `Men`.
+             * @example [
+             *       "camping"
+             *     ]
              */
-            category?: string;
+            categories?: string[] | null;
+            /** @description The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added. */
+            options?: components["schemas"]["ProductOption"][] | null;
+            /** @description Attributes to set; `null` removes one. */
+            attributes?: {
+                [key: string]: unknown;
+            } | null;
+            /** @description Attributes to set; `null` removes one. */
+            private_attributes?: {
+                [key: string]: unknown;
+            } | null;
+            /**
+             * @description ISO 4217 code of the currency of the amounts. It must be the shop's.
+             * @example EUR
+             */
+            currency?: string | null;
+            /**
+             * @description Variants to change, each found by its `id` or else by its `sku`, and variants to add. If the product has only one, its fields can
+             *     stand at the top level instead.
+             */
+            variants?: components["schemas"]["VariantPatch"][] | null;
+            /** @description Ids of variants to delete. Their stock is written off. At least one variant must remain. */
+            remove_variants?: string[] | null;
+            /**
+             * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+             *     Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+             * @example TENT-0042
+             */
+            sku?: string;
+            /** @description Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant. */
+            enabled?: boolean;
             /**
              * Format: int64
              * @description Price without a sale, in minor units of the shop's currency, 0 to 10^15.
@@ -4655,19 +4586,6 @@ export interface components {
              */
             cost?: number | null;
             /**
-             * @description ISO 4217 code of the currency of these amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
-             * @example EUR
-             */
-            currency?: string | null;
-            /** @description Attributes to set; `null` removes one. */
-            attributes?: {
-                [key: string]: unknown;
-            };
-            /** @description Status; the default is `draft`. */
-            status?: components["schemas"]["Status"];
-            /** @description Whether stock is tracked; the default is `true`. If not, the product is always available, and reservations move no units. */
-            track_stock?: boolean;
-            /**
              * @description Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
              * @example 4006381333931
              */
@@ -4678,34 +4596,55 @@ export interface components {
              * @example 2350
              */
             weight_grams?: number | null;
+            /** @description Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units. */
+            track_stock?: boolean;
             /**
-             * @description URL name: 1 to 200 letters and digits of any script, `-`, `_`, `.` and `~`. Products with the same slug are variants of each other.
+             * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+             *     ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+             */
+            components?: components["schemas"]["Component"][] | null;
+            stock?: components["schemas"]["VariantCount"];
+        };
+        /** @description The fields that a product has both on its page and in a list. */
+        ProductSummary: {
+            /**
+             * Format: uuid
+             * @description Id, a UUIDv7.
+             */
+            id: string;
+            /**
+             * @description Unique name for URLs.
              * @example two-person-tent
              */
-            slug?: string | null;
-            /**
-             * @description Names of at most 8 attributes that distinguish the variants. Their values are unique within a slug.
-             * @example [
-             *       "color"
-             *     ]
-             */
-            options?: string[];
+            slug: string;
+            /** @description Name. */
+            name: string;
+            /** @description Status; only active products are public. */
+            status: components["schemas"]["Status"];
+            /** @description Keys of its categories. The first one is the main category. */
+            categories: string[];
+            /** @description The options that tell its variants apart, in order. */
+            options: components["schemas"]["ProductOption"][];
+            /** @description Further properties by name. */
+            attributes: components["schemas"]["Attributes"];
+            /** @description Attributes that only callers with `catalog:write` get. */
+            private_attributes?: components["schemas"]["Attributes"];
             /**
              * Format: int64
-             * @description Position among the variants, 0 to 10^9. Variants without a position come last.
+             * @description Version: 1 for a new product. It rises with every change of the product, its variants or its images, and when a sale starts or
+             *     ends, but not with its stock.
              */
-            position?: number | null;
-            /** @description Names of at most 32 further categories. Missing categories are created. */
-            collections?: string[];
-            /** @description Attributes to set; `null` removes one. */
-            private_attributes?: {
-                [key: string]: unknown;
-            };
+            version: number;
             /**
-             * @description At most 16 other products that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-             *     ignored. A component can be a draft, but not a bundle.
+             * Format: date-time
+             * @description Time of creation.
              */
-            components?: components["schemas"]["Component"][];
+            created_at: string;
+            /**
+             * Format: date-time
+             * @description Time of the change to this version.
+             */
+            updated_at: string;
         };
         /** @description Progress of a job. */
         Progress: {
@@ -4850,6 +4789,11 @@ export interface components {
              * @example 10
              */
             tokens: number;
+        };
+        /** @description Products to recommend. */
+        RelatedProducts: {
+            /** @description Other active products in the main category: the featured ones, and then the newest. */
+            items: components["schemas"]["SearchItem"][];
         };
         /** @description An empty object. */
         Release: Record<string, unknown>;
@@ -5060,7 +5004,7 @@ export interface components {
              */
             ends_at?: string | null;
         };
-        /** @description Fields to change. Missing fields keep their values. */
+        /** @description Fields to change. Missing fields keep their values, and `null` clears one. */
         SalePatch: {
             /**
              * Format: int64
@@ -5118,16 +5062,14 @@ export interface components {
          * @enum {string}
          */
         ScopeName: "unstarted" | "unfinished" | "unfinished_or_dead" | "remembered";
-        /** @description The best matching variant of a group, with a summary of all its matching variants. */
-        SearchItem: components["schemas"]["SearchVariant"] & {
-            /** @description Prices of the matching variants. */
-            price_range: components["schemas"]["PriceRange"];
+        /** @description A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants. */
+        SearchItem: components["schemas"]["ProductItem"] & {
             /** @description Best availability among the matching variants. */
             availability: components["schemas"]["Availability"];
         };
         /** @description A page of a search. */
         SearchPage: {
-            /** @description One item for each group of variants, in order. */
+            /** @description Products in order. */
             items: components["schemas"]["SearchItem"][];
             /** @description Number of items on all pages. */
             total: number;
@@ -5149,33 +5091,14 @@ export interface components {
             /** @description `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
         };
-        /** @description The fields of a variant that a listing shows. */
-        SearchVariant: {
-            /**
-             * Format: uuid
-             * @description Id of the variant.
-             */
-            id: string;
-            /** @description Its SKU. */
-            sku: string;
-            /** @description Slug of its group, for `GET /v1/groups/{slug}`. */
-            slug?: string | null;
-            /** @description Its name. */
-            name: string;
-            /** @description Name of its category. */
-            category: string;
-            /** @description The price that a shopper pays now. */
-            price: components["schemas"]["Price"];
-            /** @description Names of the attributes that distinguish it from the other variants. */
-            options?: string[];
-            /** @description Its attributes. */
-            attributes: components["schemas"]["Attributes"];
-            image?: components["schemas"]["Image"] | null;
-        };
         /** @description The category of a search. */
         SearchedCategory: components["schemas"]["CategoryLink"] & {
             /** @description Its description. */
             description: string;
+            /** @description Its title for search engines, if it has one. */
+            seo_title?: string | null;
+            /** @description Its description for search engines, if it has one. */
+            seo_description?: string | null;
             /** @description Its ancestors from the top level down, for breadcrumbs. */
             ancestors: components["schemas"]["CategoryLink"][];
         };
@@ -5322,11 +5245,31 @@ export interface components {
         Stock: {
             /** @description The SKU. */
             sku: string;
-            /** @description The product; only in responses to `GET`. For callers without `catalog:write`, it is missing unless it is active. */
-            product?: components["schemas"]["ProductLabel"];
+            /** @description The product; only in responses to `GET`. Callers without `catalog:write` get it only if the variant is for sale. */
+            product?: components["schemas"]["ProductLink"];
+            /**
+             * Format: uuid
+             * @description Id of the variant; only with `product`.
+             */
+            variant_id?: string | null;
+            /**
+             * @description The variant's value for each option; only with `product`.
+             * @example {
+             *       "Size": "M"
+             *     }
+             */
+            options?: {
+                [key: string]: string;
+            };
+            /** @description Whether the variant is enabled; only with `product`. */
+            enabled?: boolean | null;
+            /** @description The variant's barcode; only with `product`. */
+            barcode?: string | null;
+            /** @description URL of the smallest rendition of the variant's image; only with `product`. */
+            thumbnail_url?: string | null;
             /** @description Whether a unit can be ordered; only in responses to `GET`. */
             availability?: components["schemas"]["Availability"];
-            /** @description The product's `track_stock`; only in responses to `GET`. If it is `false`, the product is available regardless of its units. */
+            /** @description The variant's `track_stock`; only in responses to `GET`. If it is `false`, the variant is available regardless of its units. */
             track_stock?: boolean | null;
             /**
              * Format: int64
@@ -5591,14 +5534,84 @@ export interface components {
             /** @description Valid keys that the revoked key has created, directly or through other keys. At most 1,000 are listed. */
             valid_descendants: components["schemas"]["Key"][];
         };
-        /** @description A product in a group. */
+        /** @description One thing that a shopper can buy. */
         Variant: {
-            availability: components["schemas"]["Availability"];
-            product: components["schemas"]["GroupProduct"];
-            /** @description With `details=true` and the scope `stock:read`: the sellable locations that have units. */
-            stock?: components["schemas"]["VariantStock"][] | null;
+            /**
+             * Format: uuid
+             * @description Id, a UUIDv7.
+             */
+            id: string;
+            /**
+             * Format: uuid
+             * @description Id of its product.
+             */
+            product_id: string;
+            /** @description Stock keeping unit, unique in the shop. */
+            sku: string;
+            /**
+             * @description Its value for each option.
+             * @example {
+             *       "Size": "M"
+             *     }
+             */
+            options: {
+                [key: string]: string;
+            };
+            /**
+             * Format: int64
+             * @description Position among the variants.
+             */
+            position: number;
+            /** @description Whether it is for sale while its product is active. Only callers with `catalog:write` get disabled variants. */
+            enabled: boolean;
+            /** @description Plain text that adds to the product's description. */
+            description?: string;
+            /**
+             * Format: int64
+             * @description Price without a sale, in minor units.
+             * @example 4999
+             */
+            regular_price: number;
+            sale?: components["schemas"]["Sale"] | null;
+            /** @description The price that a shopper pays. It follows the start or end of a sale within about a second. */
+            price: components["schemas"]["Price"];
+            /**
+             * Format: int64
+             * @description The shop's cost for one unit, in minor units. Only callers with `catalog:write` get it.
+             * @example 2150
+             */
+            cost?: number | null;
+            /**
+             * @description Barcode: a GTIN with 8, 12, 13 or 14 digits.
+             * @example 4006381333931
+             */
+            barcode?: string | null;
+            /**
+             * Format: int64
+             * @description Weight in grams.
+             * @example 2350
+             */
+            weight_grams?: number | null;
+            /** @description Whether stock is tracked. If not, the variant is always available. */
+            track_stock: boolean;
+            /**
+             * @description The contents of a bundle. Only callers with `catalog:write` get them, because a component can be a draft. `GET /v1/availability`
+             *     lists the public ones.
+             */
+            components?: components["schemas"]["Component"][];
+            /** @description Ids of the product's images that show this variant. */
+            image_ids: string[];
+            /** @description Properties that add to the product's `attributes`. */
+            attributes: components["schemas"]["Attributes"];
+            /** @description Attributes that only callers with `catalog:write` get. */
+            private_attributes?: components["schemas"]["Attributes"];
+            /**
+             * Format: int64
+             * @description The version of the product in which this variant was last edited. Send it back with a change of the variant.
+             */
+            version: number;
         };
-        /** @description The counted units of a variant at one location. */
+        /** @description The counted units of a variant at one location. Setting them needs the scope `stock:write`. */
         VariantCount: {
             /**
              * Format: int64
@@ -5607,29 +5620,163 @@ export interface components {
             on_hand: number;
             /**
              * Format: int64
-             * @description The units on hand that you last read; 0 for a new variant. The save is refused if they have changed since.
+             * @description The units on hand that you last read; the default is 0, as for a new variant. The save is refused if they have changed since.
              */
-            expected: number;
+            expected?: number;
             /** @description Code of the location. Required if the SKU has ever had units at a sellable location other than `default`. */
             location?: string | null;
         };
-        /** @description A new variant, or changes of a stored one. */
+        /** @description The fields of one thing that a shopper can buy. */
         VariantInput: {
             /**
+             * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+             *     Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+             * @example TENT-0042
+             */
+            sku: string;
+            /**
+             * @description Its value for each of at most 8 options. No other variant of the product may have the same values.
+             * @example {
+             *       "Size": "M"
+             *     }
+             */
+            options?: {
+                [key: string]: string;
+            };
+            /**
+             * Format: int64
+             * @description Position among the variants, 0 to 10^9. Without one, it goes after the others.
+             */
+            position?: number | null;
+            /** @description Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant. */
+            enabled?: boolean;
+            /** @description Plain text that adds to the product's description: at most 50,000 characters. */
+            description?: string;
+            /**
+             * Format: int64
+             * @description Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+             * @example 4999
+             */
+            regular_price: number;
+            sale?: components["schemas"]["Sale"] | null;
+            /**
+             * Format: int64
+             * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+             * @example 2150
+             */
+            cost?: number | null;
+            /**
+             * @description Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
+             * @example 4006381333931
+             */
+            barcode?: string | null;
+            /**
+             * Format: int64
+             * @description Weight in grams, 1 to 10^9 (1,000 tonnes).
+             * @example 2350
+             */
+            weight_grams?: number | null;
+            /** @description Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units. */
+            track_stock?: boolean;
+            /**
+             * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+             *     ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+             */
+            components?: components["schemas"]["Component"][];
+            /** @description Ids of the product's images that show this variant. */
+            image_ids?: string[];
+            /** @description Properties that add to the product's `attributes`, with the same bounds. */
+            attributes?: components["schemas"]["Attributes"];
+            /** @description Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched. */
+            private_attributes?: components["schemas"]["Attributes"];
+            stock?: components["schemas"]["VariantCount"];
+        };
+        /** @description A variant with what is needed to show it alone. */
+        VariantItem: components["schemas"]["Variant"] & {
+            /** @description Its product. */
+            product: components["schemas"]["ProductLink"];
+            image?: components["schemas"]["Image"] | null;
+        };
+        /** @description A page of variants. */
+        VariantList: {
+            /** @description Variants by SKU. A page can be short or empty even if more pages follow. */
+            items: components["schemas"]["VariantItem"][];
+            /** @description `cursor` for the next page; `null` on the last page. */
+            next_cursor?: string | null;
+        };
+        /** @description Fields to change. Missing fields keep their values, and `null` clears one. */
+        VariantPatch: {
+            /**
+             * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
+             *     Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+             * @example TENT-0042
+             */
+            sku?: string;
+            /** @description Option values to set; `null` removes one. */
+            options?: {
+                [key: string]: unknown;
+            } | null;
+            /**
+             * Format: int64
+             * @description Position among the variants, 0 to 10^9. Without one, it goes after the others.
+             */
+            position?: number | null;
+            /** @description Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant. */
+            enabled?: boolean;
+            /** @description Plain text that adds to the product's description: at most 50,000 characters. */
+            description?: string;
+            /**
+             * Format: int64
+             * @description Price without a sale, in minor units of the shop's currency, 0 to 10^15.
+             * @example 4999
+             */
+            regular_price?: number;
+            sale?: null | components["schemas"]["SalePatch"];
+            /**
+             * Format: int64
+             * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+             * @example 2150
+             */
+            cost?: number | null;
+            /**
+             * @description Barcode: a GTIN-8, GTIN-12 (UPC), GTIN-13 (EAN) or GTIN-14 with its check digit.
+             * @example 4006381333931
+             */
+            barcode?: string | null;
+            /**
+             * Format: int64
+             * @description Weight in grams, 1 to 10^9 (1,000 tonnes).
+             * @example 2350
+             */
+            weight_grams?: number | null;
+            /** @description Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units. */
+            track_stock?: boolean;
+            /**
+             * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
+             *     ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+             */
+            components?: components["schemas"]["Component"][] | null;
+            /** @description Ids of the product's images that show this variant. */
+            image_ids?: string[] | null;
+            /** @description Attributes to set; `null` removes one. */
+            attributes?: {
+                [key: string]: unknown;
+            } | null;
+            /** @description Attributes to set; `null` removes one. */
+            private_attributes?: {
+                [key: string]: unknown;
+            } | null;
+            stock?: components["schemas"]["VariantCount"];
+            /**
              * Format: uuid
-             * @description Id of a variant of the group, or of a product without a slug that joins it. Without an id, the variant is created.
+             * @description Id of a stored variant.
              */
             id?: string | null;
             /**
              * Format: int64
-             * @description The `version` that the product must have. Required for a product that joins the group.
+             * @description The variant's `version` as you have read it. The change fails with 412 if the variant has been edited since.
              */
             version?: number | null;
-            /** @description JSON Merge Patch for this variant, without `slug`. It takes precedence over `shared`. */
-            product?: components["schemas"]["ProductPatch"];
-            stock?: components["schemas"]["VariantCount"] | null;
-            /** @description Ids of images to copy to this variant, from any product. A request can make up to 2,048 copies. */
-            copy_images?: string[];
         };
         /** @description The units of a variant at one location. */
         VariantStock: {
@@ -5705,7 +5852,7 @@ export interface components {
             /** @description Findings from the comparison with the stored products, such as a change of status or a tenfold price. */
             warnings?: components["schemas"]["ShopFileWarning"][] | null;
             file?: components["schemas"]["ShopFileReport"] | null;
-            /** @description In a dry run: the products that would be created or changed, with their fields. These are the first 200 by SKU. */
+            /** @description In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU. */
             changes?: components["schemas"]["ProductChange"][] | null;
             /** @description The lines that were not applied. */
             rejected: components["schemas"]["BadLine"][];
@@ -5793,13 +5940,6 @@ export type FieldError = components['schemas']['FieldError'];
 export type FieldProblem = components['schemas']['FieldProblem'];
 export type FormerSku = components['schemas']['FormerSku'];
 export type Fulfillment = components['schemas']['Fulfillment'];
-export type Group = components['schemas']['Group'];
-export type GroupInput = components['schemas']['GroupInput'];
-export type GroupOption = components['schemas']['GroupOption'];
-export type GroupPage = components['schemas']['GroupPage'];
-export type GroupProduct = components['schemas']['GroupProduct'];
-export type GroupSummary = components['schemas']['GroupSummary'];
-export type GroupTexts = components['schemas']['GroupTexts'];
 export type GuardAction = components['schemas']['GuardAction'];
 export type GuardChange = components['schemas']['GuardChange'];
 export type GuardChangePage = components['schemas']['GuardChangePage'];
@@ -5848,6 +5988,7 @@ export type LimitOverride = components['schemas']['LimitOverride'];
 export type LimitPer = components['schemas']['LimitPer'];
 export type LimitSource = components['schemas']['LimitSource'];
 export type Line = components['schemas']['Line'];
+export type ListedProduct = components['schemas']['ListedProduct'];
 export type Location = components['schemas']['Location'];
 export type LocationInput = components['schemas']['LocationInput'];
 export type LocationLevel = components['schemas']['LocationLevel'];
@@ -5865,6 +6006,7 @@ export type OpeningBalance = components['schemas']['OpeningBalance'];
 export type OverrideInput = components['schemas']['OverrideInput'];
 export type OverrideList = components['schemas']['OverrideList'];
 export type Overview = components['schemas']['Overview'];
+export type PageVariant = components['schemas']['PageVariant'];
 export type PolicyInput = components['schemas']['PolicyInput'];
 export type PolicyView = components['schemas']['PolicyView'];
 export type PresentStock = components['schemas']['PresentStock'];
@@ -5875,10 +6017,15 @@ export type PriceRange = components['schemas']['PriceRange'];
 export type Problem = components['schemas']['Problem'];
 export type Product = components['schemas']['Product'];
 export type ProductChange = components['schemas']['ProductChange'];
+export type ProductDetails = components['schemas']['ProductDetails'];
 export type ProductInput = components['schemas']['ProductInput'];
-export type ProductLabel = components['schemas']['ProductLabel'];
+export type ProductItem = components['schemas']['ProductItem'];
+export type ProductLink = components['schemas']['ProductLink'];
+export type ProductList = components['schemas']['ProductList'];
+export type ProductOption = components['schemas']['ProductOption'];
 export type ProductPage = components['schemas']['ProductPage'];
 export type ProductPatch = components['schemas']['ProductPatch'];
+export type ProductSummary = components['schemas']['ProductSummary'];
 export type Progress = components['schemas']['Progress'];
 export type ProgressInput = components['schemas']['ProgressInput'];
 export type Quantiles = components['schemas']['Quantiles'];
@@ -5889,6 +6036,7 @@ export type Reason = components['schemas']['Reason'];
 export type ReasonName = components['schemas']['ReasonName'];
 export type RecoveryCheck = components['schemas']['RecoveryCheck'];
 export type RefundInput = components['schemas']['RefundInput'];
+export type RelatedProducts = components['schemas']['RelatedProducts'];
 export type Release = components['schemas']['Release'];
 export type Rendition = components['schemas']['Rendition'];
 export type RenditionFile = components['schemas']['RenditionFile'];
@@ -5911,7 +6059,6 @@ export type Scope = components['schemas']['Scope'];
 export type ScopeName = components['schemas']['ScopeName'];
 export type SearchItem = components['schemas']['SearchItem'];
 export type SearchPage = components['schemas']['SearchPage'];
-export type SearchVariant = components['schemas']['SearchVariant'];
 export type SearchedCategory = components['schemas']['SearchedCategory'];
 export type Shop = components['schemas']['Shop'];
 export type ShopFileFormat = components['schemas']['ShopFileFormat'];
@@ -5946,6 +6093,9 @@ export type ValidDescendants = components['schemas']['ValidDescendants'];
 export type Variant = components['schemas']['Variant'];
 export type VariantCount = components['schemas']['VariantCount'];
 export type VariantInput = components['schemas']['VariantInput'];
+export type VariantItem = components['schemas']['VariantItem'];
+export type VariantList = components['schemas']['VariantList'];
+export type VariantPatch = components['schemas']['VariantPatch'];
 export type VariantStock = components['schemas']['VariantStock'];
 export type WebhookInput = components['schemas']['WebhookInput'];
 export type WebhookSecret = components['schemas']['WebhookSecret'];
@@ -6447,7 +6597,7 @@ export interface operations {
                  *     scope `stock:read`
                  */
                 quantity?: number[];
-                /** @description Whether to include each item's `variant`, for a cart page */
+                /** @description Whether to include each item's `image`, for a cart page */
                 details?: boolean;
             };
             header?: never;
@@ -6494,6 +6644,245 @@ export interface operations {
             };
             /** @description Request timeout (`request-timeout`) */
             408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    export_catalog: {
+        parameters: {
+            query?: {
+                /** @description `ndjson`, the default, or `csv` */
+                format?: string;
+                /** @description With `format=csv`: export only these products, at most 200. An unknown id is skipped */
+                id?: string[];
+                /** @description Whether the lines are complete products with `id` and `version`, as in `GET /v1/products/{product}`. An import ignores the additional fields */
+                complete?: boolean;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description One `ProductInput` or `Product` per line, or CSV */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": components["schemas"]["JsonLines"];
+                    "text/csv": components["schemas"]["JsonLines"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Stored product is unreadable (`product-unreadable`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    import_catalog: {
+        parameters: {
+            query?: {
+                /** @description NDJSON: whether each line has all fields, as in an export. Missing fields then get their default values, but missing variants stay */
+                replace?: boolean;
+                /** @description NDJSON: whether several lines can have the same SKU. The last one wins. By default, only the first one is imported */
+                allow_duplicates?: boolean;
+                /** @description ISO 4217 currency code of the prices. Needed only while the shop has no currency and the file does not state one. A code that differs from the shop's currency is refused */
+                currency?: string;
+                /** @description CSV: whether to also apply quantities to existing SKUs. Requires the scope `stock:write` */
+                set_stock?: boolean;
+                /** @description Inventory CSV: name of the location in the file that corresponds to `default` */
+                default_location?: string;
+                /** @description Whether to only report what would change, without writing. The last line then lists the `changes` */
+                dry_run?: boolean;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** @description Fields of one `ProductInput` per line, or CSV */
+        requestBody?: {
+            content: {
+                "application/octet-stream": components["schemas"]["JsonLines"];
+                "application/x-ndjson": components["schemas"]["JsonLines"];
+                "text/csv": components["schemas"]["JsonLines"];
+            };
+        };
+        responses: {
+            /** @description One `ImportLine` per line */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/x-ndjson": components["schemas"]["JsonLines"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -6642,8 +7031,8 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @description Name of the category, with `%2F` for a slash */
-                name: string;
+                /** @description Key of the category, with `%2F` for a slash */
+                key: string;
             };
             cookie?: never;
         };
@@ -6746,8 +7135,8 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @description Name of the category, with `%2F` for a slash */
-                name: string;
+                /** @description Key of the category, with `%2F` for a slash */
+                key: string;
             };
             cookie?: never;
         };
@@ -6891,8 +7280,8 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @description Name of the category, with `%2F` for a slash */
-                name: string;
+                /** @description Key of the category, with `%2F` for a slash */
+                key: string;
             };
             cookie?: never;
         };
@@ -7002,8 +7391,8 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @description Name of the category, with `%2F` for a slash */
-                name: string;
+                /** @description Key of the category, with `%2F` for a slash */
+                key: string;
             };
             cookie?: never;
         };
@@ -7431,706 +7820,6 @@ export interface operations {
             };
             /** @description Validation failed (`validation`) */
             422: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    list_groups: {
-        parameters: {
-            query?: {
-                /** @description Maximum number of groups; default 50 */
-                limit?: number;
-                /** @description `next_cursor` of the previous page */
-                cursor?: string;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description Page of groups */
-            200: {
-                headers: {
-                    /** @description Caching rules */
-                    "Cache-Control"?: string;
-                    /** @description How the server's cache was used (RFC 9211) */
-                    "Cache-Status"?: string;
-                    /** @description Hash of the body; send it in `If-None-Match` to get 304 if nothing has changed */
-                    ETag?: string;
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["GroupPage"];
-                };
-            };
-            /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    get_group: {
-        parameters: {
-            query?: {
-                /** @description Number of other products to recommend. The list is empty while the search is unavailable */
-                related?: number;
-                /** @description Whether to add the details that an editor needs: private attributes, costs, scheduled sales, components and, with `stock:read`, the units at each location. Requires `catalog:write`, bypasses the cache, does not follow old slugs, and cannot be combined with `related` */
-                details?: boolean;
-            };
-            header?: never;
-            path: {
-                /** @description The variants' current slug, or one that they had before */
-                slug: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The group */
-            200: {
-                headers: {
-                    /** @description Caching rules */
-                    "Cache-Control"?: string;
-                    /** @description How the server's cache was used (RFC 9211) */
-                    "Cache-Status"?: string;
-                    /** @description Hash of the body; send it in `If-None-Match` to get 304 if nothing has changed */
-                    ETag?: string;
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Group"];
-                };
-            };
-            /** @description The group has a new slug, and no other group has taken the old one */
-            301: {
-                headers: {
-                    /** @description URL of the group */
-                    Location?: string;
-                    [name: string]: unknown;
-                };
-                content?: never;
-            };
-            /** @description Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    save_group: {
-        parameters: {
-            query?: never;
-            header?: {
-                /** @description `revision` of the group in quotes, or `*` for any revision. Leave it out to create the group */
-                "If-Match"?: string;
-            };
-            path: {
-                /** @description Slug of the variants */
-                slug: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["GroupInput"];
-            };
-        };
-        responses: {
-            /** @description Updated group */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Group"];
-                };
-            };
-            /** @description New group */
-            201: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Group"];
-                };
-            };
-            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description SKU already in use (`sku-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`); Too many images (`too-many-images`) */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Precondition failed (`precondition-failed`) */
-            412: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Payload too large (`payload-too-large`) */
-            413: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Unsupported media type (`unsupported-media-type`) */
-            415: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Validation failed (`validation`); Unknown location (`unknown-location`) */
-            422: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description If-Match header required (`precondition-required`) */
-            428: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    delete_group: {
-        parameters: {
-            query?: never;
-            header: {
-                /** @description `revision` of the group in quotes, or `*` for any revision */
-                "If-Match": string;
-            };
-            path: {
-                /** @description Slug of the variants */
-                slug: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description Deleted */
-            204: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content?: never;
-            };
-            /** @description Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`) */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Precondition failed (`precondition-failed`) */
-            412: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description If-Match header required (`precondition-required`) */
-            428: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    update_group: {
-        parameters: {
-            query?: never;
-            header: {
-                /** @description `revision` of the group in quotes, or `*` for any revision */
-                "If-Match": string;
-            };
-            path: {
-                /** @description Slug of the variants */
-                slug: string;
-            };
-            cookie?: never;
-        };
-        /** @description Fields to change */
-        requestBody?: {
-            content: {
-                "application/json": components["schemas"]["ProductPatch"];
-                "application/merge-patch+json": components["schemas"]["ProductPatch"];
-            };
-        };
-        responses: {
-            /** @description Updated group */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Group"];
-                };
-            };
-            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`) */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Precondition failed (`precondition-failed`) */
-            412: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Payload too large (`payload-too-large`) */
-            413: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Unsupported media type (`unsupported-media-type`) */
-            415: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Validation failed (`validation`) */
-            422: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description If-Match header required (`precondition-required`) */
-            428: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -13390,21 +13079,22 @@ export interface operations {
                 limit?: number;
                 /** @description `next_cursor` of the previous page; requires the same query */
                 cursor?: string;
-                /** @description Search text. All words must match; in a longer text, only the 16 most selective words are used. An empty text lists all products */
-                q?: string;
-                /** @description Exact SKU; the page has one product at most */
-                sku?: string;
-                /** @description Category name or slug; includes its descendants and collections */
-                category?: string;
+                /** @description Up to 200 product ids */
+                id?: string[];
+                /** @description Up to 200 current slugs */
+                slug?: string[];
+                /** @description Up to 200 exact SKUs. A product matches if one of its variants does */
+                sku?: string[];
+                /** @description Up to 20 category keys or slugs; each includes its descendants */
+                category?: string[];
                 /** @description One or more product statuses */
                 status?: components["schemas"]["Status"][];
-                /** @description Required attributes, each as `NAME:VALUE`; at most 8 with different names. `attr.NAME=VALUE` has the same meaning */
-                attribute?: string[];
-                /** @description With `true`, only variants that have a ready image, either their own or another active variant's. With `false`, only those that have none */
-                has_image?: boolean;
-                /** @description Sort order; default `relevance` with `q`, otherwise `newest` */
-                sort?: "name" | "-name" | "price" | "-price" | "newest" | "relevance" | "popular" | "featured";
-                /** @description Whether to add the private fields: `cost`, a sale that is not in effect, private attributes and components. Requires `catalog:write`, and bypasses all caches */
+                /** @description Sort order; default `newest` */
+                sort?: "newest" | "name" | "-name" | "popular";
+                /**
+                 * @description Whether to add each product's `private_attributes` and all its `variants`, with their availability and, with `stock:read`, their
+                 *     `locations`. Requires `catalog:write`, and bypasses all caches
+                 */
                 details?: boolean;
             };
             header?: never;
@@ -13425,7 +13115,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["ProductPage"];
+                    "application/json": components["schemas"]["ProductList"];
                 };
             };
             /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
@@ -13475,15 +13165,6 @@ export interface operations {
             };
             /** @description Internal server error (`internal`) */
             500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Search disabled (`search-disabled`) */
-            501: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -13576,7 +13257,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description SKU already in use (`sku-taken`); Request already in progress (`idempotency-in-progress`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Conflict with a bundle (`bundle-conflict`) */
+            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Request already in progress (`idempotency-in-progress`); Option values already in use (`options-taken`); Conflict with a bundle (`bundle-conflict`); Stock differs from the expected units (`stock-changed`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -13603,245 +13284,8 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`) */
+            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`) */
             422: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    export_products: {
-        parameters: {
-            query?: {
-                /** @description `ndjson`, the default, or `csv` */
-                format?: string;
-                /** @description Whether the lines are complete products with `id` and `version`, as in `GET /v1/products/{id}`. An import ignores the additional fields */
-                complete?: boolean;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description One `ProductInput` or `Product` per line, or CSV */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/x-ndjson": components["schemas"]["JsonLines"];
-                    "text/csv": components["schemas"]["JsonLines"];
-                };
-            };
-            /** @description Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Stored product is unreadable (`product-unreadable`) */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    import_products: {
-        parameters: {
-            query?: {
-                /** @description NDJSON: whether each line is the complete product, as in an export. Missing fields then get their default values */
-                replace?: boolean;
-                /** @description NDJSON: whether several lines can have the same SKU. The last one wins. By default, only the first one is imported */
-                allow_duplicates?: boolean;
-                /** @description ISO 4217 currency code of the prices. Needed only while the shop has no currency and the file does not state one. A code that differs from the shop's currency is refused */
-                currency?: string;
-                /** @description CSV: whether to also apply quantities to existing SKUs. Requires the scope `stock:write` */
-                set_stock?: boolean;
-                /** @description Inventory CSV: name of the location in the file that corresponds to `default` */
-                default_location?: string;
-                /** @description Whether to only report what would change, without writing. The last line then lists the `changes` */
-                dry_run?: boolean;
-            };
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /** @description Fields of one `ProductInput` per line, or CSV */
-        requestBody?: {
-            content: {
-                "application/octet-stream": components["schemas"]["JsonLines"];
-                "application/x-ndjson": components["schemas"]["JsonLines"];
-                "text/csv": components["schemas"]["JsonLines"];
-            };
-        };
-        responses: {
-            /** @description One `ImportLine` per line */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/x-ndjson": components["schemas"]["JsonLines"];
-                };
-            };
-            /** @description Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Payload too large (`payload-too-large`) */
-            413: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Unsupported media type (`unsupported-media-type`) */
-            415: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -13889,14 +13333,17 @@ export interface operations {
     };
     get_product: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Whether to read from the database and, with `stock:read`, to add each variant's `locations`. Requires `catalog:write` */
+                details?: boolean;
+            };
             header?: {
                 /** @description Entity tags of cached versions */
                 "If-None-Match"?: string | null;
             };
             path: {
-                /** @description Id of the product */
-                id: string;
+                /** @description Id of the product, or a slug that it has or had */
+                product: string;
             };
             cookie?: never;
         };
@@ -13909,13 +13356,22 @@ export interface operations {
                     "Cache-Control"?: string;
                     /** @description How the server's cache was used (RFC 9211) */
                     "Cache-Status"?: string;
-                    /** @description Current version of the product */
+                    /** @description Current version of the page. It works in `If-Match` even if the stock has changed since */
                     ETag?: string;
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["Product"];
+                    "application/json": components["schemas"]["ProductPage"];
                 };
+            };
+            /** @description The product has a new slug, and no other product has taken the old one */
+            301: {
+                headers: {
+                    /** @description URL of the product */
+                    Location?: string;
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
             /** @description The cached version is current */
             304: {
@@ -14024,14 +13480,14 @@ export interface operations {
                 "If-Match": string;
             };
             path: {
-                /** @description Id of the product */
-                id: string;
+                /** @description Id of the product, or a slug that it has or had */
+                product: string;
             };
             cookie?: never;
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["ProductInput"];
+                "application/json": components["schemas"]["ProductPatch"];
             };
         };
         responses: {
@@ -14091,7 +13547,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description SKU already in use (`sku-taken`); Units are reserved (`stock-reserved`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Conflict with a bundle (`bundle-conflict`) */
+            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -14127,7 +13583,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`) */
+            /** @description Validation failed (`validation`); Unknown location (`unknown-location`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -14191,8 +13647,8 @@ export interface operations {
                 "If-Match": string;
             };
             path: {
-                /** @description Id of the product */
-                id: string;
+                /** @description Id of the product, or a slug that it has or had */
+                product: string;
             };
             cookie?: never;
         };
@@ -14323,8 +13779,8 @@ export interface operations {
                 "If-Match": string;
             };
             path: {
-                /** @description Id of the product */
-                id: string;
+                /** @description Id of the product, or a slug that it has or had */
+                product: string;
             };
             cookie?: never;
         };
@@ -14392,7 +13848,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description SKU already in use (`sku-taken`); Units are reserved (`stock-reserved`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Conflict with a bundle (`bundle-conflict`) */
+            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -14428,7 +13884,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`) */
+            /** @description Validation failed (`validation`); Unknown location (`unknown-location`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -14491,11 +13947,13 @@ export interface operations {
                 alt?: string;
                 /** @description Position of the first image; by default it follows the existing ones */
                 position?: number;
+                /** @description Id of a variant that the images show; they are added to its `image_ids` */
+                variant?: string;
             };
             header?: never;
             path: {
-                /** @description Id of the product */
-                id: string;
+                /** @description Id or slug of the product */
+                product: string;
             };
             cookie?: never;
         };
@@ -14643,31 +14101,35 @@ export interface operations {
             };
         };
     };
-    list_price_changes: {
+    list_related_products: {
         parameters: {
             query?: {
-                /** @description `next_cursor` of the previous page */
-                cursor?: string;
+                /** @description Maximum number of products; default 8 */
+                limit?: number;
             };
             header?: never;
             path: {
-                /** @description Id of the product */
-                id: string;
+                /** @description Id of the product, or a slug that it has or had */
+                product: string;
             };
             cookie?: never;
         };
         requestBody?: never;
         responses: {
-            /** @description Page of results */
+            /** @description Related products */
             200: {
                 headers: {
+                    /** @description Caching rules */
+                    "Cache-Control"?: string;
+                    /** @description Hash of the body; send it in `If-None-Match` to get 304 if nothing has changed */
+                    ETag?: string;
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["PriceHistory"];
+                    "application/json": components["schemas"]["RelatedProducts"];
                 };
             };
-            /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
+            /** @description Invalid request (`bad-request`) */
             400: {
                 headers: {
                     [name: string]: unknown;
@@ -14705,6 +14167,15 @@ export interface operations {
             };
             /** @description Request timeout (`request-timeout`) */
             408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Stored product is unreadable (`product-unreadable`) */
+            409: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -14755,8 +14226,8 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @description Id of the product */
-                id: string;
+                /** @description Id of the product, or a slug that it has or had */
+                product: string;
             };
             cookie?: never;
         };
@@ -16592,13 +16063,15 @@ export interface operations {
             query?: {
                 /** @description Search text. Typos are corrected, and words are dropped if no product contains all of them */
                 q?: string;
-                /** @description Up to 20 category names or slugs, combined with OR. Each includes its descendants */
+                /** @description Up to 20 category keys or slugs, combined with OR. Each includes its descendants */
                 category?: string[];
                 /** @description Up to 100 current slugs, combined with OR */
                 slug?: string[];
-                /** @description Up to 100 exact SKUs, combined with OR. Variants of one group share an item */
+                /** @description Up to 100 exact SKUs, combined with OR. Variants of one product share an item */
                 sku?: string[];
-                /** @description Filters, each as `NAME:VALUE`. Values of one name combine with OR, different names with AND, and case is ignored; at most 8 names and 100 values */
+                /** @description Product statuses, combined with OR. Without `catalog:write`, only `active` matches anything */
+                status?: components["schemas"]["Status"][];
+                /** @description Attributes or options, each as `NAME:VALUE`. Values of one name combine with OR, different names with AND, and case is ignored; at most 8 names and 100 values */
                 attribute?: string[];
                 /** @description Lowest price in minor units */
                 price_min?: number;
@@ -16606,9 +16079,9 @@ export interface operations {
                 price_max?: number;
                 /** @description With `true`, only variants that are available or on backorder. With `false`, only those that are sold out */
                 in_stock?: boolean;
-                /** @description With `true`, only variants that have a ready image, either their own or another active variant's. With `false`, only those that have none */
+                /** @description With `true`, only products that have a ready image. With `false`, only those that have none */
                 has_image?: boolean;
-                /** @description Up to 16 facets to count: names of attributes, `category`, or `*` for the eight most common attributes of the matches */
+                /** @description Up to 16 facets to count: names of attributes or options, `category`, or `*` for the eight most common attributes of the matches */
                 facet?: string[];
                 /** @description Sort order; default `relevance` with `q`, otherwise `featured` with one `category`, otherwise `newest`. `featured` needs exactly one `category` */
                 sort?: "name" | "-name" | "price" | "-price" | "newest" | "relevance" | "popular" | "featured";
@@ -17044,7 +16517,7 @@ export interface operations {
             query?: {
                 /** @description Only SKUs with this availability */
                 state?: components["schemas"]["Availability"];
-                /** @description Only products with this status */
+                /** @description Only variants whose product has this status. A disabled variant of an active product counts as `draft` */
                 status?: components["schemas"]["Status"];
                 /** @description Whether to list only SKUs with a `shortage`, at any of their locations */
                 short?: boolean;
@@ -17555,7 +17028,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description No product has this SKU (`not-found`) */
+            /** @description No variant has this SKU (`not-found`) */
             404: {
                 headers: {
                     [name: string]: unknown;
@@ -17830,7 +17303,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description No product has this SKU (`not-found`) */
+            /** @description No variant has this SKU (`not-found`) */
             404: {
                 headers: {
                     [name: string]: unknown;
@@ -19585,6 +19058,822 @@ export interface operations {
             };
             /** @description Validation failed (`validation`) */
             422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_variants: {
+        parameters: {
+            query?: {
+                /** @description Exact SKU; repeat it for up to 200 alternatives */
+                sku?: string[];
+                /** @description Exact barcode; repeat it for up to 200 alternatives */
+                barcode?: string[];
+                /** @description Maximum number of variants; default 50 */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of variants */
+            200: {
+                headers: {
+                    /** @description Caching rules */
+                    "Cache-Control"?: string;
+                    /** @description Hash of the body; send it in `If-None-Match` to get 304 if nothing has changed */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["VariantList"];
+                };
+            };
+            /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_variant: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description Entity tags of cached versions */
+                "If-None-Match"?: string | null;
+            };
+            path: {
+                /** @description Id of the variant */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The variant */
+            200: {
+                headers: {
+                    /** @description Caching rules */
+                    "Cache-Control"?: string;
+                    /** @description Current version of the variant */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["VariantItem"];
+                };
+            };
+            /** @description The cached version is current */
+            304: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Stored product is unreadable (`product-unreadable`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    replace_variant: {
+        parameters: {
+            query?: never;
+            header: {
+                /** @description `ETag` of the version to change, or `*` for any version */
+                "If-Match": string;
+            };
+            path: {
+                /** @description Id of the variant */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["VariantPatch"];
+            };
+        };
+        responses: {
+            /** @description Updated variant */
+            200: {
+                headers: {
+                    /** @description New version of the variant */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Variant"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Precondition failed (`precondition-failed`) */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`); Unknown location (`unknown-location`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description If-Match header required (`precondition-required`) */
+            428: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    delete_variant: {
+        parameters: {
+            query?: never;
+            header: {
+                /** @description `ETag` of the version to change, or `*` for any version */
+                "If-Match": string;
+            };
+            path: {
+                /** @description Id of the variant */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Deleted */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`); Stored product is unreadable (`product-unreadable`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Precondition failed (`precondition-failed`) */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description If-Match header required (`precondition-required`) */
+            428: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    update_variant: {
+        parameters: {
+            query?: never;
+            header: {
+                /** @description `ETag` of the version to change, or `*` for any version */
+                "If-Match": string;
+            };
+            path: {
+                /** @description Id of the variant */
+                id: string;
+            };
+            cookie?: never;
+        };
+        /** @description Fields to change */
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["VariantPatch"];
+                "application/merge-patch+json": components["schemas"]["VariantPatch"];
+            };
+        };
+        responses: {
+            /** @description Updated variant */
+            200: {
+                headers: {
+                    /** @description New version of the variant */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Variant"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Precondition failed (`precondition-failed`) */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`); Unknown location (`unknown-location`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description If-Match header required (`precondition-required`) */
+            428: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_price_changes: {
+        parameters: {
+            query?: {
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path: {
+                /** @description Id of the variant */
+                id: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PriceHistory"];
+                };
+            };
+            /** @description Invalid cursor (`invalid-cursor`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
                 headers: {
                     [name: string]: unknown;
                 };
