@@ -7,7 +7,7 @@ use stanchion::demo;
 fn main() -> std::io::Result<()> {
     let count = std::env::args().nth(1).and_then(|text| text.parse().ok());
     let mut out = BufWriter::new(stdout().lock());
-    for product in demo::products(demo::SEED, count.unwrap_or(demo::PRODUCTS)) {
+    for product in demo::products(demo::SEED, count.unwrap_or(demo::VARIANTS)) {
         serde_json::to_writer(&mut out, &product)?;
         out.write_all(b"\n")?;
     }

@@ -293,7 +293,7 @@ async fn slow_three_faults_are_found_mitigated_and_reported() {
     let (found, is_found) = tokio::sync::oneshot::channel();
     let by_hand = async {
         let incident = slow.find("slow-statement").await;
-        assert_eq!(incident["cause"]["subject"], "product_get");
+        assert_eq!(incident["cause"]["subject"], "product_list");
         slow.run(
             incident["suggestion"]["command"]
                 .as_str()

@@ -2,7 +2,7 @@
 //! Invented cursors are rejected.
 
 use libfuzzer_sys::fuzz_target;
-use stanchion_catalog::backend::Position;
+use stanchion_catalog::Position;
 use stanchion_store::Cursors;
 
 fuzz_target!(|text: &str| {

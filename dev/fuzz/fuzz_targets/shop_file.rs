@@ -1,7 +1,7 @@
 #![no_main]
 //! Any input, alone and after the header of each format, is rejected or gives valid products.
 
-#[path = "../../../crates/domain/catalog/tests/it/shop_files/checked.rs"]
+#[path = "../../../crates/domain/importer/tests/it/shop_files/checked.rs"]
 mod checked;
 
 const HEADERS: &str = include_str!("../shop_file_headers.txt");

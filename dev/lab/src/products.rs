@@ -18,8 +18,8 @@ pub(crate) struct Data {
 }
 
 impl Data {
-    /// Uses `catalog.ndjson` and `queries.txt` in the directory `given`. Without one, it writes `count` demo products to `scratch`, and
-    /// the first three words of each name as a query.
+    /// Uses `catalog.ndjson` and `queries.txt` in the directory `given`. Without one, it writes demo products with `count` variants
+    /// to `scratch`, and the first three words of each name as a query.
     pub(crate) fn new(given: Option<&Path>, scratch: &Path, count: usize) -> anyhow::Result<Self> {
         let directory = given.unwrap_or(scratch);
         let data = Self {
@@ -42,6 +42,16 @@ impl Data {
             std::fs::write(&data.queries, queries.collect::<String>())?;
         }
         Ok(data)
+    }
+
+    /// Counts the variants in the catalog.
+    pub(crate) fn variants(&self) -> anyhow::Result<usize> {
+        let catalog = std::fs::read_to_string(&self.catalog)?;
+        let count = |line: &str| {
+            let product: serde_json::Value = serde_json::from_str(line)?;
+            anyhow::Ok(product["variants"].as_array().context("variants")?.len())
+        };
+        catalog.lines().map(count).sum()
     }
 
     /// Returns the path of a search with five facets, without its text.
@@ -69,7 +79,7 @@ impl Data {
     }
 }
 
-/// Writes demo products in the format of `stanchion import`.
+/// Writes demo products with `count` variants in total, in the format of `stanchion import`.
 pub(crate) fn generate(path: &Path, count: usize) -> anyhow::Result<()> {
     let mut out = BufWriter::new(File::create(path)?);
     for product in demo::products(demo::SEED, count) {

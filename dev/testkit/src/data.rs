@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::{Map, Value, json};
 use stanchion_kernel::Entropy;
 
-/// Number of products of each source.
+/// Number of products of each source. Each has one variant.
 pub const RETAIL_PRODUCTS: usize = 2_465;
 
 /// Source of the products.
@@ -17,9 +17,9 @@ pub enum Source {
     Generated,
 }
 
-/// Returns 2,465 products in the format of `stanchion import` (NDJSON), with their source.
+/// Returns 2,465 products in the format of `stanchion import` (NDJSON), with their source. They have no slugs, and some share a name.
 ///
-/// If the environment variable `STANCHION_DATA` is set, they come from `$STANCHION_DATA/products/retail-demo.ndjson`.
+/// If the environment variable `STANCHION_DATA` is set, they come from `$STANCHION_DATA/products/nested/retail-demo.ndjson`.
 /// Otherwise they are generated with the same fields. The source is printed.
 ///
 /// # Panics
@@ -29,7 +29,7 @@ pub fn retail_products() -> (Source, Vec<u8>) {
         eprintln!("retail products: generated, because STANCHION_DATA is not set");
         return (Source::Generated, generated_products());
     };
-    let path = Path::new(&directory).join("products/retail-demo.ndjson");
+    let path = Path::new(&directory).join("products/nested/retail-demo.ndjson");
     match read_products(&path) {
         Ok(lines) => {
             eprintln!("retail products: {}", path.display());
@@ -39,37 +39,40 @@ pub fn retail_products() -> (Source, Vec<u8>) {
     }
 }
 
-/// Returns products with slugs, options and collections as NDJSON: `$STANCHION_DATA/products/magento-variants.ndjson`, or generated ones.
+/// Returns products with slugs, options and several categories as NDJSON: `$STANCHION_DATA/products/nested/magento-variants.ndjson`, or
+/// generated ones.
 ///
 /// # Panics
 /// If `STANCHION_DATA` is set and the file cannot be read.
 pub fn variant_products() -> Vec<u8> {
     if let Some(directory) = std::env::var_os("STANCHION_DATA") {
-        let path = Path::new(&directory).join("products/magento-variants.ndjson");
+        let path = Path::new(&directory).join("products/nested/magento-variants.ndjson");
         return read_products(&path).expect("STANCHION_DATA contains the variants");
     }
+    let sizes = ["XS", "S", "M", "L", "XL"];
+    let colors = ["Black", "Gray", "Red"];
     let line = |n: usize| {
-        let size = ["XS", "S", "M", "L", "XL"][n / 3 % 5];
-        let color = ["Black", "Gray", "Red"][n % 3];
-        let variant = json!({"sku": format!("MH{n}"), "slug": format!("hoodie-{}", n / 15), "name": format!("Hoodie {}", n / 15),
-            "category": "Men/Tops/Hoodies & Sweatshirts", "collections": ["Collections/Eco Friendly"], "options": ["size", "color"],
-            "position": n % 15 + 1, "regular_price": 5200, "currency": "EUR", "status": "active",
-            "attributes": {"size": size, "color": color, "climate": ["Cool", "Windy"]}});
-        variant.to_string() + "\n"
+        let mut variants = Vec::new();
+        for size in sizes {
+            for color in colors {
+                let sku = format!("MH{n}-{size}-{color}");
+                variants.push(json!({"sku": sku, "regular_price": 5200, "options": {"Size": size, "Color": color}}));
+            }
+        }
+        let product = json!({"slug": format!("hoodie-{n}"), "name": format!("Hoodie {n}"), "status": "active", "currency": "EUR",
+            "categories": ["Men/Tops/Hoodies & Sweatshirts", "Collections/Eco Friendly"], "attributes": {"climate": ["Cool", "Windy"]},
+            "options": [{"name": "Size", "values": sizes}, {"name": "Color", "values": colors}], "variants": variants});
+        product.to_string() + "\n"
     };
-    (0..600).map(line).collect::<String>().into_bytes()
+    (0..40).map(line).collect::<String>().into_bytes()
 }
 
-/// Reads a product file of the data set, and returns it in the format of `stanchion import`.
-///
-/// The data set has each price as an object with an amount in US cents. The amounts become regular prices in euros, because a shop has one
-/// currency, and tests add their own products in euros.
+/// Reads a product file of the data set. Its US dollars become euros, because a shop has one currency, and tests add their own products in
+/// euros.
 pub(crate) fn read_products(path: &Path) -> std::io::Result<Vec<u8>> {
     let mut lines = Vec::new();
     for line in std::fs::read_to_string(path)?.lines() {
         let mut product: Map<String, Value> = serde_json::from_str(line)?;
-        let price = product.remove("price").unwrap_or_default();
-        product.insert("regular_price".into(), price["amount"].clone());
         product.insert("currency".into(), json!("EUR"));
         serde_json::to_writer(&mut lines, &product)?;
         lines.push(b'\n');
@@ -114,12 +117,12 @@ fn product(entropy: &Entropy, index: usize) -> Value {
         ];
         attributes.insert("aliases".into(), json!(aliases));
     }
+    let sku = sku(entropy);
     json!({
-        "sku": sku(entropy),
         "name": format!("{quality} {material} {noun}"),
         "description": description(entropy, noun),
-        "category": category,
-        "regular_price": price(entropy),
+        "categories": [category],
+        "variants": [{"sku": sku, "regular_price": price(entropy)}],
         "currency": "EUR",
         "attributes": attributes,
         "status": "active",

@@ -78,8 +78,8 @@ fn parse(name: &str, language: &'static str, file: &str) -> Shop {
     let products = products.lines().enumerate().map(|(number, line)| {
         let fields: Vec<&str> = line.split(" | ").collect();
         json!({
-            "sku": format!("P{number:03}"), "name": fields[0], "category": fields[1], "description": fields[2],
-            "regular_price": 100, "currency": "EUR", "status": "active",
+            "name": fields[0], "categories": [fields[1]], "description": fields[2], "currency": "EUR", "status": "active",
+            "variants": [{"sku": format!("P{number:03}"), "regular_price": 100}],
         })
     });
     let products: Vec<Value> = products.collect();
@@ -100,7 +100,7 @@ fn parse(name: &str, language: &'static str, file: &str) -> Shop {
     }
 }
 
-/// Returns a shop for each NDJSON file in `$STANCHION_DATA/products`, if this directory exists.
+/// Returns a shop for each NDJSON file in `$STANCHION_DATA/products/nested`, if this directory exists.
 ///
 /// A sample of the products has two queries each: its name, and its name with a final `s` added or removed.
 ///
@@ -108,7 +108,7 @@ fn parse(name: &str, language: &'static str, file: &str) -> Shop {
 /// If a file cannot be read or parsed.
 pub fn real_shops() -> std::io::Result<Vec<Shop>> {
     let directory =
-        std::env::var_os("STANCHION_DATA").map(|data| Path::new(&data).join("products"));
+        std::env::var_os("STANCHION_DATA").map(|data| Path::new(&data).join("products/nested"));
     let Some(directory) = directory.filter(|directory| directory.is_dir()) else {
         return Ok(Vec::new());
     };

@@ -2,7 +2,7 @@
 # twice in one directory, with FIRST and SECOND (free addresses), RUN (different for each run), and the images from service.sh.
 
 call() { curl -sf -H "Authorization: Bearer $KEY" -H 'Content-Type: application/json' "$@"; }
-field() { sed -E "s/.*\"$1\":\"([^\"]+)\".*/\1/"; }
+field() { grep -oE "\"$1\":\"[^\"]+" | sed -n '1s/.*"//p'; } # The first one, because a product's `id` precedes those of its variants.
 wait_for() { for _ in $(seq 600); do if "$@" > /dev/null; then return; fi; sleep 0.1; done; echo "timeout: $*" >&2; return 1; }
 
 export STANCHION_DATABASE__URL=sqlite:processes.db STANCHION_MEDIA__STORE=file:processes
@@ -24,7 +24,7 @@ wait_for known
 check "$FIRST" | grep -q '"allowed":false'
 
 echo "== a killed worker loses no job"
-PRODUCT=$(call -X POST -d "{\"sku\":\"CHAIR-$RUN\",\"name\":\"Chair\",\"category\":\"seats\",\"regular_price\":9900,\"currency\":\"EUR\"}" \
+PRODUCT=$(call -X POST -d "{\"sku\":\"CHAIR-$RUN\",\"name\":\"Chair\",\"categories\":[\"seats\"],\"regular_price\":9900,\"currency\":\"EUR\"}" \
   "http://$FIRST/v1/products" | field id)
 { cat image.jpg; echo "run $RUN"; } > chair.jpg
 JOB=$(curl -sf -H "Authorization: Bearer $KEY" -F file=@chair.jpg "http://$FIRST/v1/products/$PRODUCT/images" | field job_id)

@@ -3,7 +3,7 @@
 
 call() { curl -sf -H "Authorization: Bearer $KEY" -H 'Content-Type: application/json' "$@"; }
 status() { curl -s -o /dev/null -w '%{http_code}' -H "Authorization: Bearer $KEY" -H 'Content-Type: application/json' "$@"; }
-field() { sed -E "s/.*\"$1\":\"([^\"]+)\".*/\1/"; }
+field() { grep -oE "\"$1\":\"[^\"]+" | sed -n '1s/.*"//p'; } # The first one, because a product's `id` precedes those of its variants.
 wait_for() { for _ in $(seq 600); do if "$@" > /dev/null; then return; fi; sleep 0.1; done; echo "timeout: $*" >&2; return 1; }
 
 # Reads the whole input, unlike `grep -q`, which can end `curl` with an error.
@@ -14,30 +14,34 @@ wait_for call "$BASE/v1/limits"
 
 echo "== read without a key"
 curl -sf "$BASE/readyz" && curl -sf "$BASE/openapi.json" | has '"openapi":'
-curl -sf "$BASE/v1/products?q=saucepan&category=kitchen&sort=price&limit=3" | has '"items":\[{'
-ID=$(curl -sf "$BASE/v1/products?sort=name&limit=1" | sed -E 's/.*"items":\[\{"id":"([^"]+)".*/\1/')
-has_image() { curl -sf "$BASE/v1/products/$ID" | has '"state":"ready"'; }
-wait_for has_image # The demo adds it in the background, which changes the ETag.
-ETAG=$(curl -sfi "$BASE/v1/products/$ID" | sed -nE 's/^etag: (.*)\r$/\1/ip')
+curl -sf "$BASE/v1/search?q=saucepan&category=kitchen&sort=price&limit=3" | has '"items":\[{'
+ID=$(curl -sf "$BASE/v1/products?sort=name&limit=1" | field id)
+has_images() {
+  call "$BASE/v1/products/$ID" > product.json && has '"state":"ready"' product.json &&
+    { has '"options":\[\]' product.json || ! has '"image_ids":\[\]' product.json; }
+}
+wait_for has_images # The demo adds one for each color in the background, which changes the ETag.
+ETAG=$(call -i "$BASE/v1/products/$ID" | sed -nE 's/^etag: (.*)\r$/\1/ip')
 test "$(status -H "If-None-Match: $ETAG" "$BASE/v1/products/$ID")" = 304
 curl -sf -o /dev/null -D - "$BASE/v1/products" | has -i '^ratelimit: "anonymous"'
 
-echo "== update a product: the second change with the same ETag is rejected"
-update() { status -X PATCH -H "If-Match: $ETAG" -H 'Content-Type: application/merge-patch+json' -d "{\"regular_price\":$1,\"sale\":null}" "$BASE/v1/products/$ID"; }
+echo "== change a price: the second change with the same ETag is rejected"
+SKU=$(curl -sf "$BASE/v1/products/$ID" | field sku)
+update() { status -X PATCH -H "If-Match: $ETAG" -H 'Content-Type: application/merge-patch+json' -d "{\"sku\":\"$SKU\",\"regular_price\":$1,\"sale\":null}" "$BASE/v1/products/$ID"; }
 test "$(update "$((1000 + RUN))")" = 200
 test "$(update 990)" = 412
 
 echo "== create a product twice with one Idempotency-Key: both responses are the same"
-LAMP="{\"sku\":\"LAMP-$RUN\",\"name\":\"Reading lamp\",\"category\":\"lighting\",\"regular_price\":4900,\"currency\":\"EUR\",\"status\":\"active\"}"
+LAMP="{\"sku\":\"LAMP-$RUN\",\"name\":\"Reading lamp\",\"categories\":[\"lighting\"],\"regular_price\":4900,\"currency\":\"EUR\",\"status\":\"active\"}"
 create() { call -X POST -H "Idempotency-Key: lamp-$RUN" -d "$LAMP" "$BASE/v1/products"; }
 PRODUCT=$(create | field id)
 test "$(create | field id)" = "$PRODUCT"
 
 echo "== import accepts valid lines and reports invalid ones; export returns the same format"
-printf '%s\n' "{\"sku\":\"DESK-$RUN\",\"name\":\"Desk lamp\",\"category\":\"lighting\",\"regular_price\":5900,\"currency\":\"EUR\"}" '{"sku":' |
-  curl -sf -X POST -H "Authorization: Bearer $KEY" -H 'Content-Type: application/x-ndjson' --data-binary @- "$BASE/v1/products/import" > import.txt
+printf '%s\n' "{\"sku\":\"DESK-$RUN\",\"name\":\"Desk lamp\",\"categories\":[\"lighting\"],\"regular_price\":5900,\"currency\":\"EUR\"}" '{"sku":' |
+  curl -sf -X POST -H "Authorization: Bearer $KEY" -H 'Content-Type: application/x-ndjson' --data-binary @- "$BASE/v1/catalog/import" > import.txt
 grep -q '"errors":\[{' import.txt || grep -q '"line":2' import.txt
-call "$BASE/v1/products/export" | has "DESK-$RUN"
+call "$BASE/v1/catalog/export" | has "DESK-$RUN"
 
 echo "== three units and five buyers: two buyers get 409, and expired reservations return their units"
 call -X POST -H "Idempotency-Key: delivery-$RUN" -d '{"delta":3,"reason":"delivery"}' "$BASE/v1/stock/LAMP-$RUN/adjustments" > /dev/null

@@ -23,19 +23,20 @@ const OPEN: [&str; 9] = [
     "GET /readyz",
 ];
 /// Routes that can be public, depending on the configuration.
-const ANONYMOUS: [&str; 12] = [
+const ANONYMOUS: [&str; 13] = [
     "GET /media/{key}",
     "GET /v1/availability",
     "GET /v1/categories",
-    "GET /v1/categories/{name}",
-    "GET /v1/groups",
-    "GET /v1/groups/{slug}",
+    "GET /v1/categories/{key}",
     "GET /v1/images/{id}",
     "GET /v1/products",
-    "GET /v1/products/{id}",
+    "GET /v1/products/{product}",
+    "GET /v1/products/{product}/related",
     "GET /v1/search",
     "GET /v1/shop",
-    "POST /v1/products/{id}/views",
+    "GET /v1/variants",
+    "GET /v1/variants/{id}",
+    "POST /v1/products/{product}/views",
 ];
 
 fn closed() -> Options {
@@ -46,9 +47,11 @@ fn closed() -> Options {
 
 fn concrete(path: &str) -> String {
     path.replace("{id}", &Uuid::from_u128(7).to_string())
+        .replace("{product}", "lamp")
         .replace("{queue}", "mail")
         .replace("{file}", "index.html")
         .replace("{*path}", "main.js")
+        .replace("{key}", "lamps")
         .replace("{name}", "not-found")
 }
 
@@ -131,7 +134,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
         assert!(!refused, "{name} rejects a key with the scope");
     }
-    assert_eq!(checked, 109, "check the access of the new route");
+    assert_eq!(checked, 110, "check the access of the new route");
 }
 
 #[tokio::test]

@@ -81,8 +81,8 @@ async fn an_unsupported_media_type_is_rejected() {
         ),
         (Method::PATCH, id, "application/json-patch+json"),
         (Method::PATCH, id, "application/x-www-form-urlencoded"),
-        (Method::POST, "/v1/products/import", "application/json"),
-        (Method::POST, "/v1/products/import", "multipart/form-data"),
+        (Method::POST, "/v1/catalog/import", "application/json"),
+        (Method::POST, "/v1/catalog/import", "multipart/form-data"),
     ] {
         let request = world.overwrite(method, path).bearer_auth(&key).body("{}");
         let request = request.header("content-type", media_type);
@@ -99,7 +99,8 @@ async fn a_compressed_body_is_rejected_by_every_route() {
     for (method, path, media_type) in [
         (Method::POST, "/v1/products", "application/json"),
         (Method::PATCH, "/v1/products/{id}", "application/json"),
-        (Method::POST, "/v1/products/import", "application/x-ndjson"),
+        (Method::PATCH, "/v1/variants/{id}", "application/json"),
+        (Method::POST, "/v1/catalog/import", "application/x-ndjson"),
         (Method::POST, "/v1/products/{id}/images", "image/jpeg"),
         (Method::POST, "/v1/jobs", "application/json"),
         (Method::POST, "/v1/reservations/{id}/release", ""),
@@ -118,14 +119,14 @@ async fn a_compressed_body_is_rejected_by_every_route() {
     let created = plain.json(&product("A", "active")).status().await;
     assert_eq!(created, StatusCode::CREATED);
     // Some clients send a compressed file without the header.
-    let import = world.post_as(&key, "/v1/products/import");
+    let import = world.post_as(&key, "/v1/catalog/import");
     let import = import.header("content-type", "application/octet-stream");
     let import = import.body(b"\x1f\x8b\x08\0rest".to_vec());
     problem(import.fetch().await, "unsupported-media-type").await;
 }
 
 /// Invalid queries.
-const REFUSED: [&str; 18] = [
+const REFUSED: [&str; 16] = [
     "limit=0",
     "limit=201",
     "limit=-1",
@@ -137,13 +138,11 @@ const REFUSED: [&str; 18] = [
     "page=2",
     "sku=%00",
     "category=a%00b",
-    "attr.a%00=1",
+    "slug=%00",
+    "id=1",
     "sort=relevance",
-    "attr.=1",
-    "attr.a:b=1",
-    "attr.a=1&attr.a=2",
-    "attribute=color",
-    "attribute=a:1&attr.a=2",
+    "q=lamp",
+    "attribute=color:moss",
 ];
 
 /// Strings for injection attacks.
@@ -159,8 +158,8 @@ const HOSTILE: [&str; 9] = [
     "\u{202e}",
 ];
 
-async fn ask(world: &World, parameter: &str, value: &str) -> reqwest::Response {
-    let url = world.url("/v1/products");
+async fn ask(world: &World, list: &str, parameter: &str, value: &str) -> reqwest::Response {
+    let url = world.url(&format!("/v1/{list}"));
     let url = reqwest::Url::parse_with_params(&url, [(parameter, value)]).unwrap();
     world.client.get(url).fetch().await
 }
@@ -176,14 +175,24 @@ async fn hostile_queries_are_rejected_or_return_nothing(world: World) {
     }
     let long = "A".repeat(5_000);
     for cursor in ["x", "", "AAAA", &long, "' OR 1=1 --", "../../etc/passwd"] {
-        problem(ask(&world, "cursor", cursor).await, "invalid-cursor").await;
+        for list in ["products", "variants"] {
+            problem(ask(&world, list, "cursor", cursor).await, "invalid-cursor").await;
+        }
     }
     for text in HOSTILE {
-        let page = ask(&world, "category", text).ok().await;
+        let page = ask(&world, "products", "category", text).ok().await;
         assert_eq!(page["items"], json!([]));
         assert_eq!(page["unmatched_filters"][0]["value"], text);
-        for parameter in ["q", "sku", "attr.color", "attr.a'--"] {
-            let page = ask(&world, parameter, text).ok().await;
+        for (list, parameter, value) in [
+            ("products", "sku", text),
+            ("products", "slug", text),
+            ("variants", "sku", text),
+            ("variants", "barcode", text),
+            ("search", "q", text),
+            ("search", "attribute", &format!("color:{text}")),
+            ("search", "attribute", &format!("a'--:{text}")),
+        ] {
+            let page = ask(&world, list, parameter, value).ok().await;
             assert!(page["items"].as_array().unwrap().len() <= 1);
         }
     }
@@ -201,6 +210,7 @@ async fn invalid_ids_and_unknown_paths_are_not_found() {
         "/v1/products/..%2f..",
         "/v1/products/0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a1",
         "/v1/products/'--",
+        "/v1/variants/x",
         "/console/",
         "/v1",
         "/v1/products/",

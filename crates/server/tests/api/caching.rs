@@ -93,7 +93,8 @@ async fn an_outdated_list_replaces_one_that_is_shed() {
     )
     .await;
     drop(hanging);
-    let is_current = || async { world.get(LIST).read_json().await["items"][0]["sku"] == "NEW" };
+    let is_current =
+        || async { world.get(LIST).read_json().await["items"][0]["variant"]["sku"] == "NEW" };
     eventually("the list is loaded again", SOON, is_current).await;
 }
 
@@ -210,7 +211,7 @@ async fn the_policy_through_loads_every_product_of_an_import() {
     let writer = world.key(&[Scope::CatalogWrite]).await;
     wait_for_hit(|| world.get(LIST)).await;
     let lines = (0..500).map(|n| product(&format!("A{n}"), "active").to_string() + "\n");
-    let import = world.post_as(&writer, "/v1/products/import");
+    let import = world.post_as(&writer, "/v1/catalog/import");
     let import = import.header("content-type", "application/x-ndjson");
     let imported = import.body(lines.collect::<String>()).fetch().await;
     imported.text().await.unwrap();
@@ -218,7 +219,12 @@ async fn the_policy_through_loads_every_product_of_an_import() {
     assert_eq!(items.len(), 500);
     for item in items {
         let id = item["id"].as_str().unwrap().parse().unwrap();
-        let is_cached = || async { world.cache.try_product(id, Freshness::Known).is_some() };
+        let slug = item["slug"].as_str().unwrap().to_owned();
+        let is_cached = || async {
+            let found = world.cache.try_product_id(&slug, Freshness::Known);
+            found.is_some_and(|found| found.value == Some(id))
+                && world.cache.try_product(id, Freshness::Known).is_some()
+        };
         eventually("the product is loaded", SOON, is_cached).await;
     }
 }
@@ -227,7 +233,7 @@ async fn the_policy_through_loads_every_product_of_an_import() {
 async fn lists_can_be_revalidated_and_are_private_with_credentials() {
     let world = World::with_http(|http| http.product_max_age_seconds = 60).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
-    for path in [LIST, "/v1/categories", "/v1/products?q=lamp"] {
+    for path in [LIST, "/v1/categories", "/v1/products?sku=A"] {
         let first = world.get(path).fetch().await;
         let again = world
             .get(path)

@@ -16,15 +16,15 @@ async fn the_first_product_creates_its_category() {
     };
     assert_eq!(list().await, Value::Array(Vec::new()));
     world.product(&writer, "A", "active").await;
-    assert_eq!(list().await[0]["name"], "lamps");
+    assert_eq!(list().await[0]["key"], "lamps");
 }
 
 on_both_databases! { a_change_of_the_tree_reaches_cached_lists }
 
 async fn a_change_of_the_tree_reaches_cached_lists(world: World) {
     let writer = world.key(&[Scope::CatalogWrite]).await;
-    let send = |method, name: &str, body: Value| {
-        let request = world.request(method, &format!("/v1/categories/{name}"));
+    let send = |method, key: &str, body: Value| {
+        let request = world.request(method, &format!("/v1/categories/{key}"));
         request.bearer_auth(&writer).json(&body).fetch()
     };
     let count = async |request: RequestBuilder| {
@@ -53,7 +53,7 @@ async fn a_change_of_the_tree_reaches_cached_lists(world: World) {
     assert_eq!(in_home().await, 1);
     assert_eq!(light().await, StatusCode::OK);
 
-    let wrong = json!({"name": "House", "slug": "lamps", "position": -1, "parent": "lamps"});
+    let wrong = json!({"key": "House", "slug": "lamps", "position": -1, "parent": "lamps"});
     let rejected = problem(send(Method::PATCH, "Home", wrong).await, "validation").await;
     assert_eq!(rejected["errors"].as_array().unwrap().len(), 4);
     problem(send(Method::PATCH, "none", json!({})).await, "not-found").await;

@@ -14,6 +14,7 @@ use crate::world::{
 on_both_databases! {
     a_client_reads_every_change_since_its_cursor
     a_waiting_request_gets_the_next_change_of_its_topic
+    changes_name_the_slugs_that_the_caller_may_know
 }
 
 /// A server, with the keys of a consumer and of a writer.
@@ -64,7 +65,7 @@ fn cursor_of(page: &Value) -> String {
 }
 
 async fn a_client_reads_every_change_since_its_cursor(feed: Feed) {
-    feed.world.product(&feed.writer, "OLD", "active").await;
+    let (old, _) = feed.world.product(&feed.writer, "OLD", "active").await;
     let mut cursor = feed.now().await;
     let (product, _) = feed.world.product(&feed.writer, "NEW", "active").await;
     let id = id_of(&product);
@@ -98,9 +99,43 @@ async fn a_client_reads_every_change_since_its_cursor(feed: Feed) {
         ]
     );
     assert_eq!(of_topic("stock"), [json!(["OLD", 1, "created"])]);
+    let stock = changes.iter().find(|change| change["topic"] == "stock");
+    assert_eq!(stock.unwrap()["product_id"], old["id"]);
     assert!(changes[0]["time"].as_str().unwrap().ends_with('Z'));
     let rest = feed.read(&format!("after={cursor}&wait_seconds=0")).await;
     assert_eq!(rest["items"], json!([]));
+}
+
+async fn changes_name_the_slugs_that_the_caller_may_know(feed: Feed) {
+    let world = &feed.world;
+    let editor = world.key(&[Scope::ChangesRead, Scope::CatalogWrite]).await;
+    let cursor = feed.now().await;
+    let (draft, _) = world.product(&feed.writer, "A", "draft").await;
+    let path = format!("/v1/products/{}", id_of(&draft));
+    for (method, body) in [
+        (Method::PATCH, json!({"slug": "lamp", "status": "active"})),
+        (Method::PATCH, json!({"slug": "light"})),
+        (Method::DELETE, json!(null)),
+    ] {
+        let write = world.overwrite(method, &path).bearer_auth(&feed.writer);
+        let status = write.json(&body).status().await;
+        assert!(status.is_success(), "{status}");
+    }
+    let path = format!("/v1/changes?topic=product&after={cursor}");
+    for (key, secret) in [(&feed.consumer, &Value::Null), (&editor, &draft["slug"])] {
+        let page = world.get_as(key, &path).fetch().ok().await;
+        let fields = |item: &Value| json!([item["kind"], item["slug"], item["former_slug"]]);
+        let items = page["items"].as_array().unwrap().iter();
+        assert_eq!(
+            items.map(fields).collect::<Vec<_>>(),
+            [
+                json!(["created", secret, null]),
+                json!(["updated", "lamp", secret]),
+                json!(["updated", "light", "lamp"]),
+                json!(["deleted", "light", null]),
+            ]
+        );
+    }
 }
 
 async fn a_waiting_request_gets_the_next_change_of_its_topic(feed: Feed) {

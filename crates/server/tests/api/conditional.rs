@@ -2,14 +2,15 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World, problem, product};
+use crate::world::{Fetch as _, World, header, problem, product};
 
 #[tokio::test]
 async fn a_cached_product_returns_not_modified_without_a_body() {
     let world = World::with_http(|http| http.product_max_age_seconds = 60).await;
     let writer = world.key(&[Scope::CatalogWrite]).await;
-    let (made, tag) = world.product(&writer, "A", "active").await;
+    let (made, _) = world.product(&writer, "A", "active").await;
     let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
+    let tag = header(&world.get(&place).fetch().await, "etag");
     for known in [&*tag, "*", &format!("\"x\", W/{tag}")] {
         let response = world
             .get(&place)
@@ -75,14 +76,17 @@ async fn a_response_can_be_sent_back_with_its_weakened_etag() {
     let put = |path: &str| world.request(Method::PUT, path).bearer_auth(&key);
     let limit = json!({"rate": {"tokens": 1, "period_seconds": 1}, "burst": 1});
     put("/v1/limits/mail").json(&limit).fetch().await;
-    for (path, field) in [(&*product, "weight_grams"), ("/v1/limits/mail", "burst")] {
+    for (path, field, value) in [
+        (&*product, "name", json!("Desk")),
+        ("/v1/limits/mail", "burst", json!(7)),
+    ] {
         let read = world.get_as(&key, path).fetch().await;
         let weak = format!("W/{}", read.headers()["etag"].to_str().unwrap());
         let mut body: Value = read.json().await.unwrap();
-        body[field] = json!(7);
+        body[field] = value.clone();
         let send = || put(path).header("if-match", &weak).json(&body);
         let changed = send().read_json().await;
-        assert_eq!(changed[field], 7, "{changed}");
+        assert_eq!(changed[field], value, "{changed}");
         problem(send().fetch().await, "precondition-failed").await;
     }
 }
@@ -101,4 +105,22 @@ async fn stock_can_be_adjusted_with_a_weakened_etag() {
     for status in [StatusCode::OK, StatusCode::PRECONDITION_FAILED] {
         assert_eq!(adjust().header("if-match", &weak).status().await, status);
     }
+}
+
+#[tokio::test]
+async fn a_new_stock_level_changes_the_etag_of_a_page_but_fails_no_edit() {
+    let world = World::start().await;
+    let key = world.key(&[Scope::CatalogWrite, Scope::StockWrite]).await;
+    let (made, _) = world.product(&key, "A", "active").await;
+    let place = format!("/v1/products/{}", made["id"].as_str().unwrap());
+    let tag = header(&world.get(&place).fetch().await, "etag");
+    let adjust = world.post_as(&key, "/v1/stock/A/adjustments");
+    let adjust = adjust.json(&json!({"delta": 1_000}));
+    assert_eq!(adjust.status().await, StatusCode::OK);
+    let again = world.get(&place).header("if-none-match", &tag);
+    let again = again.header("cache-control", "no-cache");
+    assert_eq!(again.read_json().await["availability"], "in_stock");
+    let edit = world.request(Method::PATCH, &place).bearer_auth(&key);
+    let edit = edit.header("if-match", &tag).json(&json!({"name": "Desk"}));
+    assert_eq!(edit.status().await, StatusCode::OK);
 }

@@ -32,22 +32,34 @@ async fn products_are_selected_by_sku_attributes_and_any_text(world: World) {
             &["B/1"],
         ),
         ("attribute=screen size:27&attribute=Tamaño:S", &[]),
-        ("attr.Tamaño=XL", &["B/1"]),
         ("q=", &["B/1", "A"]),
         ("q=+&sort=relevance", &["B/1", "A"]),
         ("q=moss%00%FF", &["A"]),
         (&format!("q={}", "moss+".repeat(500)), &["A"]),
     ] {
-        let page = world
-            .get(&format!("/v1/products?{query}"))
-            .read_json()
-            .await;
+        let request = world.get(&format!("/v1/search?{query}"));
+        let request = request.header("cache-control", "stale-if-error=0");
+        let page = request.read_json().await;
         let items = page["items"].as_array().expect(query);
         let skus: Vec<&str> = items
             .iter()
-            .map(|item| item["sku"].as_str().unwrap())
+            .map(|item| item["variant"]["sku"].as_str().unwrap())
             .collect();
         assert_eq!(skus, expected, "{query}");
+        let list = world.get(&format!("/v1/products?{query}"));
+        if query.starts_with("sku=") {
+            let listed = list.header("cache-control", "no-cache").read_json().await;
+            let ids = |items: &[Value]| -> Vec<Value> {
+                items.iter().map(|item| item["id"].clone()).collect()
+            };
+            assert_eq!(
+                ids(listed["items"].as_array().unwrap()),
+                ids(items),
+                "{query}"
+            );
+        } else {
+            problem(list.fetch().await, "bad-request").await;
+        }
     }
 }
 
@@ -63,32 +75,30 @@ async fn details_add_the_private_fields_and_bypass_all_caches(world: World) {
         .json(&lamp)
         .read_json()
         .await;
-    assert_eq!(created["cost"], 700);
-    // The database selects the first page, and the search index the second.
-    for path in [
-        "/v1/products?status=active",
-        "/v1/products?status=active&q=lamp",
-    ] {
-        let detailed = format!("{path}&details=true");
-        for _ in 0..2 {
-            let response = world.get_as(&writer, &detailed).fetch().await;
-            assert_eq!(header(&response, "cache-control"), "private, no-store");
-            assert_eq!(header(&response, "cache-status"), "stanchion; fwd=bypass");
-            assert_eq!(header(&response, "content-type"), "application/json");
-            assert_eq!(
-                response.json::<Value>().await.unwrap(),
-                json!({"items": [created], "next_cursor": null, "unmatched_filters": []})
-            );
-            for key in [&writer, &reader] {
+    let mut variant = created["variants"][0].clone();
+    assert_eq!(variant["cost"], 700);
+    variant["availability"] = "sold_out".into();
+    let path = "/v1/products?status=active";
+    let detailed = format!("{path}&details=true");
+    for _ in 0..2 {
+        let response = world.get_as(&writer, &detailed).fetch().await;
+        assert_eq!(header(&response, "cache-control"), "private, no-store");
+        assert_eq!(header(&response, "cache-status"), "stanchion; fwd=bypass");
+        assert_eq!(header(&response, "content-type"), "application/json");
+        let page: Value = response.json().await.unwrap();
+        assert_eq!(page["items"][0]["variants"], json!([variant]));
+        for key in [&writer, &reader] {
+            for path in [path, "/v1/search?status=active&q=lamp"] {
                 let page = world.get_as(key, path).read_json().await;
-                assert_eq!(page["items"][0]["sku"], "A");
-                for field in ["cost", "sale", "private_attributes"] {
-                    assert_eq!(page["items"][0].get(field), None, "{path}");
+                assert_eq!(page["items"][0]["variant"]["sku"], "A");
+                let text = page.to_string();
+                for field in ["cost", "sale", "private_attributes", "variants"] {
+                    assert!(!text.contains(field), "{text}");
                 }
             }
         }
-        for request in [world.get_as(&reader, &detailed), world.get(&detailed)] {
-            problem(request.fetch().await, "forbidden").await;
-        }
+    }
+    for request in [world.get_as(&reader, &detailed), world.get(&detailed)] {
+        problem(request.fetch().await, "forbidden").await;
     }
 }

@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use crate::revocation::{chunk, open_import};
-use crate::world::{Fetch as _, Options, RENDITION, SOON, World, problem, product};
+use crate::world::{Fetch as _, Options, RENDITION, SOON, World, id_of, problem, product};
 
 /// Starts a mitigation for ten minutes. Fields that are `null` are removed.
 async fn start(world: &World, key: &str, name: &str, fields: Value) -> Response {
@@ -37,13 +37,13 @@ async fn each_switch_rejects_only_its_requests() {
     .await;
     let key = world.key(&Scope::ALL).await;
     let requests = [
-        (&["search"][..], Method::GET, "/v1/products?%71=lamp"),
+        (&["search"][..], Method::GET, "/v1/search?%71=lamp"),
         (&["sort-popular"], Method::GET, "/v1/products?sort=popular"),
         (&["renditions"], Method::GET, RENDITION),
         (
             &["imports", "read-only"],
             Method::POST,
-            "/v1/products/import",
+            "/v1/catalog/import",
         ),
         (&[], Method::POST, "/v1/jobs/complete"),
         (&[], Method::GET, "/v1/products"),
@@ -78,13 +78,13 @@ async fn each_switch_rejects_only_its_requests() {
 /// Returns a media type and a body that a route of the shop would accept.
 fn valid_body(route: &str) -> (&'static str, serde_json::Value) {
     match route {
-        "POST /v1/products" | "PUT /v1/products/{id}" => {
+        "POST /v1/products" | "PUT /v1/products/{product}" => {
             ("application/json", product("B", "active"))
         }
-        "POST /v1/products/import" | "POST /v1/stock-counts" => {
+        "POST /v1/catalog/import" | "POST /v1/stock-counts" => {
             ("application/x-ndjson", product("B", "active"))
         }
-        "POST /v1/products/{id}/images" => ("image/jpeg", json!("")),
+        "POST /v1/products/{product}/images" => ("image/jpeg", json!("")),
         "POST /v1/reservations" => (
             "application/json",
             json!({"lines": [{"sku": "A", "quantity": 1}]}),
@@ -127,11 +127,15 @@ async fn read_only_rejects_every_write_of_the_shop() {
         .flat_map(|route| [(route, false), (route, true)])
     {
         let (media_type, body) = valid_body(&route.name());
-        let path = route.path.replace("{sku}", "A").replace("{name}", "lamps");
-        let path = path.replace("{slug}", "a").replace("{code}", "a");
+        let path = route.path.replace("{sku}", "A").replace("{key}", "lamps");
+        let path = path.replace("{code}", "a");
         // A view of an unknown product would get 404 if it reached the database.
-        let path = path.replace("{id}/views", "00000000-0000-7000-8000-000000000000/views");
-        let path = path.replace("{id}", lamp["id"].as_str().unwrap());
+        let path = path.replace(
+            "{product}/views",
+            "00000000-0000-7000-8000-000000000000/views",
+        );
+        let path = path.replace("{product}", id_of(&lamp));
+        let path = path.replace("{id}", id_of(&lamp["variants"][0]));
         let mut request = world
             .overwrite(route.method.parse().unwrap(), &path)
             .bearer_auth(&key)
@@ -232,12 +236,12 @@ async fn stale_reads_keep_old_lists_for_readers_only() {
     let list = || world.get("/v1/products");
     assert_eq!(list().read_json().await["items"], json!([]));
     assert_eq!(
-        list().bearer_auth(&key).read_json().await["items"][0]["sku"],
+        list().bearer_auth(&key).read_json().await["items"][0]["variant"]["sku"],
         "NEW"
     );
     let end = world.request(Method::DELETE, "/v1/mitigations/old");
     assert_eq!(end.bearer_auth(&key).status().await, 200);
-    let is_current = || async { list().read_json().await["items"][0]["sku"] == "NEW" };
+    let is_current = || async { list().read_json().await["items"][0]["variant"]["sku"] == "NEW" };
     eventually("the list is loaded again", SOON, is_current).await;
 }
 
@@ -279,7 +283,7 @@ async fn an_invalid_mitigation_and_a_dry_run_change_nothing() {
         let told = problem(start(&world, &key, "bad", body).await, "validation").await;
         assert_eq!(told["errors"][0]["pointer"], pointer, "{told}");
     }
-    for path in ["/v1/products?q=a", "/v1/products", "/v1/products?q=b"] {
+    for path in ["/v1/search?q=a", "/v1/search", "/v1/search?q=b"] {
         assert_eq!(world.get(path).status().await, 200);
     }
     let dry = start(
@@ -369,7 +373,7 @@ async fn cached_products_and_sales_are_served_while_all_queues_are_full() {
         }
     }
     problem(deliver().await, "overloaded").await;
-    for path in ["/v1/stock/A", "/v1/products?q=a", "/v1/products/export"] {
+    for path in ["/v1/stock/A", "/v1/products?sku=A", "/v1/catalog/export"] {
         let response = world.get(path).bearer_auth(&key).fetch().await;
         assert_eq!(response.headers()["retry-after"], "1", "{path}");
         problem(response, "overloaded").await;
@@ -384,7 +388,7 @@ async fn cached_products_and_sales_are_served_while_all_queues_are_full() {
         .await;
     assert_eq!(state["load_shedding"][4]["running"], 5);
     drop(hanging);
-    assert_eq!(world.get("/v1/products?q=a").status().await, 200);
+    assert_eq!(world.get("/v1/products?sku=A").status().await, 200);
 }
 
 #[tokio::test]

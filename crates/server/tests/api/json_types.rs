@@ -3,18 +3,14 @@
 use serde_json::{Value, json};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, World, id_of};
+use crate::world::{Fetch as _, World, id_of, merged};
 
 /// Words of Rust and of `serde`.
 const FOREIGN: &str =
-    "struct enum variant sequence map tuple unit field fields u8 u16 u32 u64 usize i32 i64 f64";
+    "struct enum newtype sequence map tuple unit field fields u8 u16 u32 u64 usize i32 i64 f64";
 
-/// Messages for an array in place of an object. A group rejects some fields whatever their value.
-const REJECTIONS: [&str; 3] = [
-    "must be an object",
-    "must be a JSON object",
-    "change each product instead",
-];
+/// Messages for an array in place of an object.
+const REJECTIONS: [&str; 2] = ["must be an object", "must be a JSON object"];
 
 /// Returns a value of each JSON type for a schema, and for each of its fields and items. The flag marks an array in place of an object.
 fn bodies(document: &Value, schema: &Value) -> Vec<(Value, bool)> {
@@ -38,13 +34,28 @@ fn bodies(document: &Value, schema: &Value) -> Vec<(Value, bool)> {
     all
 }
 
+/// Adds the required fields to a product with a `stock`, which is read only if the rest is valid.
+fn completed(mut body: Value) -> Value {
+    let pointer = if body["variants"].is_array() {
+        "/variants/0"
+    } else {
+        ""
+    };
+    if let Some(variant) = body.pointer_mut(pointer)
+        && variant.get("stock").is_some()
+    {
+        *variant = merged(json!({"sku": "A", "regular_price": 1}), variant);
+        body["name"] = json!("Lamp");
+    }
+    body
+}
+
 #[tokio::test]
 async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
     let world = World::start().await;
     let key = world.key(&Scope::ALL).await;
     let mut product = crate::world::product("A", "active");
-    product["slug"] = "slug".into();
-    product["category"] = "name".into();
+    product["categories"] = json!(["key"]);
     let product = world
         .post_as(&key, "/v1/products")
         .json(&product)
@@ -55,7 +66,8 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
     let mut wrong = Vec::new();
     for (path, operations) in document["paths"].as_object().unwrap() {
         let path = path
-            .replace("{id}", id_of(&product))
+            .replace("{product}", id_of(&product))
+            .replace("{id}", id_of(&product["variants"][0]))
             .replace(['{', '}'], "")
             .replace("/refund", "/refund?key=a")
             .replace("/override", "/override?key=a");
@@ -65,11 +77,14 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
                 .map(|schema| bodies(&document, schema))
                 .unwrap_or_default()
             {
+                let is_product = path.starts_with("/v1/products");
+                let body = if is_product { completed(body) } else { body };
                 let request = world.overwrite(method.to_uppercase().parse().unwrap(), &path);
                 let request = request.bearer_auth(&key).json(&body);
                 let text = request.read_text().await;
                 let mut words = text.split(|c: char| !c.is_alphanumeric());
-                let is_foreign = words.any(|word| FOREIGN.split(' ').any(|other| other == word));
+                let is_foreign = words.any(|word| FOREIGN.split(' ').any(|other| other == word))
+                    || text.contains("unknown variant");
                 let is_rejected = REJECTIONS.iter().any(|rejection| text.contains(rejection));
                 arrays += usize::from(is_array);
                 if is_foreign || (is_array && !is_rejected) {

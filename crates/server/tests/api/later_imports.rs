@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use stanchion_kernel::Uuid;
 use stanchion_stock::Adjust;
 use stanchion_web::auth::Scope;
 
@@ -43,7 +44,7 @@ impl FromWorld for Shop {
 impl Shop {
     /// Returns the lines of the response. The last one is the report, or a problem.
     async fn import(&self, query: &str, file: &str) -> Vec<Value> {
-        let path = format!("/v1/products/import?{query}");
+        let path = format!("/v1/catalog/import?{query}");
         let request = self.world.post_as(&self.key, &path).body(file.to_owned());
         let request = request.timeout(std::time::Duration::from_secs(120));
         let text = request.read_text().await;
@@ -51,58 +52,84 @@ impl Shop {
         lines.collect()
     }
 
-    /// Returns the products by SKU, each with its `price`, its `units`, those `at` each location, the `available`, `confirmed` and
-    /// `unsellable` ones, its `backorder_limit`, and the `listed` images of its imports.
-    async fn products(&self) -> BTreeMap<String, Value> {
-        let export = self.world.get_as(&self.key, "/v1/products/export");
-        let complete = self
-            .world
-            .get_as(&self.key, "/v1/products/export?complete=true");
-        let complete = complete.read_text().await;
-        let mut products = BTreeMap::new();
-        for (line, complete) in export.read_text().await.lines().zip(complete.lines()) {
-            let mut product: Value = serde_json::from_str(line).unwrap();
-            product["price"] = complete.parse::<Value>().unwrap()["price"].take();
-            products.insert(product["sku"].as_str().unwrap().to_owned(), product);
+    async fn exported(&self, query: &str) -> Vec<Value> {
+        let path = format!("/v1/catalog/export?{query}");
+        let text = self.world.get_as(&self.key, &path).read_text().await;
+        text.lines().map(|line| line.parse().unwrap()).collect()
+    }
+
+    /// Returns the variants by SKU, each with its `price`, its `units`, those `at` each location, the `available`, `confirmed` and
+    /// `unsellable` ones, its `backorder_limit`, and its `product`. That has the images that imports have `listed`.
+    async fn variants(&self) -> BTreeMap<String, Value> {
+        let complete = self.exported("complete=true").await;
+        let ids: Vec<Uuid> = complete
+            .iter()
+            .map(|product| id_of(product).parse().unwrap())
+            .collect();
+        let lists = self.world.catalog.image_lists(None, &ids).await.unwrap();
+        let mut variants = BTreeMap::new();
+        for ((mut product, complete), id) in
+            self.exported("").await.into_iter().zip(&complete).zip(&ids)
+        {
+            let own = product["variants"].take();
+            let listed = lists
+                .iter()
+                .filter(|list| list.product == *id)
+                .flat_map(|list| &list.listed);
+            let listed: Vec<_> = listed.collect();
+            product["listed"] = listed
+                .iter()
+                .map(|image| json!([image.source, image.alt]))
+                .collect();
+            for (at, variant) in own.as_array().unwrap().iter().enumerate() {
+                let complete = &complete["variants"][at];
+                let id: Uuid = id_of(complete).parse().unwrap();
+                let shown = (0..listed.len()).filter(|at| listed[*at].variants.contains(&id));
+                let mut variant = variant.clone();
+                variant["shown_by"] = shown.collect();
+                variant["price"] = complete["price"].clone();
+                variant["product"] = product.clone();
+                variants.insert(variant["sku"].as_str().unwrap().to_owned(), variant);
+            }
         }
-        let skus: Vec<_> = products.keys().cloned().collect();
-        let names: Vec<_> = skus.iter().map(String::as_str).collect();
-        for list in self.world.catalog.image_lists(None, &names).await.unwrap() {
-            let images = list.listed.iter().map(|image| (&image.source, &image.alt));
-            products.get_mut(&list.sku).unwrap()["listed"] = json!(images.collect::<Vec<_>>());
-        }
+        let skus: Vec<_> = variants.keys().cloned().collect();
         for row in self.world.stock.rows(skus).await.unwrap() {
-            let product = products.get_mut(&row.sku).unwrap();
+            let variant = variants.get_mut(&row.sku).unwrap();
             for (location, units) in row.locations() {
-                product["units"] = row.on_hand.into();
-                product["at"][location] = units.on_hand.into();
+                variant["units"] = row.on_hand.into();
+                variant["at"][location] = units.on_hand.into();
             }
             if row.has_units() {
-                product["available"] = row.available().into();
-                product["confirmed"] = row.confirmed.into();
-                product["unsellable"] = json!(row.unsellable);
+                variant["available"] = row.available().into();
+                variant["confirmed"] = row.confirmed.into();
+                variant["unsellable"] = json!(row.unsellable);
             }
             if row.has_backorder_limit {
-                product["backorder_limit"] = row.backorder_limit.into();
+                variant["backorder_limit"] = row.backorder_limit.into();
             }
         }
-        products
+        variants
     }
 
     async fn clear(&self) {
-        let products = self.products().await;
-        let skus: Vec<_> = products.keys().map(String::as_str).collect();
-        let stored = self.world.catalog.products_by_sku(&skus, 1 << 24).await;
-        let mut stored: Vec<_> = stored.unwrap().into_iter().flatten().collect();
+        let mut stored = self.exported("complete=true").await;
         // Neither a component nor a product with unshipped orders can be deleted.
         for order in self.orders("").await {
             self.post(&format!("{order}/release"), json!({})).await;
         }
-        stored.sort_by_key(|product| product.components.is_empty());
+        let is_bundle = |variant: &Value| !variant["components"][0].is_null();
+        stored.sort_by_key(|product| {
+            !product["variants"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .any(is_bundle)
+        });
         for product in stored {
-            self.delete(&format!("/v1/products/{}", product.id)).await;
+            self.delete(&format!("/v1/products/{}", id_of(&product)))
+                .await;
         }
-        assert!(self.products().await.is_empty());
+        assert!(self.variants().await.is_empty());
         for location in self.locations().await.as_array().unwrap() {
             let path = format!("/v1/locations/{}", location["code"].as_str().unwrap());
             if location["code"] == "default" {
@@ -191,7 +218,7 @@ impl Shop {
             lines.partition(|line| line.starts_with(['=', '!', '$']));
         let query = query.trim();
         let file = rows.join("\n");
-        let state = async || (self.products().await, self.locations().await);
+        let state = async || (self.variants().await, self.locations().await);
         let before = state().await;
         let mut foreseen = self.import(&format!("{query}&dry_run=true"), &file).await;
         // Only a dry run lists its changes.
@@ -200,7 +227,7 @@ impl Shop {
         assert_eq!(state().await, before, "{step}");
         let report = self.import(query, &file).await;
         let text = json!(report).to_string();
-        let products = self.products().await;
+        let variants = self.variants().await;
         let mut missed = Vec::new();
         // A problem has the id of its request.
         if foreseen != report && report[0]["instance"].is_null() {
@@ -227,17 +254,17 @@ impl Shop {
                 }
                 ("!", part) => text.contains(part),
                 ("!!", part) => !text.contains(part),
-                (sku, fields) => products.get(&sku[1..]).is_some_and(|product| {
+                (sku, fields) => variants.get(&sku[1..]).is_some_and(|variant| {
                     fields.split("; ").all(|field| {
                         let (path, value) = field.split_once(' ').unwrap();
-                        let found = product.pointer(&format!("/{path}")).unwrap_or(&Value::Null);
+                        let found = variant.pointer(&format!("/{path}")).unwrap_or(&Value::Null);
                         found.as_str().map_or(found.to_string(), str::to_owned)
                             == value.replace('↵', "\n")
                     })
                 }),
             };
             if !is_met {
-                missed.push(format!("{line}\n  {text}\n  {}", json!(products)));
+                missed.push(format!("{line}\n  {text}\n  {}", json!(variants)));
             }
         }
         missed
@@ -270,16 +297,16 @@ async fn every_export_preserves_sales_and_costs(shop: Shop) {
         json!({"price": 503, "starts_at": "2150-01-01T00:00:00Z"}),
     ];
     let line = |(at, sale): (usize, &Value)| {
-        let product = json!({"sku": format!("S{at}"), "name": "Lamp", "category": "lamps", "status": "active",
+        let product = json!({"sku": format!("S{at}"), "name": "Lamp", "categories": ["lamps"], "status": "active",
             "regular_price": 900, "sale": sale, "cost": 321});
         format!("{product}\n")
     };
     let file: String = sales.iter().enumerate().map(line).collect();
     shop.import("currency=EUR", &file).await;
-    let expected = shop.products().await;
+    let expected = shop.variants().await;
     assert_eq!(expected.len(), sales.len());
     let export = async |key: &str, query: &str| {
-        let path = format!("/v1/products/export?{query}");
+        let path = format!("/v1/catalog/export?{query}");
         shop.world.get_as(key, &path).read_text().await
     };
     let reader = shop.world.key(&[Scope::CatalogRead]).await;
@@ -290,9 +317,9 @@ async fn every_export_preserves_sales_and_costs(shop: Shop) {
         }
         let report = shop.import("", &public).await;
         assert_eq!(report[0]["summary"]["failed"], 0, "{report:?}");
-        let products = shop.products().await;
-        for sku in ["S0", "S1", "S3", "S4", "S5"] {
-            assert_eq!(products[sku], expected[sku], "{query}");
+        let variants = shop.variants().await;
+        for sku in ["S0", "S1", "S2", "S3", "S4", "S5"] {
+            assert_eq!(variants[sku], expected[sku], "{query}");
         }
         shop.import("", &file).await;
 
@@ -306,7 +333,7 @@ async fn every_export_preserves_sales_and_costs(shop: Shop) {
             exported = exported.lines().map(without_ids).collect();
         }
         shop.import("", &exported).await;
-        assert_eq!(shop.products().await, expected, "{query}");
+        assert_eq!(shop.variants().await, expected, "{query}");
     }
 }
 
@@ -336,9 +363,9 @@ async fn a_copy_in_another_batch_leaves_the_sku_to_the_original(shop: Shop) {
     let file = format!("{header}\nmug-copy,Mug,100,5\n{between}\n{original}");
     let report = shop.import("currency=EUR", &file).await;
     assert_eq!(report[0]["summary"]["unchanged"], 1, "{report:?}");
-    let products = shop.products().await;
-    assert_eq!(products["100"]["slug"], "mug");
-    assert_eq!(products["mug-copy"]["price"]["amount"], 500);
+    let variants = shop.variants().await;
+    assert_eq!(variants["100"]["product"]["slug"], "mug");
+    assert_eq!(variants["mug-copy"]["price"]["amount"], 500);
 }
 
 async fn an_export_with_bundles_can_be_imported(shop: Shop) {
@@ -349,19 +376,19 @@ async fn an_export_with_bundles_can_be_imported(shop: Shop) {
     let lines = [kit].into_iter().chain(between).chain([part]);
     let file: String = lines.map(|line| format!("{line}\n")).collect();
     assert_eq!(shop.import("", &file).await[0]["summary"]["created"], 1_002);
-    let export = shop.world.get_as(&shop.key, "/v1/products/export");
+    let export = shop.world.get_as(&shop.key, "/v1/catalog/export");
     let report = shop.import("replace=true", &export.read_text().await).await;
     assert_eq!(report[0]["summary"]["unchanged"], 1_002, "{report:?}");
     shop.post("/v1/stock/Z-PART/adjustments", json!({"delta": 5}))
         .await;
     shop.sell("2 A-KIT").await;
-    assert_eq!(shop.products().await["Z-PART"]["units"], 1);
+    assert_eq!(shop.variants().await["Z-PART"]["units"], 1);
 }
 
 async fn an_inventory_export_needs_the_right_to_change_stock(shop: Shop) {
     let key = shop.world.key(&[Scope::CatalogWrite]).await;
     let file = "Handle,Title,Option1 Name,Option1 Value,SKU,Location,On hand\nmug,Mug,,,,Shop,3";
-    let request = shop.world.post_as(&key, "/v1/products/import").body(file);
+    let request = shop.world.post_as(&key, "/v1/catalog/import").body(file);
     request.fetch().refused(403, "forbidden").await;
     assert_eq!(shop.locations().await.as_array().unwrap().len(), 1);
 }
@@ -371,11 +398,11 @@ async fn a_product_file_needs_that_right_to_change_existing_stock(shop: Shop) {
     let header =
         "Handle,Title,Option1 Name,Option1 Value,SKU,Price,Inventory quantity,Inventory policy";
     let import = async |row: &str| {
-        let request = shop.world.post_as(&key, "/v1/products/import?currency=EUR");
+        let request = shop.world.post_as(&key, "/v1/catalog/import?currency=EUR");
         request.body(format!("{header}\n{row}")).read_text().await
     };
     import("mug,Mug,Title,Default Title,,5,7,deny").await;
-    let before = shop.products().await;
+    let before = shop.variants().await;
     assert_eq!(before["mug"]["units"], 7);
     for row in [
         "mug,Mug,Title,Default Title,,5,7,continue",
@@ -383,7 +410,7 @@ async fn a_product_file_needs_that_right_to_change_existing_stock(shop: Shop) {
     ] {
         let report = import(row).await;
         assert!(report.contains("stock:write"), "{report}");
-        assert_eq!(shop.products().await, before, "{row}");
+        assert_eq!(shop.variants().await, before, "{row}");
     }
 }
 
@@ -392,19 +419,19 @@ async fn an_edited_export_sets_only_the_edited_quantities(shop: Shop) {
     shop.import("currency=EUR", file).await;
     let export = shop
         .world
-        .get_as(&shop.key, "/v1/products/export?format=csv");
+        .get_as(&shop.key, "/v1/catalog/export?format=csv");
     let edited = export.read_text().await.replace(",EUR,3,,", ",EUR,3,8,");
     shop.sell("5 A").await;
     let report = shop.import("set_stock=true", &edited).await;
     assert_eq!(report[0]["summary"]["failed"], 0, "{report:?}");
-    let products = shop.products().await;
-    assert_eq!(products["A"]["units"], Value::Null);
-    assert_eq!(products["B"]["units"], 8);
+    let variants = shop.variants().await;
+    assert_eq!(variants["A"]["units"], Value::Null);
+    assert_eq!(variants["B"]["units"], 8);
 }
 
 async fn an_export_has_the_quantity_again_when_the_other_location_is_deleted(shop: Shop) {
     let export = async || {
-        let path = "/v1/products/export?format=csv";
+        let path = "/v1/catalog/export?format=csv";
         shop.world.get_as(&shop.key, path).read_text().await
     };
     shop.import("currency=EUR", "sku,name,price,quantity\nA,Lamp,9,5")
@@ -459,5 +486,5 @@ async fn a_failed_rename_writes_off_nothing(shop: Shop) {
     orphans.await.unwrap();
     let report = import("mug,Mug,Color,Red,,5,1").await;
     assert_eq!(report[1]["summary"]["failed"], 1, "{report:?}");
-    assert_eq!(shop.products().await["mug"]["units"], 7);
+    assert_eq!(shop.variants().await["mug"]["units"], 7);
 }

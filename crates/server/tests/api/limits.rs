@@ -57,7 +57,7 @@ async fn a_stream_keeps_its_permit_until_its_end() {
     let world = World::with_http(|http| http.max_streams = 1).await;
     let key = world.key(&[Scope::CatalogWrite]).await;
     let holder = begun(&world, 1000).await;
-    let export = || world.get_as(&key, "/v1/products/export");
+    let export = || world.get_as(&key, "/v1/catalog/export");
     problem(export().fetch().await, "overloaded").await;
     assert_eq!(world.get("/v1/products").status().await, StatusCode::OK);
     drop(holder);

@@ -68,7 +68,7 @@ async fn a_certificate_without_its_key_is_refused() {
 pub(crate) async fn begun(world: &World, length: usize) -> Raw {
     let key = world.key(&[Scope::CatalogWrite]).await;
     let head = format!(
-        "POST /v1/products/import HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {key}\r\n\
+        "POST /v1/catalog/import HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {key}\r\n\
          content-type: application/x-ndjson\r\ncontent-length: {length}\r\n\r\nbad\n"
     );
     let mut raw = Raw::open(world.address, head).await;

@@ -1,14 +1,17 @@
-//! The cache of products and lists, on both databases.
+//! The cache of product pages, slugs and lists, on both databases.
 
 use std::time::Duration;
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_shop::{CacheSection, CatalogCache};
+use stanchion_store::feed::{Change, Kind, append};
 use stanchion_testkit::{Postgres, PostgresOptions, TempDir, assert_contains, eventually};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Options, SOON, World, problem, product};
+use crate::world::{
+    Fetch as _, Options, Pending as _, SOON, World, header, id_of, merged, problem, product,
+};
 
 /// Two servers with one database. They read the change feed only for requests that need it.
 async fn two_servers(url: &str) -> [World; 2] {
@@ -51,7 +54,8 @@ struct Shop {
 impl Shop {
     async fn open(url: &str) -> Self {
         let servers = two_servers(url).await;
-        let writer = servers[0].key(&[Scope::CatalogWrite]).await;
+        let scopes = [Scope::CatalogWrite, Scope::StockWrite];
+        let writer = servers[0].key(&scopes).await;
         let (made, _) = servers[0].product(&writer, "LAMP", "active").await;
         let path = format!("/v1/products/{}", made["id"].as_str().unwrap());
         Self {
@@ -66,6 +70,34 @@ impl Shop {
         let request = self.servers[server].request(Method::PATCH, &self.path);
         let request = request.bearer_auth(&self.writer).header("if-match", tag);
         request.json(&json!({"name": name})).fetch().await
+    }
+
+    /// Creates an active product with further fields on the first server, and returns its path with the id.
+    async fn create(&self, sku: &str, more: Value) -> String {
+        let body = merged(product(sku, "active"), &more);
+        let request = self.servers[0].post_as(&self.writer, "/v1/products");
+        let created = request.json(&body).fetch().created().await;
+        format!("/v1/products/{}", id_of(&created))
+    }
+
+    /// Changes any resource on the first server.
+    async fn patch(&self, path: &str, body: Value) {
+        let request = self.servers[0].overwrite(Method::PATCH, path);
+        let request = request.bearer_auth(&self.writer).json(&body);
+        request.fetch().ok().await;
+    }
+
+    /// Returns those of the pages that the first server has to load after it has read the feed.
+    async fn missing<'a>(&self, paths: &[&'a str]) -> Vec<&'a str> {
+        let server = &self.servers[0];
+        server.cache.catch_up().await;
+        let mut missing = Vec::new();
+        for path in paths {
+            if status_of(server, path).await != "stanchion; hit" {
+                missing.push(*path);
+            }
+        }
+        missing
     }
 
     /// Name of the product on a server.
@@ -100,11 +132,13 @@ async fn a_server_returns_its_writes_and_those_that_a_client_names(shop: Shop) {
             shop.name(1, &[("if-none-match", "\"1\", W/\"2\"")]).await,
             new
         );
-        let newest = tag(&shop.rename(0, &newer, "Newest").await);
-        let headers = [("if-none-match", newest.as_str())];
-        let request = shop.servers[1]
-            .get(&shop.path)
-            .header(headers[0].0, headers[0].1);
+        let written = tag(&shop.rename(0, &newer, "Written").await);
+        let headers = [("if-none-match", written.as_str())];
+        assert_eq!(shop.name(1, &headers).await, "Written");
+        shop.rename(0, &written, "Newest").await;
+        let newest = tag(&shop.servers[0].get(&shop.path).fetch().await);
+        let request = shop.servers[1].get(&shop.path);
+        let request = request.header("if-none-match", newest);
         assert_eq!(request.status().await, StatusCode::NOT_MODIFIED);
         shop.rename(0, "*", &new).await;
         assert_eq!(shop.name(1, &[("cache-control", "no-cache")]).await, new);
@@ -125,7 +159,7 @@ async fn a_client_can_repeat_a_rejected_write(shop: Shop) {
 async fn lists_are_current_for_callers_that_write_or_revalidate(shop: Shop) {
     let [server, _] = &shop.servers;
     let names = async |key: Option<&str>| {
-        let mut request = server.get("/v1/products?q=lamp");
+        let mut request = server.get("/v1/products");
         request = match key {
             Some(key) => request.bearer_auth(key),
             None => request,
@@ -140,7 +174,7 @@ async fn lists_are_current_for_callers_that_write_or_revalidate(shop: Shop) {
     assert!(tag.starts_with('"'));
     // On a busy machine, the first responses can be the old list, but only if they say so.
     let is_current = || async {
-        let request = server.get("/v1/products?q=lamp");
+        let request = server.get("/v1/products");
         let response = request.header("cache-control", "no-cache").fetch().await;
         let is_stale = cache_status(&response).ends_with("detail=stale");
         assert!(is_stale || response.text().await.unwrap().contains("THIRD"));
@@ -148,7 +182,7 @@ async fn lists_are_current_for_callers_that_write_or_revalidate(shop: Shop) {
     };
     eventually("the list is loaded again", SOON, is_current).await;
     server.product(&shop.writer, "FOURTH", "active").await;
-    let outdated = server.get("/v1/products?q=lamp").fetch().await;
+    let outdated = server.get("/v1/products").fetch().await;
     assert_eq!(cache_status(&outdated), "stanchion; hit; detail=updating");
 }
 
@@ -169,6 +203,114 @@ async fn an_announced_change_can_be_read(shop: Shop) {
         assert_eq!(page["items"].as_array().unwrap().len(), 1, "{page}");
         assert_eq!(shop.name(1, &[]).await, new);
     }
+}
+
+async fn a_change_evicts_only_the_pages_that_show_it(shop: Shop) {
+    let server = &shop.servers[0];
+    let lamp = shop.path.as_str();
+    let components = json!({"components": [{"sku": "LAMP", "quantity": 1}]});
+    let kit = shop.create("KIT", components).await;
+    let kit = kit.as_str();
+    shop.create("DESK", json!({"slug": "desk"})).await;
+    let desk = "/v1/products/desk";
+    let all = [lamp, kit, desk];
+    assert_eq!(shop.missing(&all).await, all);
+    let availability = async |path: &str| {
+        let page = server.get(path).read_json().await;
+        assert_eq!(page["availability"], page["variants"][0]["availability"]);
+        page["availability"].clone()
+    };
+    assert_eq!(availability(kit).await, "sold_out");
+
+    // The other server changes the stock, so only the feed can tell this one.
+    for (sku, expected) in [("DESK", vec![desk]), ("LAMP", vec![lamp, kit])] {
+        let path = format!("/v1/stock/{sku}/adjustments");
+        let adjust = shop.servers[1].post_as(&shop.writer, &path);
+        adjust.json(&json!({"delta": 1_000})).fetch().ok().await;
+        assert_eq!(shop.missing(&all).await, expected);
+        for path in expected {
+            assert_eq!(availability(path).await, "in_stock");
+        }
+    }
+
+    shop.patch(lamp, json!({"name": "Light"})).await;
+    shop.create("RUG", json!({"categories": ["rugs"]})).await;
+    assert_eq!(shop.missing(&all).await, [lamp]);
+
+    shop.patch(lamp, json!({"status": "archived"})).await;
+    assert_eq!(availability(kit).await, "sold_out", "read after write");
+    assert!(shop.missing(&[desk]).await.is_empty());
+
+    let position = json!({"position": 3});
+    shop.patch("/v1/categories/lamps", position).await;
+    assert!(shop.missing(&[desk]).await.is_empty());
+
+    let name = json!({"name": "Lighting"});
+    shop.patch("/v1/categories/lamps", name).await;
+    let page = server.get(desk).read_json().await;
+    assert_eq!(page["breadcrumbs"][0]["name"], "Lighting");
+}
+
+async fn a_slug_leads_to_the_product_that_has_it_or_had_it_last(shop: Shop) {
+    let server = &shop.servers[0];
+    let old = "/v1/products/old";
+    let new = "/v1/products/new";
+    for path in [old, new] {
+        problem(server.get(path).fetch().await, "not-found").await;
+    }
+    shop.patch(&shop.path, json!({"slug": "old"})).await;
+    assert_eq!(status_of(server, old).await, "stanchion; fwd=miss");
+    for path in [old, &shop.path] {
+        assert_eq!(status_of(server, path).await, "stanchion; hit");
+    }
+
+    shop.patch(old, json!({"name": "Light"})).await;
+    status_of(server, &shop.path).await;
+    assert_eq!(status_of(server, old).await, "stanchion; hit");
+
+    status_of(&shop.servers[1], &shop.path).await;
+    shop.patch(old, json!({"slug": "new"})).await;
+    for server in &shop.servers {
+        assert_eq!(server.get(new).fetch().ok().await["slug"], "new");
+        let moved = server.get(old).fetch().await;
+        assert_eq!(moved.status(), StatusCode::MOVED_PERMANENTLY);
+        assert_eq!(header(&moved, "location"), "new");
+    }
+
+    let desk = shop.create("DESK", json!({"slug": "old"})).await;
+    assert_eq!(server.get(old).fetch().ok().await["name"], "Lamp DESK");
+    let delete = server.overwrite(Method::DELETE, &desk);
+    let status = delete.bearer_auth(&shop.writer).status().await;
+    assert_eq!(status, StatusCode::NO_CONTENT);
+    problem(server.get(old).fetch().await, "not-found").await;
+}
+
+async fn only_editors_get_drafts_and_private_fields(shop: Shop) {
+    let server = &shop.servers[0];
+    let old = "/v1/products/old";
+    let secret = "/v1/products/secret";
+    let draft = shop.create("DESK", json!({"slug": "old"})).await;
+    status_of(server, old).await;
+    let hide = json!({"slug": "secret", "status": "draft"});
+    shop.patch(&draft, hide).await;
+    let as_editor = |path: &str| server.get_as(&shop.writer, path).fetch();
+    assert_eq!(as_editor(old).await.status(), StatusCode::MOVED_PERMANENTLY);
+    assert_eq!(as_editor(secret).ok().await["status"], "draft");
+    assert_eq!(cache_status(&as_editor(secret).await), "stanchion; hit");
+    for path in [old, secret, &draft] {
+        problem(server.get(path).fetch().await, "not-found").await;
+    }
+
+    let publish = json!({"status": "active", "cost": 21});
+    shop.patch(&draft, publish).await;
+    assert_eq!(as_editor(secret).ok().await["variants"][0]["cost"], 21);
+    let public = server.get(secret).fetch().await;
+    assert_eq!(cache_status(&public), "stanchion; hit");
+    assert!(!public.text().await.unwrap().contains("cost"));
+    let details = format!("{secret}?details=true");
+    let detailed = as_editor(&details).await;
+    assert_eq!(header(&detailed, "cache-control"), "private, no-store");
+    problem(server.get(&details).fetch().await, "forbidden").await;
 }
 
 macro_rules! on_both {
@@ -197,6 +339,9 @@ on_both! {
     a_client_can_repeat_a_rejected_write
     lists_are_current_for_callers_that_write_or_revalidate
     an_announced_change_can_be_read
+    a_change_evicts_only_the_pages_that_show_it
+    a_slug_leads_to_the_product_that_has_it_or_had_it_last
+    only_editors_get_drafts_and_private_fields
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -270,9 +415,9 @@ async fn a_write_evicts_only_its_product_if_the_feed_cannot_be_read() {
     let delete = write(Method::DELETE, &shop.path).header("if-match", "*");
     assert_eq!(delete.status().await, StatusCode::NO_CONTENT);
     problem(server.get(&shop.path).fetch().await, "not-found").await;
-    let import = || write(Method::POST, "/v1/products/import");
+    let import = || write(Method::POST, "/v1/catalog/import");
     let import = || import().header("content-type", "application/x-ndjson");
-    let refuse = "ALTER TABLE stanchion_catalog.products ADD CHECK (sku <> 'BAD')";
+    let refuse = "ALTER TABLE stanchion_catalog.variants ADD CHECK (sku <> 'BAD')";
     database.psql(refuse).await;
     let failed = import().json(&product("BAD", "active")).status().await;
     assert!(!failed.is_success());
@@ -285,35 +430,32 @@ async fn a_write_evicts_only_its_product_if_the_feed_cannot_be_read() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
-async fn an_outage_during_edits_keeps_lists_and_other_groups_as_stale() {
+async fn an_outage_during_edits_keeps_lists_and_other_slugs_as_stale() {
     let database = Postgres::shared().await.empty_database().await;
     let shop = Shop::open(database.url()).await;
     let server = &shop.servers[0];
     let write = async |method, path: &str, body: Value| {
-        let request = match method {
-            Method::POST => server.request(method, path),
-            _ => server.request(method, path).header("if-match", "*"),
-        };
+        let request = server.overwrite(method, path);
         let response = request.bearer_auth(&shop.writer).json(&body).fetch().await;
         assert!(response.status().is_success(), "{path}: {response:?}");
         response.json::<Value>().await.unwrap_or_default()
     };
     let create = async |slug: &str| {
-        let mut variant = product(&slug.to_uppercase(), "active");
-        variant["slug"] = slug.into();
-        let created = write(Method::POST, "/v1/products", variant).await;
-        format!("/v1/products/{}", created["id"].as_str().unwrap())
+        shop.create(&slug.to_uppercase(), json!({"slug": slug}))
+            .await
     };
     let other = create("other").await;
     let moved = create("left").await;
     let deleted = create("deleted").await;
     create("patched").await;
-    let lists = ["/v1/groups/other", "/v1/categories", "/v1/products"];
+    let other_slug = "/v1/products/other";
+    let lists = ["/v1/categories", "/v1/products"];
     let written = ["left", "joined", "deleted", "patched", "renamed", "new"];
-    let written = written.map(|slug| format!("/v1/groups/{slug}"));
-    for path in written.iter().chain([&other]) {
+    let written = written.map(|slug| format!("/v1/products/{slug}"));
+    for path in &written {
         server.get(path).fetch().await;
     }
+    status_of(server, other_slug).await;
     for path in lists {
         status_of(server, path).await;
         server.get_as(&shop.writer, path).fetch().await;
@@ -334,9 +476,57 @@ async fn an_outage_during_edits_keeps_lists_and_other_groups_as_stale() {
         problem(server.get_as(&shop.writer, path).fetch().await, "internal").await;
     }
     assert_eq!(status_of(server, &other).await, "stanchion; hit");
+    assert_contains(&status_of(server, other_slug).await, "detail=stale");
     for path in &written {
         problem(server.get(path).fetch().await, "internal").await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_page_with_old_breadcrumbs_outlasts_an_outage_unless_it_is_purged() {
+    let database = Postgres::shared().await.empty_database().await;
+    let shop = Shop::open(database.url()).await;
+    let server = &shop.servers[0];
+    let desk = shop.create("DESK", json!({"categories": ["desks"]})).await;
+    status_of(server, &desk).await;
+    let name = json!({"name": "Tables"});
+    shop.patch("/v1/categories/desks", name).await;
+    let break_reads = "ALTER SCHEMA stanchion_catalog RENAME TO gone";
+    database.psql(break_reads).await;
+    assert_contains(&status_of(server, &desk).await, "detail=stale");
+
+    CatalogCache::purge(&server.store, None).await.unwrap();
+    server.cache.catch_up().await;
+    problem(server.get(&desk).fetch().await, "internal").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_failed_lookup_of_a_sku_leaves_no_page_outdated() {
+    let database = Postgres::shared().await.empty_database().await;
+    let shop = Shop::open(database.url()).await;
+    let server = &shop.servers[0];
+    status_of(server, &shop.path).await;
+    assert!(shop.missing(&[&shop.path]).await.is_empty());
+    // The cache's lookup needs this column. So do real changes of stock, so the test appends an entry itself.
+    let rename = |from: &str, to: &str| {
+        format!("ALTER TABLE stanchion_stock.stock RENAME bundle_count{from} TO bundle_count{to}")
+    };
+    database.psql(&rename("", "_gone")).await;
+    let change = Change {
+        topic: stanchion_stock::TOPIC.into(),
+        key: "LAMP".to_owned(),
+        version: 1,
+        kind: Kind::Updated,
+        state: None,
+    };
+    let mut tx = server.store.begin().await.unwrap();
+    append(&mut tx, vec![change]).await.unwrap();
+    tx.commit().await.unwrap();
+    server.cache.catch_up().await;
+    database.psql(&rename("_gone", "")).await;
+    assert_eq!(status_of(server, &shop.path).await, "stanchion; fwd=miss");
 }
 
 /// Number of products that are read during an outage.
@@ -353,13 +543,13 @@ async fn a_thousand_cached_products_can_be_read_while_postgres_is_stopped() {
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let reader = world.key(&[Scope::CatalogRead]).await;
     let lines = (0..PRODUCTS).map(|n| product(&format!("LAMP-{n}"), "active").to_string() + "\n");
-    let import = world.post_as(&writer, "/v1/products/import");
+    let import = world.post_as(&writer, "/v1/catalog/import");
     let import = import.body(lines.collect::<String>());
     let import = import.header("content-type", "application/x-ndjson");
     let imported = import.fetch().await.text().await.unwrap();
     assert_contains(&imported, "\"created\":1000");
     let paths = paths(&world).await;
-    assert_eq!(paths.len(), PRODUCTS);
+    assert_eq!(paths.len(), 2 * PRODUCTS);
     for path in &paths {
         assert_eq!(world.get_as(&reader, path).status().await, StatusCode::OK);
     }
@@ -404,9 +594,10 @@ async fn only_explicit_requests_and_lists_of_writers_fail(world: &World, path: &
     }
 }
 
-/// Paths of all products.
+/// Paths of all products, by id and by slug.
 async fn paths(world: &World) -> Vec<String> {
     let items = world.items("/v1/products?limit=200").await;
-    let path = |item: &Value| format!("/v1/products/{}", item["id"].as_str().unwrap());
-    items.iter().map(path).collect()
+    let names = items.iter().flat_map(|item| [&item["id"], &item["slug"]]);
+    let path = |name: &Value| format!("/v1/products/{}", name.as_str().unwrap());
+    names.map(path).collect()
 }

@@ -11,17 +11,18 @@ use crate::world::{Fetch as _, Options, World, id_of, product};
 const WARM_UP: usize = 30;
 const MEASURED: usize = 20;
 
-/// A catalog that is large enough to give the planner a choice.
+/// A catalog that is large enough to give the planner a choice. Each product has one variant, with the same id.
 const FILL: &str = "
 INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, 'EUR');
-INSERT INTO stanchion_catalog.products
-    (id, sku, name, name_key, description, category, regular_price, currency, attributes, status, version, created_at, updated_at, slug)
-SELECT ('00000000-0000-7000-8000-' || lpad(n::text, 12, '0'))::uuid, 'S-' || n, 'Lamp', 'lamp', '', 'lamps', 100, 'EUR', '{}', 'active', 1,
-    now(), now(), 'lamp-' || n
+INSERT INTO stanchion_catalog.products (id, slug, name, name_key, categories, status, listing, version, created_at, updated_at, edited_at)
+SELECT ('00000000-0000-7000-8000-' || lpad(n::text, 12, '0'))::uuid, 'lamp-' || n, 'Lamp', 'lamp', '[\"lamps\"]', 'active', 'active', 1,
+    now(), now(), now()
 FROM generate_series(0, 10000) AS n;
-INSERT INTO stanchion_stock.stock SELECT sku, 100, 0, 1, 0, now() FROM stanchion_catalog.products;
-INSERT INTO stanchion_store.feed (topic, key, version, kind) SELECT 'other', sku, 1, 'created' FROM stanchion_catalog.products;
-ANALYZE stanchion_catalog.products, stanchion_stock.stock, stanchion_store.feed";
+INSERT INTO stanchion_catalog.variants (id, product_id, sku, regular_price, currency, version, created_at, updated_at)
+SELECT id, id, replace(slug, 'lamp', 'S'), 100, 'EUR', 1, created_at, updated_at FROM stanchion_catalog.products;
+INSERT INTO stanchion_stock.stock SELECT sku, 100, 0, 1, 0, now() FROM stanchion_catalog.variants;
+INSERT INTO stanchion_store.feed (topic, key, version, kind) SELECT 'other', sku, 1, 'created' FROM stanchion_catalog.variants;
+ANALYZE stanchion_catalog.products, stanchion_catalog.variants, stanchion_stock.stock, stanchion_store.feed";
 
 /// Lists the statements that ran for most requests, with the calls and plans for each request. Rarer ones belong to background tasks.
 const STATEMENTS: &str = r"
@@ -136,7 +137,7 @@ fn id(n: usize) -> String {
     format!("00000000-0000-7000-8000-{n:012}")
 }
 
-/// A cart whose products are in no other one, so that none of them is cached.
+/// A cart whose variants are in no other one, so that none of them is cached.
 fn cart(n: usize) -> Value {
     let line = |at| json!({"sku": format!("S-{}", 3 * n + at), "quantity": 1});
     json!({"lines": [line(0), line(1), line(2)]})
@@ -148,19 +149,24 @@ async fn main_routes_need_few_statements_and_no_planning() {
     let shop = Shop::start().await;
     let get = |path: String| (Method::GET, path, Value::Null);
 
-    shop.expect(1, |n| get(format!("/v1/products/{}", id(n))))
+    // The product with its variants and images, their stock, and the categories for the breadcrumbs.
+    shop.expect(3, |n| get(format!("/v1/products/{}", id(n))))
         .await;
     shop.expect(0, |_| get(format!("/v1/products/{}", id(0))))
         .await;
-    // The products, and their stock.
-    // The variants, their stock, and the categories for the breadcrumbs.
-    shop.expect(3, |n| get(format!("/v1/groups/lamp-{n}")))
+    // A slug is resolved first.
+    shop.expect(4, |n| get(format!("/v1/products/lamp-{}", n + 100)))
+        .await;
+    shop.expect(0, |_| get("/v1/products/lamp-100".into()))
+        .await;
+    shop.expect(1, |n| get(format!("/v1/variants/{}", id(n))))
         .await;
     shop.expect(2, |n| get(format!("/v1/availability?sku=S-{n}&sku=S-9000")))
         .await;
 
-    // BEGIN, the lock timeout, the currency, the category, the product, the change feed, the idempotency key, COMMIT.
-    shop.expect(8, |n| {
+    // BEGIN, the lock timeout, the locks, the owners of the slug and the SKU, the product, the variant, the change feed, the
+    // idempotency key, COMMIT.
+    shop.expect(9, |n| {
         (
             Method::POST,
             "/v1/products".into(),
@@ -168,16 +174,13 @@ async fn main_routes_need_few_statements_and_no_planning() {
         )
     })
     .await;
-    // BEGIN, the lock, the product, the change feed, COMMIT.
-    let price = json!({"regular_price": 200});
-    shop.expect(5, |n| {
-        (
-            Method::PATCH,
-            format!("/v1/products/{}", id(n)),
-            price.clone(),
-        )
-    })
-    .await;
+    // The read, BEGIN, the locks, the product's version, the variant, the change feed, COMMIT.
+    let reprice = |path: String| (Method::PATCH, path, json!({"regular_price": 200}));
+    shop.expect(7, |n| reprice(format!("/v1/products/{}", id(n + 200))))
+        .await;
+    // The variant's product is looked up first.
+    shop.expect(8, |n| reprice(format!("/v1/variants/{}", id(n + 300))))
+        .await;
 
     // The idempotency key, the statuses, BEGIN, the locks, the write, COMMIT.
     let carts = shop

@@ -15,6 +15,7 @@ struct Shop {
     world: World,
     key: String,
     product: String,
+    variant: String,
     cart: String,
     /// `ETag` of the new reservation.
     first_tag: Option<String>,
@@ -26,7 +27,7 @@ impl FromWorld for Shop {
         let post = |path, body: Value| world.post_as(&key, path).json(&body).fetch();
         let lamp = merged(
             product("a", "active"),
-            &json!({"slug": "a", "category": "a"}),
+            &json!({"slug": "a", "categories": ["a"]}),
         );
         let lamp: Value = post("/v1/products", lamp).await.json().await.unwrap();
         post("/v1/stock/a/adjustments", json!({"delta": 5}))
@@ -44,6 +45,7 @@ impl FromWorld for Shop {
             first_tag: tag.map(|tag| tag.to_str().unwrap().to_owned()),
             cart: header(&made, "location"),
             product: format!("/v1/products/{}", id_of(&lamp)),
+            variant: format!("/v1/variants/{}", id_of(&lamp["variants"][0])),
             world,
             key,
         }
@@ -52,10 +54,11 @@ impl FromWorld for Shop {
 
 impl Shop {
     fn request(&self, method: &str, route: &str) -> RequestBuilder {
-        let path = route.replace("/v1/products/{id}", &self.product);
+        let path = route.replace("/v1/products/{product}", &self.product);
+        let path = path.replace("/v1/variants/{id}", &self.variant);
         let mut path = path.replace("/v1/reservations/{id}", &self.cart);
         path = path.replace("{id}", "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11");
-        for name in ["{sku}", "{slug}", "{code}", "{name}", "{queue}", "{key}"] {
+        for name in ["{sku}", "{code}", "{name}", "{queue}", "{key}"] {
             path = path.replace(name, "a");
         }
         let request = self.world.request(method.parse().unwrap(), &path);
@@ -126,7 +129,7 @@ async fn no_route_ignores_a_precondition(shop: Shop) {
         let mut parameters = operation["parameters"].as_array().into_iter().flatten();
         let has_if_match = parameters.any(|parameter| parameter["name"] == "If-Match");
         let body = match (&*method, &*route) {
-            ("PUT", "/v1/products/{id}") => product("a", "active"),
+            ("PUT", "/v1/products/{product}") => product("a", "active"),
             ("PUT", "/v1/limits/{name}") => limit(),
             (_, "/v1/stock/{sku}/adjustments") => json!({"delta": 1}),
             (_, "/v1/stock/{sku}/transfers") => {
@@ -267,7 +270,8 @@ async fn a_read_is_compared_with_its_etag() {
         &shop.product,
         "/v1/stock/a",
         "/v1/limits/a",
-        "/v1/groups/a",
+        "/v1/products/a",
+        &shop.variant,
     ] {
         let tag = shop.tag(route).await;
         for (name, value, status) in [

@@ -11,20 +11,22 @@ use crate::world::{Fetch as _, Pending as _, World, header, id_of, merged, produ
 
 on_both_databases! {
     a_rise_during_a_sale_outlasts_the_sale
-    a_variant_can_replace_the_sale_that_its_group_removes
+    a_patch_merges_a_sale_and_a_put_replaces_it
     the_price_can_be_sent_back_but_not_changed
     a_scheduled_sale_and_the_cost_reach_only_writers
     checkout_knows_a_sale_before_the_pages_do
     the_shop_has_one_currency
 }
 
+const PAGE: &str = "/v1/products/lamp";
 /// Starts all sales just after their last write, as if the time had come.
-const START_SALES: &str = "UPDATE stanchion_catalog.products SET sale_starts_at = updated_at + $1";
+const START_SALES: &str = "UPDATE stanchion_catalog.variants SET sale_starts_at = updated_at + $1";
 
 /// A lamp with a regular price of 49.99, and a key that can change it.
 struct Lamp<'a> {
     world: &'a World,
     key: String,
+    /// Path of its variant.
     path: String,
 }
 
@@ -34,7 +36,7 @@ impl<'a> Lamp<'a> {
         let body = merged(product("LAMP", "active"), &json!({"slug": "lamp"}));
         let create = world.post_as(&key, "/v1/products");
         let made = create.json(&merged(body, &fields)).fetch().created().await;
-        let path = format!("/v1/products/{}", id_of(&made));
+        let path = format!("/v1/variants/{}", id_of(&made["variants"][0]));
         Self { world, key, path }
     }
 
@@ -63,28 +65,29 @@ async fn a_rise_during_a_sale_outlasts_the_sale(world: World) {
 
     let path = format!("{}/prices", lamp.path);
     let history = world.get_as(&lamp.key, &path).fetch().ok().await;
+    let page = world.get(PAGE).fetch().ok().await;
     let expected = json!({"next_cursor": null, "items": [
-        {"changed_at": end["updated_at"], "amount": 5499, "decimal": "54.99"},
-        {"changed_at": end["created_at"], "amount": 1900, "decimal": "19.00"},
+        {"changed_at": page["updated_at"], "amount": 5499, "decimal": "54.99"},
+        {"changed_at": page["created_at"], "amount": 1900, "decimal": "19.00"},
     ]});
     assert_eq!(history, expected);
     let forged = world.get_as(&lamp.key, &format!("{path}?cursor=1"));
     forged.fetch().refused(400, "invalid-cursor").await;
 }
 
-async fn a_variant_can_replace_the_sale_that_its_group_removes(world: World) {
+async fn a_patch_merges_a_sale_and_a_put_replaces_it(world: World) {
     let lamp = Lamp::new(&world, json!({"sale": scheduled_sale()})).await;
-    let variant = json!({"id": lamp.read().await["id"], "product": {"sale": {"price": 1900}}});
-    let body = json!({"shared": {"sale": null}, "variants": [variant]});
-    let save = world.overwrite(Method::PUT, "/v1/groups/lamp");
-    save.bearer_auth(&lamp.key).json(&body).fetch().ok().await;
-    assert_eq!(lamp.read().await["price"]["amount"], 1900);
+    for (method, amount) in [(Method::PATCH, 4999), (Method::PUT, 1900)] {
+        let saved = lamp.write(method, json!({"sale": {"price": 1900}}));
+        assert_eq!(saved.ok().await["price"]["amount"], amount);
+    }
 }
 
 async fn the_price_can_be_sent_back_but_not_changed(world: World) {
     let lamp = Lamp::new(&world, json!({"sale": {"price": 1900}, "cost": 900})).await;
     let read = lamp.read().await;
-    assert_eq!(lamp.write(Method::PUT, read.clone()).ok().await, read);
+    let saved = lamp.write(Method::PUT, read.clone()).ok().await;
+    assert_eq!(merged(saved, &json!({"product": read["product"]})), read);
     let cheaper = json!({"price": {"amount": 1500, "currency": "EUR"}});
     let mut typed = read.clone();
     typed["price"]["decimal"] = json!("15.00");
@@ -123,10 +126,11 @@ async fn a_scheduled_sale_and_the_cost_reach_only_writers(world: World) {
     assert_eq!(read["price"]["amount"], 4999);
     for (path, has_them) in [
         (lamp.path.as_str(), true),
-        ("/v1/products/export", true),
-        ("/v1/products/export?complete=true", true),
+        (PAGE, true),
+        ("/v1/variants", true),
+        ("/v1/catalog/export", true),
+        ("/v1/catalog/export?complete=true", true),
         ("/v1/products", false),
-        ("/v1/groups/lamp", false),
         ("/v1/search", false),
         ("/v1/availability?sku=LAMP&details=true", false),
     ] {
@@ -146,35 +150,25 @@ async fn a_scheduled_sale_and_the_cost_reach_only_writers(world: World) {
 
 async fn checkout_knows_a_sale_before_the_pages_do(world: World) {
     let lamp = Lamp::new(&world, json!({"sale": scheduled_sale()})).await;
-    let form = world.get_as(&lamp.key, &lamp.path).fetch().await;
-    let group = world.get_as(&lamp.key, "/v1/groups/lamp").read_json().await;
+    let form = header(&world.get_as(&lamp.key, PAGE).fetch().await, "etag");
+    let variant = lamp.read().await;
     let start = Query::new("start_sales", START_SALES).bind_duration(Duration::from_micros(1));
     start.execute(&world.store).await.unwrap();
     let offers = world.get("/v1/availability?sku=LAMP&details=true");
     let offer = &offers.read_json().await["items"][0];
     assert_eq!(offer["price"]["amount"], 3737);
-    assert_eq!(offer["variant"]["price"], offer["price"]);
 
     assert_eq!(world.catalog.apply_sale_dates().await.unwrap(), 1);
     let found = world.get_as(&lamp.key, "/v1/search?price_max=3737");
-    assert_eq!(found.read_json().await["items"][0]["price"], offer["price"]);
+    let found = found.read_json().await;
+    assert_eq!(found["items"][0]["variant"]["price"], offer["price"]);
     // Each kind of precondition that was read before the start still holds.
-    let save = world.request(Method::PUT, "/v1/groups/lamp");
-    let save = save
-        .bearer_auth(&lamp.key)
-        .header("if-match", group["revision"].to_string());
-    let id = &group["variants"][0]["product"]["id"];
-    let unchanged = json!({"variants": [{"id": id, "version": 1}]});
-    save.json(&unchanged).fetch().ok().await;
-    let rename = world.request(Method::PATCH, &lamp.path);
-    let rename = rename
-        .bearer_auth(&lamp.key)
-        .header("if-match", header(&form, "etag"));
-    let renamed = rename.json(&json!({"name": "Light"})).fetch().ok().await;
-    assert_eq!(
-        (&renamed["version"], &renamed["price"]),
-        (&json!(3), &offer["price"])
-    );
+    let variants = json!([{"id": variant["id"], "version": variant["version"], "cost": 900}]);
+    let save = world.request(Method::PATCH, PAGE).bearer_auth(&lamp.key);
+    let save = save.json(&json!({"name": "Light", "variants": variants}));
+    let saved = save.header("if-match", form).fetch().ok().await;
+    assert_eq!(saved["version"], 3);
+    assert_eq!(saved["variants"][0]["price"], offer["price"]);
 }
 
 async fn the_shop_has_one_currency(world: World) {
@@ -199,7 +193,8 @@ async fn the_shop_has_one_currency(world: World) {
     assert_eq!(set(shop.clone()).ok().await, shop);
     create(json!("EUR")).invalid_at("/currency").await;
     let expected = json!({"amount": 500_000, "decimal": "5000.00", "currency": "PKR"});
-    assert_eq!(create(Value::Null).created().await["price"], expected);
+    let lamp = create(Value::Null).created().await;
+    assert_eq!(lamp["variants"][0]["price"], expected);
     let changed = set(json!({"currency": "EUR"}));
     assert_eq!(
         changed.refused(409, "currency-in-use").await["currency"],

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use stanchion_testkit::eventually;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Pending as _, SOON, World, header, problem, product};
+use crate::world::{Fetch as _, Pending as _, SOON, World, header, problem, product_of_page};
 
 on_both_databases! { private_attributes_reach_only_writers }
 
@@ -16,9 +16,10 @@ async fn private_attributes_reach_only_writers(world: World) {
         .get_as(&reader, "/v1/changes?after=now")
         .read_json()
         .await;
-    let mut lamp = product("LAMP", "active");
-    lamp["slug"] = json!("lamp");
-    lamp["private_attributes"] = json!({"supplier": "Acme"});
+    let lamp = json!({
+        "name": "Lamp", "status": "active", "currency": "EUR", "private_attributes": {"supplier": "Acme"},
+        "variants": [{"sku": "LAMP", "regular_price": 4999, "private_attributes": {"part": "Acme 7"}}],
+    });
     let create = |key| {
         world
             .post_as(key, "/v1/products")
@@ -41,11 +42,13 @@ async fn private_attributes_reach_only_writers(world: World) {
     );
     for (path, has_them) in [
         (path.as_str(), true),
-        ("/v1/products/export", true),
-        ("/v1/products/export?complete=true", true),
+        ("/v1/catalog/export", true),
+        ("/v1/catalog/export?complete=true", true),
         ("/v1/products?details=true", true),
         ("/v1/products?status=active", false),
-        ("/v1/groups/lamp", false),
+        ("/v1/products/lamp", true),
+        ("/v1/variants", true),
+        ("/v1/search", false),
         ("/v1/availability?sku=LAMP", false),
         (&changes, false),
     ] {
@@ -61,10 +64,12 @@ async fn private_attributes_reach_only_writers(world: World) {
         }
     }
     check_entity_tags(&world, &writer, &path).await;
-    let all = world.catalog.variants(&["lamp"]).await.unwrap();
-    assert!(all[0].private_attributes.reveal().is_some());
+    let id = world.catalog.resolve_slug("lamp").await.unwrap().unwrap();
+    let stored = world.catalog.product(id).await.unwrap().unwrap();
+    assert!(!stored.fields.private_attributes.is_empty());
+    assert!(!stored.variants[0].fields.private_attributes.is_empty());
     assert!(
-        !format!("{all:?}").contains("Acme"),
+        !format!("{stored:?}").contains("Acme"),
         "logs must not contain them"
     );
 }
@@ -97,7 +102,7 @@ async fn check_entity_tags(world: &World, writer: &str, path: &str) {
             .header("if-match", tag);
         assert_eq!(
             put.json(&body).fetch().ok().await,
-            body,
+            product_of_page(body.clone()),
             "nothing has changed"
         );
     }

@@ -7,14 +7,15 @@ use stanchion_testkit::eventually;
 use stanchion_web::auth::Scope;
 
 use crate::world::{
-    Fetch as _, Pending as _, SOON, World, assert_problems, header, id_of, merged, problem, product,
+    Fetch as _, Pending as _, SOON, World, assert_problems, each, header, id_of, merged, problem,
+    product, product_of_page,
 };
 
 on_both_databases! {
     a_product_is_created_updated_and_deleted
     a_retry_with_its_key_returns_the_first_response
     concurrent_requests_with_one_key_create_one_product
-    pages_filters_and_search_work_together
+    pages_filters_and_sorting_work_together
     views_have_the_access_of_their_product_and_keep_its_etag
 }
 
@@ -53,21 +54,20 @@ async fn a_product_is_created_updated_and_deleted(world: World) {
         format!("/v1/products/{}", body["id"].as_str().unwrap())
     );
     let got = world.get(&place).fetch().await;
-    assert_eq!(header(&got, "etag"), first);
+    let page_tag = header(&got, "etag");
     assert_eq!(
         got.headers()["cache-control"],
         "public, max-age=0, stale-if-error=300"
     );
-    assert_eq!(got.json::<Value>().await.unwrap(), body);
-    change_and_delete(
-        &Subject {
-            world: &world,
-            writer,
-            place,
-        },
-        &first,
-    )
-    .await;
+    assert_eq!(product_of_page(got.json().await.unwrap()), body);
+    let subject = Subject {
+        world: &world,
+        writer,
+        place,
+    };
+    let unchanged = subject.change(Method::PUT, &page_tag, Some(&body)).await;
+    assert_eq!(header(&unchanged, "etag"), first);
+    change_and_delete(&subject, &first).await;
 }
 
 async fn change_and_delete(subject: &Subject<'_>, first: &str) {
@@ -89,7 +89,7 @@ async fn change_and_delete(subject: &Subject<'_>, first: &str) {
     let patched: Value = patched.json().await.unwrap();
     assert_eq!(patched["attributes"], json!({"watts": 9}));
     let price = json!({"amount": 1, "decimal": "0.01", "currency": "EUR"});
-    assert_eq!(patched["price"], price);
+    assert_eq!(patched["variants"][0]["price"], price);
     assert_eq!(patched["version"], 3);
 
     let deleted = subject.change(Method::DELETE, &third, None).await;
@@ -107,9 +107,9 @@ async fn each_catalog_error_has_its_status_and_problem_type() {
     let request = |method: Method, path: &str| world.request(method, path).bearer_auth(&writer);
     let create = |body: Value| request(Method::POST, "/v1/products").json(&body);
     let rename = |name: &str| request(Method::PATCH, &path).json(&json!({"name": name}));
-    let options = json!({"slug": "tee", "options": ["color"]});
-    let variant = |sku: &str| merged(product(sku, "active"), &options);
-    create(variant("A")).fetch().created().await;
+    let slug = json!({"slug": lamp["slug"]});
+    let variant = |sku: &str| json!({"sku": sku, "regular_price": 1, "options": {"Size": "M"}});
+    let twins = json!({"name": "Tee", "variants": [variant("A"), variant("B")]});
     rename("New").header("if-match", &tag).fetch().ok().await;
     let stale = rename("Newer").header("if-match", &tag);
     let missing = "/v1/products/01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57";
@@ -118,14 +118,19 @@ async fn each_catalog_error_has_its_status_and_problem_type() {
         (world.get(missing), 404, "not-found"),
         (world.get("/v1/products?cursor=x"), 400, "invalid-cursor"),
         (create(product("LAMP", "active")), 409, "sku-taken"),
-        (create(variant("B")), 409, "options-taken"),
+        (
+            create(merged(product("A", "active"), &slug)),
+            409,
+            "slug-taken",
+        ),
+        (create(twins), 409, "options-taken"),
         (rename("").header("if-match", "*"), 422, "validation"),
         (rename("Newer"), 428, "precondition-required"),
         (stale, 412, "precondition-failed"),
         (world.get("/v1/categories/none"), 404, "not-found"),
         (delete_category, 409, "category-in-use"),
-        (world.get("/v1/groups/none"), 404, "not-found"),
-        (world.get("/v1/groups?cursor=x"), 400, "invalid-cursor"),
+        (world.get("/v1/products/none"), 404, "not-found"),
+        (world.get("/v1/variants?cursor=x"), 400, "invalid-cursor"),
     ])
     .await;
 }
@@ -157,7 +162,7 @@ async fn a_retry_with_its_key_returns_the_first_response(world: World) {
     problem(post("", &body).await, "bad-request").await;
     problem(post(&"k".repeat(256), &body).await, "bad-request").await;
     let listed: Value = world.get("/v1/products").read_json().await;
-    assert_eq!(listed["items"], json!([first]));
+    assert_eq!(each(&listed["items"], "/id"), json!([first["id"]]));
 }
 
 async fn concurrent_requests_with_one_key_create_one_product(world: World) {
@@ -215,24 +220,27 @@ async fn callers_without_write_access_see_active_products_only() {
     assert_eq!(seen.headers()["cache-control"], "private, no-cache");
 }
 
-async fn pages_filters_and_search_work_together(world: World) {
+async fn pages_filters_and_sorting_work_together(world: World) {
     let writer = world.key(&[Scope::CatalogWrite]).await;
     for n in 0..7 {
         world.product(&writer, &format!("LAMP-{n}"), "active").await;
     }
-    let path = "/v1/products?limit=3&sort=name&attr.color=moss&category=lamps&q=lam";
+    let path = "/v1/products?limit=3&sort=name&category=lamps&status=active";
     let items = world.items(path).await;
-    let skus: Vec<_> = items.iter().map(|item| item["sku"].clone()).collect();
+    let skus: Vec<_> = items
+        .iter()
+        .map(|item| item["variant"]["sku"].clone())
+        .collect();
     assert_eq!(
         skus,
         (0..7)
             .map(|n| json!(format!("LAMP-{n}")))
             .collect::<Vec<_>>()
     );
-    let none = world.get("/v1/products?attr.color=red").fetch().await;
+    let none = world.get("/v1/products?slug=red").fetch().await;
     assert_eq!(
         none.json::<Value>().await.unwrap(),
-        json!({"items": [], "next_cursor": null, "unmatched_filters": [{"name": "attr.color", "value": "red"}]})
+        json!({"items": [], "next_cursor": null, "unmatched_filters": [{"name": "slug", "value": "red"}]})
     );
 }
 
@@ -240,10 +248,11 @@ async fn views_have_the_access_of_their_product_and_keep_its_etag(world: World) 
     let writer = world.key(&[Scope::CatalogWrite]).await;
     let path = |product: &Value| format!("/v1/products/{}", product["id"].as_str().unwrap());
     let view = |path: &str| world.request(Method::POST, &format!("{path}/views"));
-    let (lamp, tag) = world.product(&writer, "LAMP", "active").await;
+    let (lamp, _) = world.product(&writer, "LAMP", "active").await;
     let (draft, _) = world.product(&writer, "DRAFT", "draft").await;
     let lamp = path(&lamp);
     let draft = path(&draft);
+    let tag = header(&world.get(&lamp).fetch().await, "etag");
     assert_eq!(view(&lamp).status().await, StatusCode::NO_CONTENT);
     assert_eq!(header(&world.get(&lamp).fetch().await, "etag"), tag);
     problem(view(&draft).fetch().await, "not-found").await;
@@ -257,7 +266,9 @@ async fn views_have_the_access_of_their_product_and_keep_its_etag(world: World) 
         let request = world.get("/v1/products?sort=popular");
         let list = request.bearer_auth(&writer).read_json().await;
         let items = list["items"].as_array().unwrap().iter();
-        items.map(|item| item["sku"].clone()).collect::<Vec<_>>()
+        items
+            .map(|item| item["variant"]["sku"].clone())
+            .collect::<Vec<_>>()
     };
     assert_eq!(popular().await, ["NEWER", "DRAFT", "LAMP"]);
     assert_eq!(world.catalog.update_popularity().await.unwrap(), 2);

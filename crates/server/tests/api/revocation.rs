@@ -24,7 +24,7 @@ pub(crate) fn chunk(line: &str) -> String {
 pub(crate) async fn open_import(world: &World, key: &str, lines: &[&str]) -> Raw {
     let mut raw = Raw::connect(world.address).await;
     let head = format!(
-        "POST /v1/products/import HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {key}\r\n\
+        "POST /v1/catalog/import HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {key}\r\n\
          content-type: application/x-ndjson\r\ntransfer-encoding: chunked\r\n\r\n"
     );
     raw.send(head).await;
@@ -113,12 +113,12 @@ async fn a_revoked_key_cannot_continue_an_export() {
         large.to_string() + "\n"
     };
     let import = world
-        .post_as(&key, "/v1/products/import")
+        .post_as(&key, "/v1/catalog/import")
         .header("content-type", "application/x-ndjson")
         .timeout(Duration::from_secs(60))
         .body((0..80).map(line).collect::<String>());
     assert_eq!(import.read_json().await["summary"]["created"], 80);
-    let export = world.get_as(&key, "/v1/products/export");
+    let export = world.get_as(&key, "/v1/catalog/export");
     let export = export.fetch().await;
     assert_eq!(export.status(), StatusCode::OK);
     world.keys.revoke(id(&key)).await.unwrap();

@@ -8,37 +8,40 @@ use stanchion_web::auth::Scope;
 use crate::world::{Fetch as _, Options, Pending as _, SOON, World, problem, product};
 
 on_both_databases! {
-    a_page_has_groups_facets_and_corrections
-    groups_follow_changes_of_products_stock_and_categories
+    a_page_has_products_facets_and_corrections
+    only_editors_find_disabled_variants_and_only_if_they_ask
+    items_follow_changes_of_variants_stock_and_categories
     prices_have_the_currency_of_the_shop_and_nothing_private
+    attribute_filters_and_facets_ignore_case
 }
 
 /// A server with a key for all writes.
 struct Shop(World, String);
 
 impl Shop {
-    /// Creates two hoodies with two variants each, and a draft.
+    /// Creates two hoodies with two variants each. `B-2` is disabled.
     async fn fill(world: World) -> Self {
         let key = world.key(&[Scope::CatalogWrite, Scope::StockWrite]).await;
-        for (sku, slug, color, size, amount, status) in [
-            ("A-1", "alpine", "red", "S", 3000, "active"),
-            ("A-2", "alpine", "blue", "M", 3500, "active"),
-            ("B-1", "beach", "red", "M", 5000, "active"),
-            ("B-2", "beach", "green", "M", 100, "draft"),
-        ] {
-            let variant = json!({
-                "sku": sku, "slug": slug, "name": format!("{slug} hoodie"), "category": "Men/Tops", "status": status,
-                "options": ["color", "size"], "attributes": {"color": color, "size": size},
-                "private_attributes": {"supplier": "Hushworks"}, "regular_price": amount, "currency": "EUR",
+        let variant = |sku: &str, color: &str, size: &str, amount: i64| {
+            let options = json!({"color": color, "size": size});
+            json!({"sku": sku, "options": options, "regular_price": amount, "enabled": sku != "B-2"})
+        };
+        let alpine = [
+            variant("A-1", "red", "S", 3000),
+            variant("A-2", "blue", "M", 3500),
+        ];
+        let beach = [
+            variant("B-1", "red", "M", 5000),
+            variant("B-2", "green", "M", 100),
+        ];
+        for (slug, variants) in [("alpine", alpine), ("beach", beach)] {
+            let hoodie = json!({
+                "slug": slug, "name": format!("{slug} hoodie"), "categories": ["Men/Tops"], "status": "active",
+                "attributes": {"fabric": "wool"}, "private_attributes": {"supplier": "Hushworks"}, "currency": "EUR",
+                "variants": variants,
             });
-            assert_eq!(
-                world
-                    .post_as(&key, "/v1/products")
-                    .json(&variant)
-                    .status()
-                    .await,
-                201
-            );
+            let create = world.post_as(&key, "/v1/products").json(&hoodie);
+            create.fetch().created().await;
         }
         Self(world, key)
     }
@@ -55,7 +58,7 @@ impl Shop {
             .as_array()
             .unwrap()
             .iter()
-            .map(|item| item["sku"].clone())
+            .map(|item| item["variant"]["sku"].clone())
             .collect()
     }
 
@@ -70,18 +73,22 @@ impl Shop {
     }
 }
 
-async fn a_page_has_groups_facets_and_corrections(world: World) {
+async fn a_page_has_products_facets_and_corrections(world: World) {
     let shop = Shop::fill(world).await;
     let page = shop
         .search("q=hodie+for+skiing&facet=color&facet=category&sort=price")
         .await;
-    let id = &page["items"][0]["id"];
-    let first = json!({
-        "id": id, "sku": "A-1", "slug": "alpine", "name": "alpine hoodie", "category": "Men/Tops",
-        "price": {"amount": 3000, "decimal": "30.00", "currency": "EUR"},
-        "options": ["color", "size"], "attributes": {"color": "red", "size": "S"}, "availability": "sold_out",
-        "price_range": {"min": 3000, "max": 3500, "min_decimal": "30.00", "max_decimal": "35.00", "currency": "EUR"},
-    });
+    let listed = shop.0.get_as(&shop.1, "/v1/products?slug=alpine");
+    let mut first = listed.fetch().ok().await["items"][0].take();
+    first["availability"] = "sold_out".into();
+    assert_eq!(
+        (&first["variant"]["sku"], &first["variant_count"]),
+        (&json!("A-1"), &json!(2))
+    );
+    assert_eq!(
+        first["price_range"],
+        json!({"min": 3000, "max": 3500, "min_decimal": "30.00", "max_decimal": "35.00", "currency": "EUR"})
+    );
     let colors = json!([{"value": "red", "count": 2}, {"value": "blue", "count": 1}]);
     assert_eq!((&page["items"][0], &page["total"]), (&first, &json!(2)));
     assert_eq!(
@@ -90,7 +97,7 @@ async fn a_page_has_groups_facets_and_corrections(world: World) {
     );
     assert_eq!(
         page["facets"][1]["values"][1],
-        json!({"value": "Men/Tops", "label": "Tops", "slug": "men-tops", "count": 2})
+        json!({"value": "Men/Tops", "name": "Tops", "slug": "men-tops", "in_menu": true, "count": 2})
     );
     assert_eq!(
         page["price_range"],
@@ -110,6 +117,17 @@ async fn a_page_has_groups_facets_and_corrections(world: World) {
             .await,
         ["A-2"]
     );
+    let blue = shop.search("q=wool+blue&attribute=fabric:wool").await;
+    let item = &blue["items"][0];
+    assert_eq!(
+        json!([
+            item["slug"],
+            item["variant"]["sku"],
+            item["variant_count"],
+            item["price_range"]["min"]
+        ]),
+        json!(["alpine", "A-2", 2, 3500])
+    );
     for hidden in [
         "q=hushworks",
         "attribute=supplier:Hushworks",
@@ -120,9 +138,46 @@ async fn a_page_has_groups_facets_and_corrections(world: World) {
     }
 }
 
-async fn groups_follow_changes_of_products_stock_and_categories(world: World) {
+async fn only_editors_find_disabled_variants_and_only_if_they_ask(world: World) {
     let shop = Shop::fill(world).await;
-    let id = &shop.search("sort=price").await["items"][0]["id"];
+    let public = async |query: &str| {
+        let request = shop.0.get(&format!("/v1/search?{query}"));
+        let request = request.header("cache-control", "stale-if-error=0");
+        request.fetch().ok().await
+    };
+    for query in ["facet=*", "q=grean", "q=beach+green", "status=active"] {
+        let text = public(query).await["items"].to_string();
+        assert!(!text.contains("green") && !text.contains("B-2"), "{text}");
+    }
+    let all = public("facet=color&sort=newest").await;
+    assert_eq!(all["facets"][0]["values"].as_array().unwrap().len(), 2);
+    assert_eq!(all["price_range"]["min"], 3000);
+    assert_eq!(all["items"][0]["variant_count"], 1);
+    assert_eq!(public("q=grean").await["corrected_words"], json!([]));
+    for (name, value) in [("sku", "B-2"), ("attribute", "color:green")] {
+        let page = public(&format!("{name}={value}&status=active")).await;
+        let unmatched = json!([{"name": name, "value": value}]);
+        assert_eq!(page["unmatched_filters"], unmatched);
+    }
+    assert_eq!(shop.skus("sku=B-2").await, ["B-2"]);
+    assert_eq!(shop.skus("q=green&status=active").await, ["B-2"]);
+
+    let disable = json!({"variants": [{"sku": "B-1", "enabled": false}]});
+    shop.change(Method::PATCH, "/v1/products/beach", disable)
+        .await;
+    let withdraw = json!({"status": "draft"});
+    shop.change(Method::PATCH, "/v1/products/alpine", withdraw)
+        .await;
+    for query in ["", "status=active", "status=draft", "sku=A-1&sku=B-1"] {
+        assert_eq!(public(query).await["total"], 0, "{query}");
+    }
+    assert_eq!(shop.search("").await["total"], 0);
+    assert_eq!(shop.skus("status=active").await, ["B-1"]);
+    assert_eq!(shop.skus("status=draft").await, ["A-1"]);
+}
+
+async fn items_follow_changes_of_variants_stock_and_categories(world: World) {
+    let shop = Shop::fill(world).await;
     let adjust = shop.0.post_as(&shop.1, "/v1/stock/A-2/adjustments");
     assert!(
         adjust
@@ -137,18 +192,16 @@ async fn groups_follow_changes_of_products_stock_and_categories(world: World) {
         "in_stock"
     );
 
-    let path = format!("/v1/products/{}", id.as_str().unwrap());
-    shop.change(
-        Method::PATCH,
-        &path,
-        json!({"slug": "beach", "collections": ["Sale"]}),
-    )
-    .await;
-    assert_eq!(shop.skus("sort=price").await, ["A-1", "A-2"]);
+    let path = "/v1/products/beach";
+    let edit =
+        json!({"categories": ["Men/Tops", "Sale"], "variants": [{"sku": "B-2", "enabled": true}]});
+    shop.change(Method::PATCH, path, edit).await;
+    assert_eq!(shop.skus("sort=price").await, ["B-2", "A-1"]);
     assert_eq!(
         shop.search("sort=price").await["items"][0]["price_range"]["max"],
         5000
     );
+    assert_eq!(shop.search("category=Sale").await["total"], 1);
     shop.change(
         Method::PATCH,
         "/v1/categories/Men%2FTops",
@@ -159,15 +212,58 @@ async fn groups_follow_changes_of_products_stock_and_categories(world: World) {
     assert_eq!(shop.search("category=Men").await["total"], 0);
     let page = shop.search("q=beach+hoodie&sort=price").await;
     assert_eq!(
-        (&page["total"], &page["similar"][0]["sku"]),
-        (&json!(1), &json!("A-2"))
+        (&page["total"], &page["similar"][0]["variant"]["sku"]),
+        (&json!(1), &json!("A-1"))
     );
 
-    let delete = shop.0.request(Method::DELETE, &path).bearer_auth(&shop.1);
+    let delete = shop.0.request(Method::DELETE, path).bearer_auth(&shop.1);
     assert_eq!(delete.header("if-match", "*").status().await, 204);
-    let is_gone =
-        async || shop.0.get("/v1/search?sort=price").read_json().await["items"][0]["sku"] == "A-2";
+    let is_gone = async || {
+        shop.0.get("/v1/search?sort=price").read_json().await["items"][0]["variant"]["sku"] == "A-1"
+    };
     eventually("shoppers see the deletion", SOON, is_gone).await;
+}
+
+async fn attribute_filters_and_facets_ignore_case(world: World) {
+    let key = world.key(&[Scope::CatalogWrite]).await;
+    let shop = Shop(world, key);
+    for (sku, attributes) in [
+        ("A", json!({"Size": "M", "Färbung": "Grün"})),
+        ("B", json!({"size": "m"})),
+        ("C", json!({"Size": "XL"})),
+    ] {
+        let mut lamp = product(sku, "active");
+        lamp["attributes"] = attributes;
+        shop.change(Method::POST, "/v1/products", lamp).await;
+    }
+    for (filter, expected) in [
+        ("size:m", &["B", "A"][..]),
+        ("SIZE:M", &["B", "A"]),
+        ("size:xl", &["C"]),
+        ("FÄRBUNG:GRÜN", &["A"]),
+        // Both spellings name one attribute, so its values are alternatives.
+        ("size:m&attribute=Size:XL", &["C", "B", "A"]),
+    ] {
+        let query = format!("attribute={filter}&sort=newest");
+        assert_eq!(shop.skus(&query).await, expected, "{filter}");
+        let page = shop.search(&query).await;
+        assert_eq!(page["unmatched_filters"], json!([]), "{filter}");
+    }
+    for query in ["facet=size", "facet=SIZE"] {
+        let page = shop.search(query).await;
+        let values = &page["facets"][0]["values"];
+        let medium = values[0]["value"].as_str().unwrap();
+        assert!(["M", "m"].contains(&medium), "{page}");
+        let expected = json!([{"value": medium, "count": 2}, {"value": "XL", "count": 1}]);
+        assert_eq!(values, &expected, "{query}");
+    }
+    let filtered = shop.search("facet=size&attribute=Size:xl").await;
+    let values = &filtered["facets"][0]["values"];
+    assert_eq!(values[0]["count"], 2);
+    assert_eq!(
+        values[1],
+        json!({"value": "XL", "selected": true, "count": 1})
+    );
 }
 
 async fn prices_have_the_currency_of_the_shop_and_nothing_private(world: World) {
@@ -210,15 +306,19 @@ async fn prices_have_the_currency_of_the_shop_and_nothing_private(world: World) 
         json!({"min": 1900, "max": 2900, "min_decimal": "1900", "max_decimal": "2900", "currency": "JPY"})
     );
     assert_eq!(
-        page["items"][0]["price"],
+        page["items"][0]["variant"]["price"],
         json!({"amount": 1900, "decimal": "1900", "currency": "JPY", "compare_at": {"amount": 2900, "decimal": "2900"}})
     );
     assert_eq!(
-        page["items"][1]["price"],
+        page["items"][1]["variant"]["price"],
         json!({"amount": 2900, "decimal": "2900", "currency": "JPY"})
     );
+    assert_eq!(page["items"][1]["variant"].get("sale"), None);
     let text = page.to_string();
-    assert!(!text.contains("cost") && !text.contains("sale"), "{text}");
+    assert!(
+        !text.contains("cost") && !text.contains("2100-01"),
+        "{text}"
+    );
     assert_eq!(shop.search("price_max=1899").await["total"], 0);
 }
 
@@ -234,14 +334,17 @@ async fn a_cursor_continues_on_another_server_and_popularity_reaches_it() {
         .ok()
         .await;
     assert_eq!(
-        [&first["items"][0]["sku"], &second["items"][0]["sku"]],
+        [
+            &first["items"][0]["variant"]["sku"],
+            &second["items"][0]["variant"]["sku"]
+        ],
         ["B-1", "A-1"]
     );
     assert_eq!(second["next_cursor"], Value::Null);
     for path in [
         "search?q=hoodie",
         "search?q=hodie&sort=price",
-        "products?q=hodie",
+        "products?sort=name",
     ] {
         problem(
             other
@@ -283,7 +386,7 @@ async fn bad_parameters_are_explained() {
         ("has_image=no", "`true` or `false`"),
         ("offset=1001", "at most 1000"),
         ("attribute=:Men", "must have a name"),
-        ("status=draft", "status"),
+        ("status=sold", "`status` must be one of"),
         (&repeated("facet=f#&", 17), "at most 16 facets"),
         (&repeated("attribute=a#:1&", 9), "at most 8"),
         (&repeated("attribute=a:#&", 101), "at most 100"),

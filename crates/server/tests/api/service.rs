@@ -50,8 +50,8 @@ async fn metrics_contain_requests_errors_and_durations_by_route() {
     world.request(Method::DELETE, &place).fetch().await;
     let text = world.get("/metrics").read_text().await;
     for wanted in [
-        "stanchion_http_requests_total{method=\"GET\",route=\"/v1/products/{id}\",status=\"200\"}",
-        "stanchion_http_requests_total{method=\"DELETE\",route=\"/v1/products/{id}\",status=\"401\"}",
+        "stanchion_http_requests_total{method=\"GET\",route=\"/v1/products/{product}\",status=\"200\"}",
+        "stanchion_http_requests_total{method=\"DELETE\",route=\"/v1/products/{product}\",status=\"401\"}",
         "stanchion_http_request_duration_seconds",
         "stanchion_http_requests_in_flight",
         "stanchion_http_connections",

@@ -30,7 +30,7 @@ async fn a_refused_product_does_not_fail_the_others(world: World) {
         .await;
     let in_new_category = merged(
         product("OLD", "active"),
-        &serde_json::json!({"category": "refused"}),
+        &serde_json::json!({"categories": ["refused"]}),
     );
     let taken_sku = world
         .post_as(&writer, "/v1/products")
@@ -51,7 +51,7 @@ async fn a_refused_product_does_not_fail_the_others(world: World) {
         let (first, refused, last) = tokio::join!(good(&skus[..8]), bad.status(), good(&skus[8..]));
         assert_eq!(refused, status);
         for (sku, created) in skus.iter().zip(first.into_iter().chain(last)) {
-            assert_eq!(created["sku"], *sku);
+            assert_eq!(created["variants"][0]["sku"], *sku);
             assert_eq!(
                 create(&world, &writer, sku, sku).fetch().created().await,
                 created
@@ -88,7 +88,7 @@ async fn new_products_share_commits_and_do_not_wait_for_a_locked_sku() {
 
     let mut other = PgConnection::connect(database.url()).await.unwrap();
     let rename = sqlx::raw_sql(
-        "BEGIN; UPDATE stanchion_catalog.products SET sku = 'LOCKED' WHERE sku = 'A-0'",
+        "BEGIN; UPDATE stanchion_catalog.variants SET sku = 'LOCKED' WHERE sku = 'A-0'",
     );
     rename.execute(&mut other).await.unwrap();
     let locked = tokio::spawn(create(&world, &writer, "LOCKED", "locked").status());

@@ -1,4 +1,4 @@
-//! The stock of a product when its SKU changes or it is deleted, on both databases.
+//! The stock of a variant when its SKU changes or it is deleted, on both databases.
 
 use futures_util::future::join_all;
 use reqwest::{Method, Response, StatusCode};
@@ -50,7 +50,7 @@ impl Shop {
         self.send(Method::POST, &path, json!({})).ok().await;
     }
 
-    /// The fields `on_hand` and `low_stock` of a SKU; `None` if no product has it.
+    /// The fields `on_hand` and `low_stock` of a SKU; `None` if no variant has it.
     async fn stock(&self, sku: &str) -> Option<(i64, i64)> {
         let request = self.world.get(&format!("/v1/stock/{sku}"));
         let response = request.bearer_auth(&self.key).fetch().await;
@@ -78,7 +78,7 @@ async fn the_stock_moves_to_the_new_sku(shop: Shop) {
     let threshold = json!({"low_stock": 3});
     let set = shop.send(Method::PATCH, "/v1/stock/OLD", threshold);
     assert_eq!(set.await.status(), StatusCode::OK);
-    assert_eq!(shop.rename("NEW").ok().await["sku"], "NEW");
+    assert_eq!(shop.rename("NEW").ok().await["variants"][0]["sku"], "NEW");
     assert_eq!(shop.stock("NEW").await, Some((10, 3)));
     assert_eq!(shop.stock("OLD").await, None);
     assert_eq!(shop.reserve("NEW").await.status(), StatusCode::CREATED);

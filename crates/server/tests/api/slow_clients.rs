@@ -170,7 +170,7 @@ async fn an_unread_export_releases_its_permit() {
     let key = world.key(&[Scope::CatalogWrite]).await;
     world.product(&key, "A", "active").await;
     let mut holder = NonReadingClient::connect(world.address).await;
-    holder.get("/v1/products/export", &key).await;
+    holder.get("/v1/catalog/export", &key).await;
     assert!(holder.is_ok().await);
     // Uploads have their own permits.
     let path = "/v1/products/00000000-0000-7000-8000-000000000000/images";
@@ -179,7 +179,7 @@ async fn an_unread_export_releases_its_permit() {
         .header("content-type", "image/png");
     assert_eq!(upload.body("x").status().await, StatusCode::NOT_FOUND);
     eventually("the permit is released", SOON, || async {
-        let export = world.get_as(&key, "/v1/products/export");
+        let export = world.get_as(&key, "/v1/catalog/export");
         export.status().await == StatusCode::OK
     })
     .await;
@@ -194,9 +194,9 @@ async fn one_key_cannot_use_all_streams() {
     ];
     world.product(&keys[0], "A", "active").await;
     let mut holder = NonReadingClient::connect(world.address).await;
-    holder.get("/v1/products/export", &keys[0]).await;
+    holder.get("/v1/catalog/export", &keys[0]).await;
     assert!(holder.is_ok().await);
-    let export = |key: &str| world.get_as(key, "/v1/products/export").fetch();
+    let export = |key: &str| world.get_as(key, "/v1/catalog/export").fetch();
     problem(export(&keys[0]).await, "overloaded").await;
     assert_eq!(export(&keys[1]).await.status(), StatusCode::OK);
 }

@@ -44,9 +44,9 @@ async fn a_full_disk_is_reported_and_no_data_is_lost() {
     assert!(made > 0);
     // Otherwise a full disk would remove all servers from the load balancer.
     assert_eq!(world.get("/readyz").status().await, StatusCode::OK);
-    let export = world.get_as(&writer, "/v1/products/export");
+    let export = world.get_as(&writer, "/v1/catalog/export");
     assert_eq!(export.read_text().await.lines().count(), made);
-    let import = world.post_as(&writer, "/v1/products/import");
+    let import = world.post_as(&writer, "/v1/catalog/import");
     let import = import.header("content-type", "application/x-ndjson");
     let import = import.body(large("MORE").to_string());
     problem(import.fetch().await, "storage-full").await;

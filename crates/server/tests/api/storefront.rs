@@ -4,17 +4,22 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, FromWorld, Pending as _, World, id_of, product};
+use crate::world::{Fetch as _, FromWorld, Pending as _, World, id_of, merged, product};
 
 on_both_databases! {
     html_is_sanitized_on_each_write_and_follows_the_text
     html_is_bounded
-    a_group_has_its_shared_texts_once
+    a_page_has_its_texts_once_and_related_products
     an_old_slug_leads_to_its_product_until_another_takes_it
     featured_products_keep_their_place_and_reveal_no_draft
-    featured_products_survive_swapped_and_shifted_slugs
+    featured_products_survive_swapped_slugs
     only_known_products_can_be_featured
     a_category_is_found_by_its_slug_and_a_hidden_one_is_unknown
+    an_old_slug_leads_to_its_category_until_another_takes_it
+    a_category_has_seo_texts_and_can_leave_the_menu
+    a_product_needs_no_category
+    a_sheet_keeps_and_clears_categories
+    invalid_categories_of_a_product_are_rejected
     changes_of_categories_reach_only_editors
     an_exported_sheet_changes_nothing_and_an_old_row_is_rejected
     a_dry_run_lists_the_fields_that_would_change
@@ -54,7 +59,7 @@ impl Shop {
     async fn create(&self, sku: &str, fields: Value) -> String {
         let mut new = product(sku, "active");
         new["slug"] = sku.into();
-        new["category"] = "Home/Lamps".into();
+        new["categories"] = json!(["Home/Lamps"]);
         new.as_object_mut()
             .unwrap()
             .extend(fields.as_object().unwrap().clone());
@@ -67,7 +72,7 @@ impl Shop {
     async fn rename(&self, slug: &str, new: &str) {
         self.write(
             Method::PATCH,
-            &format!("/v1/groups/{slug}"),
+            &format!("/v1/products/{slug}"),
             json!({"slug": new}),
         )
         .await;
@@ -85,23 +90,31 @@ impl Shop {
     }
 
     async fn slugs(&self, query: &str) -> String {
-        let (_, page) = self.public(&format!("/v1/search?{query}")).await;
-        let items = page["items"].as_array().unwrap_or_else(|| panic!("{page}"));
-        items
-            .iter()
-            .map(|product| product["slug"].as_str().unwrap())
-            .collect::<Vec<_>>()
-            .join(" ")
+        slugs_in(&self.public(&format!("/v1/search?{query}")).await.1)
     }
 
     async fn import(&self, query: &str, file: &str) -> String {
-        let path = format!("/v1/products/import?{query}");
+        let path = format!("/v1/catalog/import?{query}");
         self.world
             .post_as(&self.key, &path)
             .body(file.to_owned())
             .read_text()
             .await
     }
+}
+
+fn slugs_in(page: &Value) -> String {
+    let items = page["items"].as_array().unwrap_or_else(|| panic!("{page}"));
+    items
+        .iter()
+        .map(|product| product["slug"].as_str().unwrap())
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+/// Returns the id in the path of a product.
+fn id_in(path: &str) -> &str {
+    path.trim_start_matches("/v1/products/")
 }
 
 async fn html_is_sanitized_on_each_write_and_follows_the_text(shop: Shop) {
@@ -126,7 +139,7 @@ async fn html_is_sanitized_on_each_write_and_follows_the_text(shop: Shop) {
     whole["slug"] = "a".into();
     whole["description"] = "".into();
     whole["description_html"] = hostile.into();
-    for way in ["patch", "put", "group", "ndjson", "sheet", "shopify"] {
+    for way in ["patch", "put", "ndjson", "sheet", "shopify"] {
         shop.write(Method::PATCH, &path, json!({"description": "1 < 2"}))
             .await;
         assert_eq!(texts().await, json!(["1 < 2", null]));
@@ -134,7 +147,6 @@ async fn html_is_sanitized_on_each_write_and_follows_the_text(shop: Shop) {
         match way {
             "patch" => drop(shop.write(Method::PATCH, &path, patch).await),
             "put" => drop(shop.write(Method::PUT, &path, whole.clone()).await),
-            "group" => drop(shop.write(Method::PATCH, "/v1/groups/a", patch).await),
             "ndjson" => drop(
                 shop.import(
                     "",
@@ -177,53 +189,68 @@ async fn html_is_bounded(shop: Shop) {
     }
 }
 
-async fn a_group_has_its_shared_texts_once(shop: Shop) {
-    for (position, text) in ["<p>Shared</p>", "<p>Shared</p>", "<p>Own</p>"]
-        .into_iter()
-        .enumerate()
-    {
-        let fields = json!({"slug": "tee", "position": position, "description": "", "description_html": text, "seo_title": "Tee"});
-        shop.create(&format!("T{position}"), fields).await;
-    }
+async fn a_page_has_its_texts_once_and_related_products(shop: Shop) {
+    let variant = |sku: &str, text: &str| json!({"sku": sku, "options": {"Size": sku}, "regular_price": 900, "description": text});
+    let tee = json!({"name": "Tee", "status": "active", "categories": ["Home/Lamps"], "currency": "EUR", "seo_title": "Tee",
+        "description_html": "<p>Shared</p>", "variants": [variant("T0", ""), variant("T1", ""), variant("T2", "Own")]});
+    shop.write(Method::POST, "/v1/products", tee).await;
     shop.create("other", json!({})).await;
+    shop.create("newest", json!({})).await;
+    shop.create("secret", json!({"status": "draft"})).await;
     shop.slugs("").await;
-    let (_, group) = shop.public("/v1/groups/tee?related=3").await;
-    assert_eq!(group.to_string().matches("Shared").count(), 2, "{group}");
+    let (_, page) = shop.public("/v1/products/tee").await;
+    assert_eq!(page.to_string().matches("Shared").count(), 2, "{page}");
     assert_eq!(
         [
-            &group["description"],
-            &group["description_html"],
-            &group["seo_title"]
+            &page["description"],
+            &page["description_html"],
+            &page["seo_title"]
         ],
         ["Shared", "<p>Shared</p>", "Tee"]
     );
-    assert_eq!(
-        group["variants"][2]["product"]["description_html"],
-        "<p>Own</p>"
-    );
-    let path = json!([{"name": "Home", "label": "Home", "slug": "home"}, {"name": "Home/Lamps", "label": "Lamps", "slug": "home-lamps"}]);
-    assert_eq!(group["categories"], path);
-    assert_eq!(
-        (&group["related"][0]["slug"], &group["related"][1]),
-        (&json!("other"), &Value::Null)
-    );
+    assert_eq!(page["variants"][2]["description"], "Own");
+    let path = json!([{"key": "Home", "name": "Home", "slug": "home"}, {"key": "Home/Lamps", "name": "Lamps", "slug": "home-lamps"}]);
+    assert_eq!(page["breadcrumbs"], path);
+    assert_eq!(page["categories"], json!(["Home/Lamps"]));
+    for (path, expected) in [
+        ("tee/related", "newest other"),
+        ("newest/related?limit=1", "other"),
+        (&format!("{}/related?limit=1", id_of(&page)), "newest"),
+    ] {
+        let (_, related) = shop.public(&format!("/v1/products/{path}")).await;
+        assert_eq!(slugs_in(&related), expected, "{path}");
+    }
+    for (path, status) in [
+        ("secret/related", 404),
+        ("nothing/related", 404),
+        ("tee/related?limit=25", 400),
+    ] {
+        assert_eq!(
+            shop.public(&format!("/v1/products/{path}")).await.0,
+            status,
+            "{path}"
+        );
+    }
+    let of_draft = shop.world.get_as(&shop.key, "/v1/products/secret/related");
+    assert_eq!(slugs_in(&of_draft.read_json().await), "newest other tee");
     shop.write(
         Method::PATCH,
         "/v1/categories/Home",
-        json!({"label": "Living"}),
+        json!({"name": "Living"}),
     )
     .await;
     assert_eq!(
-        shop.public("/v1/groups/tee").await.1["categories"][0]["label"],
+        shop.public("/v1/products/tee").await.1["breadcrumbs"][0]["name"],
         "Living"
     );
     let (_, cart) = shop.public("/v1/availability?sku=T1&details=true").await;
-    assert_eq!(cart["items"][0]["variant"]["slug"], "tee");
+    assert_eq!(cart["items"][0]["product"]["slug"], "tee");
+    assert_eq!(cart["items"][0]["options"], json!({"Size": "T1"}));
 }
 
 async fn an_old_slug_leads_to_its_product_until_another_takes_it(shop: Shop) {
     let found = async |slug: &str| {
-        let request = shop.world.get(&format!("/v1/groups/{slug}"));
+        let request = shop.world.get(&format!("/v1/products/{slug}"));
         let response = request.header("cache-control", "no-cache").fetch().await;
         let path = match response.status() {
             StatusCode::MOVED_PERMANENTLY => response
@@ -243,14 +270,14 @@ async fn an_old_slug_leads_to_its_product_until_another_takes_it(shop: Shop) {
     shop.import("", r#"{"sku": "s0", "slug": "лампа"}"#).await;
     assert_eq!([found("s0").await, found("s8").await], ["лампа"; 2]);
     let other = shop.create("s1", json!({"status": "draft"})).await;
-    assert_eq!(found("s1").await, "лампа");
+    assert_eq!(found("s1").await, Value::Null, "a draft has the slug");
     shop.write(Method::PATCH, &other, json!({"status": "active"}))
         .await;
     assert_eq!([found("s0").await, found("s1").await], ["лампа", "s1"]);
     shop.write(Method::PATCH, &path, json!({"slug": "s0"}))
         .await;
     assert_eq!([found("s0").await, found("лампа").await], ["s0"; 2]);
-    for slug in [Value::Null, "again".into()] {
+    for slug in ["between", "again"] {
         shop.write(Method::PATCH, &path, json!({"slug": slug}))
             .await;
     }
@@ -261,16 +288,19 @@ async fn an_old_slug_leads_to_its_product_until_another_takes_it(shop: Shop) {
         json!({"slug": "secret", "status": "draft"}),
     )
     .await;
-    assert_eq!(shop.public("/v1/groups/s0").await.0, 404);
+    assert_eq!(shop.public("/v1/products/s0").await.0, 404);
     let moved = shop
         .world
-        .get_as(&shop.key, "/v1/groups/s0?related=2")
+        .get_as(&shop.key, "/v1/products/s0?details=true")
         .fetch()
         .await;
-    assert_eq!(moved.headers()["location"], "secret?related=2");
+    assert_eq!(moved.headers()["location"], "secret?details=true");
     shop.write(Method::DELETE, &path, Value::Null).await;
     assert_eq!(
-        shop.world.get_as(&shop.key, "/v1/groups/s0").status().await,
+        shop.world
+            .get_as(&shop.key, "/v1/products/s0")
+            .status()
+            .await,
         404
     );
 }
@@ -292,18 +322,15 @@ async fn featured_products_keep_their_place_and_reveal_no_draft(shop: Shop) {
             .await,
         );
     }
-    let feature = async |slugs: Value| {
-        shop.send(
-            Method::PATCH,
-            "/v1/categories/Home",
-            json!({"featured": slugs}),
-        )
-        .await
+    let [a, b, secret] = [0, 1, 4].map(|at| id_in(&paths[at]));
+    let feature = async |ids: Value| {
+        let patch = json!({"featured": ids});
+        shop.send(Method::PATCH, "/v1/categories/Home", patch).await
     };
     assert_eq!(shop.slugs("category=home").await, "d c b a");
     assert_eq!(
-        feature(json!(["b", "secret", "a"])).await.1["featured"],
-        json!(["b", "secret", "a"])
+        feature(json!([b, secret, a])).await.1["featured"],
+        json!([b, secret, a])
     );
     assert_eq!(shop.slugs("category=home").await, "b a d c");
     assert_eq!(
@@ -317,105 +344,83 @@ async fn featured_products_keep_their_place_and_reveal_no_draft(shop: Shop) {
     assert_eq!(shop.slugs("category=home").await, "bee a b d c");
     assert_eq!(
         shop.public("/v1/categories").await.1["items"][0]["featured"],
-        json!(["bee", "a"])
+        json!([b, a])
     );
     shop.write(Method::DELETE, &paths[0], Value::Null).await;
     let saved = shop
         .write(
             Method::PATCH,
             "/v1/categories/Home",
-            json!({"label": "Start"}),
+            json!({"name": "Start"}),
         )
         .await;
-    assert_eq!(saved["featured"], json!(["bee", "secret"]));
+    assert_eq!(saved["featured"], json!([b, secret]));
     assert_eq!(
         shop.public("/v1/categories/home").await.1["featured"],
-        json!(["bee"])
+        json!([b])
     );
     feature(Value::Null).await;
     assert_eq!(shop.slugs("category=home").await, "b d c bee");
     assert_eq!(shop.public("/v1/search?sort=featured").await.0, 400);
 }
 
-async fn featured_products_survive_swapped_and_shifted_slugs(shop: Shop) {
-    for (sku, slug) in [("X", "x"), ("Y1", "y"), ("Y2", "y"), ("N", "newest")] {
-        shop.create(sku, json!({"slug": slug})).await;
-    }
-    let featured = json!({"featured": ["x", "y"]});
-    shop.write(Method::PATCH, "/v1/categories/Home", featured)
+async fn featured_products_survive_swapped_slugs(shop: Shop) {
+    let x = shop.create("x", json!({})).await;
+    let y = shop.create("y", json!({})).await;
+    shop.create("newest", json!({})).await;
+    let featured = json!([id_in(&x), id_in(&y)]);
+    let patch = json!({"featured": featured});
+    shop.write(Method::PATCH, "/v1/categories/Home", patch)
         .await;
-    for (rows, listed, searched) in [
-        ("X,y\nY1,x\nY2,x", "y x", "y x newest"),
-        ("X,x\nY1,z\nY2,z", "x z", "x z newest"),
-        ("X,", "z", "z newest"),
-        ("X,back\nY1,y\nY2,y", "back y", "back y newest"),
-        ("Y1,apart", "back y", "back y newest apart"),
-    ] {
-        shop.import("", &format!("sku,slug\n{rows}")).await;
-        let (_, category) = shop.public("/v1/categories/home").await;
-        assert_eq!(
-            category["featured"],
-            json!(listed.split(' ').collect::<Vec<_>>()),
-            "{rows}"
-        );
-        let (_, page) = shop.public("/v1/search?category=home").await;
-        let slugs = page["items"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .filter_map(|product| product["slug"].as_str());
-        assert_eq!(slugs.collect::<Vec<_>>().join(" "), searched, "{rows}");
+    for (slug, new) in [("x", "z"), ("y", "x"), ("z", "y")] {
+        shop.rename(slug, new).await;
     }
-    // The old slug of an active product is now that of a featured draft.
-    shop.create("D", json!({"slug": "z", "status": "draft"}))
+    let (_, category) = shop.public("/v1/categories/home").await;
+    assert_eq!(category["featured"], featured);
+    assert_eq!(shop.slugs("category=home").await, "y x newest");
+
+    // Without a variant that is for sale, a product is as private as a draft.
+    shop.write(Method::PATCH, &x, json!({"enabled": false}))
         .await;
-    shop.write(
-        Method::PATCH,
-        "/v1/categories/Home",
-        json!({"featured": ["z"]}),
-    )
-    .await;
-    assert_eq!(
-        shop.public("/v1/categories/home").await.1["featured"],
-        Value::Null
-    );
+    let (_, category) = shop.public("/v1/categories/home").await;
+    assert_eq!(category["featured"], json!([id_in(&y)]));
+    assert_eq!(shop.slugs("category=home").await, "x newest");
 }
 
 async fn only_known_products_can_be_featured(shop: Shop) {
-    shop.create("a", json!({})).await;
-    let feature = async |slugs: Value| {
-        shop.send(
-            Method::PATCH,
-            "/v1/categories/Home",
-            json!({"featured": slugs}),
-        )
-        .await
+    let path = shop.create("a", json!({})).await;
+    let id = id_in(&path);
+    let feature = async |ids: Value| {
+        let patch = json!({"featured": ids});
+        shop.send(Method::PATCH, "/v1/categories/Home", patch).await
     };
-    let (status, problem) = feature(json!(["a", "nothing", "a"])).await;
+    let unknown = "00000000-0000-7000-8000-000000000000";
+    let (status, problem) = feature(json!([id, unknown, id])).await;
     assert_eq!(
         (status.as_u16(), problem["errors"].as_array().map(Vec::len)),
         (422, Some(2)),
         "{problem}"
     );
-    assert_eq!(feature(json!(vec!["a"; 501])).await.0, 422);
+    assert_eq!(feature(json!(["a"])).await.0, 422);
+    assert_eq!(feature(json!(vec![id; 501])).await.0, 422);
 }
 
 async fn a_category_is_found_by_its_slug_and_a_hidden_one_is_unknown(shop: Shop) {
     shop.create("a", json!({})).await;
-    shop.create("b", json!({"category": "Spring", "status": "draft"}))
+    shop.create("b", json!({"categories": ["Spring"], "status": "draft"}))
         .await;
     let (_, page) = shop.public("/v1/search?category=home-lamps").await;
-    let home = json!({"name": "Home", "label": "Home", "slug": "home"});
-    let lamps = json!({"name": "Home/Lamps", "label": "Lamps", "slug": "home-lamps", "description": "", "ancestors": [home]});
+    let home = json!({"key": "Home", "name": "Home", "slug": "home"});
+    let lamps = json!({"key": "Home/Lamps", "name": "Lamps", "slug": "home-lamps", "description": "", "ancestors": [home]});
     assert_eq!(page["category"], lamps);
     for route in [
         "search?",
         "products?status=active&",
-        "products?status=active&q=a&",
+        "search?status=active&q=a&",
     ] {
         let path = |category: &str| format!("/v1/{route}category={category}");
         assert_eq!(
-            shop.public(&path("home")).await.1["items"][0]["sku"],
+            shop.public(&path("home")).await.1["items"][0]["variant"]["sku"],
             "a",
             "{route}"
         );
@@ -437,6 +442,146 @@ async fn a_category_is_found_by_its_slug_and_a_hidden_one_is_unknown(shop: Shop)
             .0,
         200
     );
+}
+
+async fn an_old_slug_leads_to_its_category_until_another_takes_it(shop: Shop) {
+    shop.create("lamp", json!({"categories": ["Desk"]})).await;
+    shop.create("rug", json!({"categories": ["Floor"]})).await;
+    let set_slug = async |key: &str, slug: &str| {
+        let path = format!("/v1/categories/{key}");
+        shop.write(Method::PATCH, &path, json!({"slug": slug}))
+            .await;
+    };
+    let assert_leads_to = async |slug: &str, present_slug: &str, sku: &str| {
+        let (_, category) = shop.public(&format!("/v1/categories/{slug}")).await;
+        assert_eq!(category["slug"], present_slug, "{slug}");
+        for route in ["search?", "products?", "search?q=lamp&"] {
+            let (_, page) = shop.public(&format!("/v1/{route}category={slug}")).await;
+            assert_eq!(page["items"][0]["variant"]["sku"], sku, "{route}{slug}");
+            assert_eq!(page["items"][1], Value::Null, "{route}{slug}");
+            assert_eq!(page["unmatched_filters"], json!([]), "{route}{slug}");
+        }
+        let (_, page) = shop.public(&format!("/v1/search?category={slug}")).await;
+        assert_eq!(page["category"]["slug"], present_slug, "{slug}");
+    };
+    set_slug("Desk", "office").await;
+    set_slug("Desk", "study").await;
+    for slug in ["desk", "office", "study"] {
+        assert_leads_to(slug, "study", "lamp").await;
+    }
+
+    // Only a slug that an editor chooses takes the place of an old one.
+    let derived = shop
+        .write(Method::PUT, "/v1/categories/Office", json!({}))
+        .await;
+    assert_ne!(derived["slug"], "office");
+    assert_leads_to("office", "study", "lamp").await;
+    set_slug("Floor", "office").await;
+    assert_leads_to("office", "office", "rug").await;
+    assert_leads_to("desk", "study", "lamp").await;
+    set_slug("Floor", "ground").await;
+    assert_leads_to("office", "ground", "rug").await;
+}
+
+async fn a_category_has_seo_texts_and_can_leave_the_menu(shop: Shop) {
+    const HOME: &str = "/v1/categories/Home";
+    shop.create("a", json!({})).await;
+    let (_, plain) = shop.public(HOME).await;
+    assert_eq!(plain["in_menu"], true);
+    assert_eq!(plain.get("seo_title"), None);
+    assert_eq!(plain.get("seo_description"), None);
+
+    let fields = json!({"seo_title": "Lamps for your home", "seo_description": "Desk and floor lamps.", "in_menu": false});
+    let expected = merged(plain.clone(), &fields);
+    assert_eq!(shop.write(Method::PATCH, HOME, fields).await, expected);
+    assert_eq!(shop.public(HOME).await.1, expected);
+    assert_eq!(shop.public("/v1/categories").await.1["items"][0], expected);
+    let (_, page) = shop.public("/v1/search?category=home&facet=category").await;
+    assert_eq!(page["items"][0]["variant"]["sku"], "a");
+    assert_eq!(page["category"]["seo_title"], expected["seo_title"]);
+    assert_eq!(
+        page["category"]["seo_description"],
+        expected["seo_description"]
+    );
+    let values = page["facets"][0]["values"].as_array().unwrap();
+    let home = values.iter().find(|value| value["value"] == "Home");
+    assert_eq!(home.unwrap()["in_menu"], false);
+
+    for (field, length) in [
+        ("seo_title", 0),
+        ("seo_title", 201),
+        ("seo_description", 0),
+        ("seo_description", 1_001),
+    ] {
+        let patch = json!({field: "x".repeat(length)});
+        let (status, problem) = shop.send(Method::PATCH, HOME, patch).await;
+        assert_eq!(status, 422, "{field} {length}");
+        assert_eq!(problem["errors"][0]["pointer"], format!("/{field}"));
+    }
+    let cleared = json!({"seo_title": null, "seo_description": null, "in_menu": null});
+    assert_eq!(shop.write(Method::PATCH, HOME, cleared).await, plain);
+}
+
+async fn a_product_needs_no_category(shop: Shop) {
+    let new = json!({"sku": "a", "slug": "a", "name": "Lamp", "status": "active", "regular_price": 900, "currency": "EUR"});
+    let created = shop.write(Method::POST, "/v1/products", new).await;
+    assert_eq!(created["categories"], json!([]));
+    assert!(shop.world.catalog.categories().await.unwrap().is_empty());
+    let other = shop.create("b", json!({})).await;
+    assert_eq!(shop.slugs("category=home").await, "b");
+
+    let (_, page) = shop.public("/v1/search?sku=a&facet=category").await;
+    assert_eq!(page["items"][0]["categories"], json!([]));
+    assert_eq!(page["facets"][0]["values"], json!([]));
+    let (status, page) = shop.public("/v1/products/a").await;
+    assert_eq!(status, 200, "{page}");
+    assert_eq!(page["categories"], json!([]));
+    assert_eq!(page["breadcrumbs"], json!([]));
+    let related = shop.public("/v1/products/a/related").await;
+    assert_eq!(related, (200, json!({"items": []})));
+
+    let cleared = shop
+        .write(Method::PATCH, &other, json!({"categories": null}))
+        .await;
+    assert_eq!(cleared["categories"], json!([]));
+    assert_eq!(shop.slugs("category=home").await, "");
+    assert_eq!(shop.slugs("sort=newest").await, "b a");
+}
+
+async fn a_sheet_keeps_and_clears_categories(shop: Shop) {
+    let categories = json!(["Sale", "Home/Lamps"]);
+    let with = shop.create("a", json!({"categories": categories})).await;
+    let without = shop.create("b", json!({"categories": []})).await;
+    let export = shop
+        .world
+        .get_as(&shop.key, "/v1/catalog/export?format=csv");
+    let file = export.read_text().await;
+    let header = file.lines().next().unwrap();
+    assert!(header.contains(",categories,"), "{header}");
+    let report = shop.import("", &file).await;
+    assert!(report.contains(r#""unchanged":2,"failed":0"#), "{report}");
+    assert_eq!(shop.public(&with).await.1["categories"], categories);
+    assert_eq!(shop.public(&without).await.1["categories"], json!([]));
+
+    shop.import("", "sku,categories\na,\nb,Sale | Home/Lamps")
+        .await;
+    assert_eq!(shop.public(&with).await.1["categories"], json!([]));
+    assert_eq!(shop.public(&without).await.1["categories"], categories);
+}
+
+async fn invalid_categories_of_a_product_are_rejected(shop: Shop) {
+    let too_many: Vec<_> = (0..33).map(|number| format!("C{number}")).collect();
+    for (categories, pointer) in [
+        (json!(["Sale", ""]), "/categories/1"),
+        (json!(["Sale", "Home", "Sale"]), "/categories"),
+        (json!(too_many), "/categories"),
+    ] {
+        let new = merged(product("a", "active"), &json!({"categories": categories}));
+        let request = shop.world.post_as(&shop.key, "/v1/products").json(&new);
+        request.fetch().invalid_at(pointer).await;
+    }
+    shop.create("a", json!({"categories": too_many[..32]}))
+        .await;
 }
 
 async fn changes_of_categories_reach_only_editors(shop: Shop) {
@@ -498,7 +643,7 @@ async fn changes_of_categories_reach_only_editors(shop: Shop) {
 async fn an_exported_sheet_changes_nothing_and_an_old_row_is_rejected(shop: Shop) {
     let attributes = json!({"size": 42, "fit": "42", "ratio": 1.5, "new": true, "tags": ["a | b", "=c"], "note": " two\r\nlines "});
     let fields = json!({"name": "=1+1", "attributes": attributes, "private_attributes": {"margin": 7}, "barcode": "0012345678905",
-        "description": "", "description_html": "<p>One, \"two\"</p>", "collections": ["Hats, caps"]});
+        "description": "", "description_html": "<p>One, \"two\"</p>", "categories": ["Home/Lamps", "Hats, caps"]});
     let path = shop.create("00123", fields).await;
     shop.create(
         "b",
@@ -513,7 +658,7 @@ async fn an_exported_sheet_changes_nothing_and_an_old_row_is_rejected(shop: Shop
     .await;
     let export = async |key: &str| {
         shop.world
-            .get_as(key, "/v1/products/export?format=csv")
+            .get_as(key, "/v1/catalog/export?format=csv")
             .read_text()
             .await
     };
@@ -537,7 +682,8 @@ async fn an_exported_sheet_changes_nothing_and_an_old_row_is_rejected(shop: Shop
         "{public}"
     );
 
-    let id = path.trim_start_matches("/v1/products/");
+    let (_, page) = shop.public(&path).await;
+    let id = id_of(&page["variants"][0]);
     assert!(
         shop.import("", &format!("id,version,price\n{id},1,8.5"))
             .await
@@ -553,7 +699,10 @@ async fn an_exported_sheet_changes_nothing_and_an_old_row_is_rejected(shop: Shop
             "{report}"
         );
     }
-    assert_eq!(shop.public(&path).await.1["price"]["amount"], 850);
+    assert_eq!(
+        shop.public(&path).await.1["variants"][0]["price"]["amount"],
+        850
+    );
 }
 
 /// Returns the `changes` in the last line of an import.
@@ -588,7 +737,6 @@ async fn a_dry_run_lists_the_fields_that_would_change(shop: Shop) {
             {"field": "sale/price", "old": null, "new": euros(800)}]},
         {"sku": "b", "name": "Lamp", "is_new": false, "fields": [{"field": "quantity", "old": 0, "new": 7}]},
         {"sku": "d", "name": "Shade", "is_new": true, "fields": [
-            {"field": "category", "old": null, "new": "Uncategorized"},
             {"field": "regular_price", "old": null, "new": euros(500)},
             {"field": "status", "old": null, "new": "draft"}]},
     ]);

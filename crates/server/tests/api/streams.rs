@@ -21,7 +21,7 @@ async fn import_to(world: &World, key: &str, query: &str, body: Vec<u8>) -> Vec<
         .chunks(7_001)
         .map(|chunk| Ok::<_, std::io::Error>(chunk.to_vec()))
         .collect();
-    let request = world.post_as(key, &format!("/v1/products/import{query}"));
+    let request = world.post_as(key, &format!("/v1/catalog/import{query}"));
     let request = request.header("content-type", "application/x-ndjson");
     let request = request.timeout(std::time::Duration::from_secs(60));
     let response = request
@@ -36,7 +36,7 @@ async fn import_to(world: &World, key: &str, query: &str, body: Vec<u8>) -> Vec<
 }
 
 async fn export(world: &World, key: &str) -> String {
-    let response = world.get_as(key, "/v1/products/export").fetch().await;
+    let response = world.get_as(key, "/v1/catalog/export").fetch().await;
     assert_eq!(response.headers()["content-type"], "application/x-ndjson");
     response.text().await.unwrap()
 }
@@ -94,11 +94,17 @@ async fn newer_exports_of_a_shop_update_in_place(world: World) {
             counts("/stock/applied /stock/skipped"),
             jobs["items"].as_array().unwrap().len()
         )];
+        let mut variants = Vec::new();
         for line in export(&world, &key).await.lines() {
             let product: Value = serde_json::from_str(line).unwrap();
-            let sku = product["sku"].as_str().unwrap();
+            variants.extend_from_slice(product["variants"].as_array().unwrap());
+        }
+        variants.sort_by(|a, b| a["sku"].as_str().cmp(&b["sku"].as_str()));
+        for variant in variants {
+            let sku = variant["sku"].as_str().unwrap();
             let units = world.stock.row(sku).await.unwrap().unwrap().on_hand;
-            found.push(format!("{sku} {} {units}", product["attributes"]));
+            let options = variant.get("options").cloned().unwrap_or(json!({}));
+            found.push(format!("{sku} {options} {units}"));
         }
         assert_eq!(found.join("; "), *expected, "{step}\n{report:?}");
     }
@@ -124,7 +130,7 @@ async fn partial_exports_of_woocommerce_mix_up_neither_products_nor_prices() {
     let [a, b]: [Value; 2] = products.collect::<Vec<_>>().try_into().unwrap();
     assert_eq!(a["slug"], "ring", "{a}");
     assert!(
-        a["sale"]["price"] == 800 && a["regular_price"] == 1200,
+        a["variants"][0]["sale"]["price"] == 800 && a["variants"][0]["regular_price"] == 1200,
         "{a}"
     );
     assert_ne!(b["slug"], "ring");
@@ -145,7 +151,7 @@ async fn the_content_of_an_import_decides_on_its_options() {
         ("text/csv", "currency=EUR", "{}", 200),
         ("text/csv", "currency=EUR", "Order,Total\n1,2", 415),
     ] {
-        let request = world.post_as(&key, &format!("/v1/products/import?{query}"));
+        let request = world.post_as(&key, &format!("/v1/catalog/import?{query}"));
         let request = request.header("content-type", media_type).body(body);
         assert_eq!(
             request.status().await,
@@ -210,7 +216,7 @@ async fn an_import_can_replace_products_and_accept_duplicates() {
     let key = world.key(&[Scope::CatalogWrite]).await;
     world.product(&key, "A", "active").await;
     let line = |name: &str| {
-        json!({"sku": "A", "name": name, "category": "lamps", "regular_price": 1}).to_string()
+        json!({"sku": "A", "name": name, "categories": ["lamps"], "regular_price": 1}).to_string()
     };
     let both = format!("{}\n{}", line("First"), line("Second")).into_bytes();
     let lines = import_to(&world, &key, "", both.clone()).await;
@@ -226,7 +232,7 @@ async fn an_import_can_replace_products_and_accept_duplicates() {
     assert_eq!(replaced["name"], "Second");
     assert_eq!(replaced["description"], "");
     for query in ["?replace=1", "?replace=true&replace=true", "?merge=true"] {
-        let path = format!("/v1/products/import{query}");
+        let path = format!("/v1/catalog/import{query}");
         let request = world.post_as(&key, &path);
         problem(request.fetch().await, "bad-request").await;
     }
@@ -249,7 +255,7 @@ async fn an_export_can_be_compressed() {
     for n in 0..20 {
         world.product(&key, &format!("A-{n}"), "active").await;
     }
-    let request = world.get_as(&key, "/v1/products/export");
+    let request = world.get_as(&key, "/v1/catalog/export");
     let response = request.header("accept-encoding", "gzip").fetch().await;
     assert_eq!(response.headers()["content-encoding"], "gzip");
     let compressed = response.bytes().await.unwrap();

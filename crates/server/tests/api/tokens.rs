@@ -153,7 +153,7 @@ async fn with_keys(keys: &[Value]) -> (World, TempDir) {
 }
 
 async fn status(world: &World, token: &str) -> u16 {
-    let request = world.get_as(token, "/v1/products/export");
+    let request = world.get_as(token, "/v1/catalog/export");
     request.status().await.as_u16()
 }
 

@@ -14,8 +14,12 @@ on_both_databases! {
     a_cursor_outlives_its_category
 }
 
-/// A search, a list that the database selects, and one that the search index selects.
-const ROUTES: [&str; 3] = ["search?", "products?", "products?q=lamp&"];
+/// A search without and with a text, and a list. Only a search filters by attributes.
+const ROUTES: [&str; 3] = ["search?", "search?q=lamp&", "products?"];
+
+fn is_supported(route: &str, query: &str) -> bool {
+    route.starts_with("search") || !query.contains("attribute=")
+}
 
 struct Shop {
     world: World,
@@ -45,7 +49,7 @@ impl Shop {
     async fn create(&self, sku: &str, status: &str, category: &str, attributes: Value) -> String {
         let mut new = product(sku, status);
         new["slug"] = sku.into();
-        new["category"] = category.into();
+        new["categories"] = json!([category]);
         new["attributes"] = attributes;
         let request = self.world.post_as(&self.key, "/v1/products").json(&new);
         let created = request.fetch().created().await;
@@ -67,7 +71,7 @@ fn skus(page: &Value) -> Vec<&str> {
     let items = page["items"].as_array().unwrap();
     items
         .iter()
-        .map(|item| item["sku"].as_str().unwrap())
+        .map(|item| item["variant"]["sku"].as_str().unwrap())
         .collect()
 }
 
@@ -129,6 +133,9 @@ async fn an_unmatched_filter_is_named_and_matches_nothing(shop: Shop) {
             // Each of these filters matches a product, only not the same one.
             ("sku=c&category=desk", ""),
         ] {
+            if !is_supported(route, query) {
+                continue;
+            }
             let page = shop.public(&format!("{route}{query}")).await;
             assert_eq!(
                 (skus(&page), &*unmatched(&page)),
@@ -137,17 +144,14 @@ async fn an_unmatched_filter_is_named_and_matches_nothing(shop: Shop) {
             );
         }
     }
-    // Two spellings of one filter must not share an entry of the cache.
-    for query in ["attr.color=teal", "attribute=color:teal"] {
-        assert_eq!(
-            unmatched(&shop.public(&format!("products?{query}")).await),
-            query
-        );
-    }
-    let by_number = shop.public("products?attr.watts=40.0").await;
+    let by_number = shop.public("search?attribute=watts:40").await;
     assert_eq!((skus(&by_number).len(), &*unmatched(&by_number)), (3, ""));
-    let drafts = shop.public("products?status=draft&category=desk").await;
-    assert_eq!(unmatched(&drafts), "category=desk");
+    for route in ROUTES {
+        let drafts = shop
+            .public(&format!("{route}status=draft&category=desk"))
+            .await;
+        assert_eq!(unmatched(&drafts), "category=desk", "{route}");
+    }
 }
 
 async fn shoppers_cannot_tell_a_draft_from_nothing(shop: Shop) {
@@ -165,7 +169,10 @@ async fn shoppers_cannot_tell_a_draft_from_nothing(shop: Shop) {
             "attribute=launch:May",
             "attribute=color:gold",
         ] {
-            paths.push(format!("{route}{filter}"));
+            if is_supported(route, filter) {
+                paths.push(format!("{route}{filter}"));
+                paths.push(format!("{route}{filter}&status=active&status=draft"));
+            }
         }
     }
     let mut before = Vec::new();
@@ -187,7 +194,7 @@ async fn shoppers_cannot_tell_a_draft_from_nothing(shop: Shop) {
             .fetch()
             .ok()
             .await;
-        if path.starts_with("products") {
+        if path.starts_with("products") || path.contains("status=draft") {
             assert_eq!(
                 (skus(&own), &*unmatched(&own)),
                 (vec!["secret"], ""),
@@ -232,6 +239,18 @@ async fn a_cursor_outlives_its_category(shop: Shop) {
         .request(Method::PATCH, "/v1/categories/Desk")
         .bearer_auth(&shop.key);
     rename.json(&json!({"slug": "office"})).fetch().ok().await;
+    for path in &next_pages {
+        assert_eq!(skus(&shop.public(path).await), ["a"], "{path}");
+    }
+    let take_slug = shop
+        .world
+        .request(Method::PUT, "/v1/categories/Empty")
+        .bearer_auth(&shop.key);
+    take_slug
+        .json(&json!({"slug": "desk"}))
+        .fetch()
+        .created()
+        .await;
     for path in next_pages {
         let page = shop.public(&path).await;
         assert_eq!(

@@ -249,9 +249,9 @@ impl World {
 
     /// Creates a request that changes any version of a resource. Routes that create something refuse `If-Match`.
     pub(crate) fn overwrite(&self, method: Method, path: &str) -> RequestBuilder {
-        let replaces_product = method == Method::PUT
-            && (path.starts_with("/v1/products/") || path.starts_with("/v1/groups/"));
-        if replaces_product || method == Method::PATCH || method == Method::DELETE {
+        let needs_tag = method == Method::PUT
+            && (path.starts_with("/v1/products/") || path.starts_with("/v1/variants/"));
+        if needs_tag || method == Method::PATCH || method == Method::DELETE {
             self.request(method, path).header("if-match", "*")
         } else {
             self.request(method, path)
@@ -290,7 +290,7 @@ impl World {
         }
     }
 
-    /// Creates a product. Returns the response and the `ETag`.
+    /// Creates a product with one variant. Returns the response and the `ETag`.
     pub(crate) async fn product(&self, writer: &str, sku: &str, status: &str) -> (Value, String) {
         let request = self
             .request(Method::POST, "/v1/products")
@@ -393,6 +393,26 @@ pub(crate) fn merged(mut body: Value, more: &Value) -> Value {
     body
 }
 
+/// Returns the value at a JSON Pointer in each item of a list.
+pub(crate) fn each(items: &Value, pointer: &str) -> Value {
+    let items = items.as_array().unwrap().iter();
+    items.map(|item| item.pointer(pointer).cloned()).collect()
+}
+
+/// Removes the fields that only a page has, so that it equals the response to a write.
+pub(crate) fn product_of_page(mut page: Value) -> Value {
+    let strip = |object: &mut Value| {
+        for name in ["availability", "breadcrumbs", "locations"] {
+            object.as_object_mut().unwrap().remove(name);
+        }
+    };
+    strip(&mut page);
+    for variant in page["variants"].as_array_mut().unwrap() {
+        strip(variant);
+    }
+    page
+}
+
 /// Returns the field `id` of a resource.
 pub(crate) fn id_of(resource: &Value) -> &str {
     resource["id"].as_str().unwrap()
@@ -417,10 +437,10 @@ pub(crate) fn client() -> reqwest::ClientBuilder {
         .redirect(reqwest::redirect::Policy::none())
 }
 
-/// Request body for a new product.
+/// Request body for a new product with one variant.
 pub(crate) fn product(sku: &str, status: &str) -> Value {
     json!({
-        "sku": sku, "name": format!("Lamp {sku}"), "description": "A lamp.", "category": "lamps",
+        "sku": sku, "name": format!("Lamp {sku}"), "description": "A lamp.", "categories": ["lamps"],
         "regular_price": 4999, "currency": "EUR", "attributes": {"color": "moss"}, "status": status,
     })
 }

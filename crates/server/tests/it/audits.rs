@@ -54,9 +54,9 @@ fn script(text: &str) -> String {
 }
 
 /// Creates a product for each SKU.
-async fn import_products(process: impl Fn() -> Process, directory: &Path) {
+async fn import_catalog(process: impl Fn() -> Process, directory: &Path) {
     let product = |n| {
-        json!({"sku": format!("S-{n}"), "name": "Lamp", "category": "lighting", "regular_price": 1, "currency": "EUR"})
+        json!({"sku": format!("S-{n}"), "name": format!("Lamp {n}"), "categories": ["lighting"], "regular_price": 1, "currency": "EUR"})
             .to_string()
     };
     let lines: Vec<String> = (1..=movements() / 100).map(product).collect();
@@ -94,7 +94,7 @@ async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_sqlite() {
     let meter = Meter::new("SQLite", movements(), PEAK_BYTES);
     // Temporary files of SQLite are deleted with the directory.
     let process = || stanchion(site.path()).env("SQLITE_TMPDIR", site.path());
-    import_products(process, site.path()).await;
+    import_catalog(process, site.path()).await;
     assert_eq!(breaches(process(), &meter).await, BTreeSet::new());
     run(include_str!("audits/breaches_sqlite.sql"));
     assert_eq!(breaches(process(), &meter).await, expected());
@@ -113,7 +113,7 @@ async fn an_audit_finds_all_inconsistencies_with_bounded_memory_on_postgres() {
     postgres.psql("ANALYZE").await;
     let meter = Meter::new("PostgreSQL", movements(), PEAK_BYTES);
     let meter = meter.with_postgres(postgres.pid().expect("it runs"), POSTGRES_PEAK_BYTES);
-    import_products(process, site.path()).await;
+    import_catalog(process, site.path()).await;
     assert_eq!(breaches(process(), &meter).await, BTreeSet::new());
     postgres
         .psql(include_str!("audits/breaches_postgres.sql"))

@@ -102,19 +102,56 @@ fn reserve(server: &Server) -> RequestBuilder {
     request.header("idempotency-key", "cart-1").json(&body)
 }
 
+/// Creates a product with a disabled variant, a linked image, a former slug and a former price. Returns the paths of the product, its
+/// image and its price history.
+async fn fill_tent(server: &Server) -> [String; 3] {
+    let product = json!({
+        "name": "Tent für zwei", "slug": "tent", "categories": ["camping", "Sale/Summer"], "status": "active", "currency": "EUR",
+        "attributes": {"color": "moss"}, "private_attributes": {"supplier": "Nord"},
+        "variants": [
+            {
+                "sku": "TENT", "options": {"Size": "Small"}, "attributes": {"people": 2, "weight": 2.35},
+                "regular_price": 13900, "barcode": "4006381333931", "cost": 7100,
+                "sale": {"price": 12900, "starts_at": "2020-01-01T00:00:00Z", "ends_at": "2100-01-01T00:00:00Z"},
+            },
+            {"sku": "TENT-M", "options": {"Size": "Medium"}, "regular_price": 17900, "description": "Für drei"},
+            {"sku": "TENT-L", "options": {"Size": "Large"}, "regular_price": 19900, "enabled": false},
+        ],
+    });
+    let created = server.post("/v1/products", product).await;
+    let tent = format!("/v1/products/{}", id_of(&created));
+    let uploaded = upload(server, &tent, 1).await;
+    let image_id = uploaded["image_id"].as_str().expect("an id");
+    let image = format!("/v1/images/{image_id}");
+    let is_rendered = |image: &Value| image["renditions"].as_array().map(Vec::len) == Some(6);
+    server.until(&image, is_rendered).await;
+    server
+        .ok(Method::PATCH, &image, json!({"alt": "Zelt"}))
+        .await;
+    let edit = json!({
+        "slug": "moss-tent",
+        "variants": [{"sku": "TENT", "regular_price": 14900}, {"sku": "TENT-M", "image_ids": [image_id]}],
+    });
+    let edited = server.ok(Method::PATCH, &tent, edit).await;
+    assert_eq!(edited["variants"][1]["image_ids"], json!([image_id]));
+    let view = server.anonymous(Method::POST, &format!("{tent}/views"));
+    assert_eq!(status(view).await, 204);
+    let prices = format!("/v1/variants/{}/prices", id_of(&created["variants"][0]));
+    [tent, image, prices]
+}
+
 /// Creates data of all parts, and returns the paths that show it.
 async fn fill(server: &Server) -> Vec<String> {
-    let product = json!({
-        "sku": "TENT", "name": "Tent für zwei", "category": "camping", "status": "active",
-        "regular_price": 14900, "currency": "EUR", "attributes": {"color": "moss", "people": 2, "weight": 2.35},
-        "barcode": "4006381333931", "collections": ["Sale/Summer"], "cost": 7100,
-        "sale": {"price": 12900, "starts_at": "2020-01-01T00:00:00Z", "ends_at": "2100-01-01T00:00:00Z"},
-    });
-    let tent = server.post("/v1/products", product).await;
-    let tent = format!("/v1/products/{}", id_of(&tent));
+    let tent = fill_tent(server).await;
     // The child comes before its parent, by name and by age.
+    let outdoors = json!({"name": "Outdoors", "seo_title": "Outdoor gear", "seo_description": "Tents and more", "in_menu": false});
+    server.put("/v1/categories/outdoors", outdoors).await;
     server
-        .put("/v1/categories/outdoors", json!({"label": "Outdoors"}))
+        .ok(
+            Method::PATCH,
+            "/v1/categories/outdoors",
+            json!({"slug": "outside"}),
+        )
         .await;
     server
         .put("/v1/categories/camping", json!({"parent": "outdoors"}))
@@ -122,17 +159,6 @@ async fn fill(server: &Server) -> Vec<String> {
     server.product("LAMP").await;
     let gone = server.product("GONE").await;
     server.delete(&format!("/v1/products/{gone}")).await;
-
-    let uploaded = upload(server, &tent, 1).await;
-    let image = uploaded["image_id"].as_str().expect("an id");
-    let image = format!("/v1/images/{image}");
-    let is_rendered = |image: &Value| image["renditions"].as_array().map(Vec::len) == Some(6);
-    server.until(&image, is_rendered).await;
-    server
-        .ok(Method::PATCH, &image, json!({"alt": "Zelt"}))
-        .await;
-    let view = server.anonymous(Method::POST, &format!("{tent}/views"));
-    assert_eq!(status(view).await, 204);
 
     server.adjust("TENT", 10).await;
     let reserved = send(reserve(server)).await;
@@ -146,9 +172,9 @@ async fn fill(server: &Server) -> Vec<String> {
         "/v1/switches".to_owned(),
         "/v1/limits/mails".to_owned(),
         "/v1/limits/mails/overrides".to_owned(),
-        "/v1/products?q=zwei".to_owned(),
+        "/v1/products?sort=name&details=true".to_owned(),
         "/v1/products?category=tests".to_owned(),
-        "/v1/products?attr.color=moss".to_owned(),
+        "/v1/variants?barcode=4006381333931".to_owned(),
         "/v1/products?category=Sale".to_owned(),
         "/v1/stock/TENT".to_owned(),
         format!("/v1/reservations/{}", id_of(&reserved)),
@@ -156,10 +182,10 @@ async fn fill(server: &Server) -> Vec<String> {
         "/v1/keys".to_owned(),
         "/v1/categories".to_owned(),
     ];
-    [tent, image].into_iter().chain(paths).collect()
+    tent.into_iter().chain(paths).collect()
 }
 
-/// Adds a location, a bundle, backorders above their lowered limit, and a short order of a renamed product. Returns the paths that show them.
+/// Adds a location, a bundle, backorders above their lowered limit, and a short order of a renamed SKU. Returns the paths that show them.
 async fn fill_inventory(server: &Server) -> [String; 7] {
     server
         .put("/v1/locations/berlin", json!({"name": "Berlin"}))
@@ -208,7 +234,7 @@ async fn fill_inventory(server: &Server) -> [String; 7] {
     .map(|path| format!("/v1/{path}"))
 }
 
-/// Adds a partly shipped order with a damaged return. Its product then gets another SKU, and a count leaves it short. Returns the paths
+/// Adds a partly shipped order with a damaged return. Its variant then gets another SKU, and a count leaves it short. Returns the paths
 /// that show them.
 async fn fill_orders(server: &Server) -> [String; 4] {
     let damaged = json!({"name": "Damaged", "sellable": false});
@@ -323,6 +349,7 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
         server = serve(directory, next, &key).await;
         assert_eq!(state(&server, &paths).await, before, "{database} to {next}");
         assert_eq!(server.status(rendition).await, 200);
+        assert_eq!(server.json("/v1/products/tent").await["slug"], "moss-tent");
         assert_eq!(send(reserve(&server)).await["id"], reserved["id"]);
         // Clients and consumers of the change feed do not confuse the histories.
         let etag = etag(&server, &paths[0]).await;

@@ -3,19 +3,19 @@ use std::collections::{HashMap, HashSet};
 use stanchion::demo::{self, Attribute, Product, Status};
 
 fn demo_products() -> Vec<Product> {
-    demo::products(demo::SEED, demo::PRODUCTS).collect()
+    demo::products(demo::SEED, demo::VARIANTS).collect()
 }
 
 #[test]
 fn the_same_seed_generates_the_same_products() {
     assert_eq!(demo_products(), demo_products());
-    let other: Vec<_> = demo::products(demo::SEED + 1, demo::PRODUCTS).collect();
+    let other: Vec<_> = demo::products(demo::SEED + 1, demo::VARIANTS).collect();
     assert_ne!(demo_products(), other);
-    let fewer: Vec<_> = demo::products(demo::SEED, 100).collect();
+    let fewer: Vec<_> = demo::products(demo::SEED, 144).collect();
     assert_eq!(
         fewer,
-        demo_products()[..100],
-        "a shorter list is a prefix of a longer one"
+        demo_products()[..fewer.len()],
+        "a shorter list of complete products is a prefix of a longer one"
     );
 }
 
@@ -23,10 +23,11 @@ fn the_same_seed_generates_the_same_products() {
 fn the_demo_has_two_thousand_products_in_twenty_categories() {
     let mut per_category = HashMap::<_, usize>::new();
     for product in demo_products() {
-        *per_category.entry(product.category).or_default() += 1;
+        *per_category.entry(product.category()).or_default() += product.variants.len();
     }
     assert!(per_category.len() >= 20, "{per_category:?}");
-    assert!(per_category.values().sum::<usize>() >= 2000);
+    assert!(demo_products().len() >= 2000);
+    assert_eq!(per_category.values().sum::<usize>(), demo::VARIANTS);
     assert!(
         per_category.values().all(|count| *count >= 50),
         "{per_category:?}"
@@ -37,8 +38,11 @@ fn the_demo_has_two_thousand_products_in_twenty_categories() {
 #[test]
 fn skus_are_unique_and_names_vary() {
     let products: Vec<_> = demo::products(7, 100_000).collect();
-    let skus: HashSet<_> = products.iter().map(|product| &product.sku).collect();
-    assert_eq!(skus.len(), products.len());
+    let variants = products.iter().flat_map(|product| &product.variants);
+    let skus: HashSet<_> = variants.map(|variant| &variant.sku).collect();
+    assert_eq!(skus.len(), 100_000);
+    let slugs: HashSet<_> = products.iter().map(|product| &product.slug).collect();
+    assert_eq!(slugs.len(), products.len());
     let names: HashSet<_> = products.iter().map(|product| &product.name).collect();
     assert!(names.len() > 60_000, "{} names", names.len());
 }
@@ -47,24 +51,29 @@ fn skus_are_unique_and_names_vary() {
 fn every_field_is_plausible() {
     for product in demo_products() {
         let shown = format!("{product:?}");
-        let (prefix, serial) = product.sku.split_once('-').expect("a SKU has two parts");
-        assert!(
-            prefix.len() == 3 && prefix.bytes().all(|b| b.is_ascii_uppercase()),
-            "{shown}"
-        );
-        assert!(
-            serial.len() == 6 && serial.parse::<u32>().is_ok(),
-            "{shown}"
-        );
+        for variant in &product.variants {
+            let (prefix, serial) = variant.sku.split_once('-').expect("a SKU has two parts");
+            assert!(
+                prefix.len() == 3 && prefix.bytes().all(|b| b.is_ascii_uppercase()),
+                "{shown}"
+            );
+            assert!(
+                serial.len() == 6 && serial.parse::<u32>().is_ok(),
+                "{shown}"
+            );
+            assert!((100..=300_000).contains(&variant.price()), "{shown}");
+            let is_reduced = variant.price() < variant.regular_price;
+            assert_eq!(variant.sale.is_some(), is_reduced, "{shown}");
+        }
+        let variants = product.variants.iter();
+        let options: HashSet<_> = variants.map(|variant| &variant.options).collect();
+        assert_eq!(options.len(), product.variants.len(), "{shown}");
         assert!((8..=120).contains(&product.name.len()), "{shown}");
         let sentences = product.description.matches(". ").count() + 1;
         assert!(
             (1..=3).contains(&sentences) && product.description.ends_with('.'),
             "{shown}"
         );
-        assert!((100..=300_000).contains(&product.price()), "{shown}");
-        let is_reduced = product.price() < product.regular_price;
-        assert_eq!(product.sale.is_some(), is_reduced, "{shown}");
         assert_eq!(product.currency, "EUR");
         let weight = product.attributes.get("weight_g");
         assert!(
@@ -77,12 +86,14 @@ fn every_field_is_plausible() {
 }
 
 #[test]
-fn every_product_has_a_drawing_and_a_color() {
-    let looks = demo_products()
-        .iter()
-        .map(demo::look)
-        .collect::<Option<HashSet<_>>>();
-    let drawings: HashMap<_, _> = looks.expect("colors of the palette").into_iter().collect();
+fn every_variant_has_a_drawing_and_a_color() {
+    let mut drawings = HashMap::new();
+    for product in demo_products() {
+        for variant in &product.variants {
+            let (drawing, color) = demo::look(&product, variant).expect("a color of the palette");
+            drawings.insert(drawing, color);
+        }
+    }
     assert_eq!(drawings.len(), demo::categories().count());
     for (drawing, color) in drawings {
         stanchion_media::demo::illustration(drawing, color).expect(drawing);
@@ -114,6 +125,8 @@ fn all_kinds_of_attributes_and_statuses_occur() {
     };
     assert!((20..200).contains(&count(Status::Draft)));
     assert!((10..150).contains(&count(Status::Archived)));
+    let mut variants = products.iter().flat_map(|product| &product.variants);
+    assert!(variants.any(|variant| !variant.enabled));
 }
 
 #[test]
@@ -127,21 +140,17 @@ fn a_product_serializes_to_an_import_line() {
         .cloned()
         .collect();
     let mut expected = [
-        "sku",
         "slug",
         "name",
         "description",
-        "category",
-        "position",
-        "regular_price",
+        "categories",
         "currency",
         "attributes",
         "status",
-        "sale",
-        "collections",
+        "variants",
     ];
     expected.sort_unstable();
     assert_eq!(keys, expected);
-    assert!(line["regular_price"].is_i64());
-    assert!(line["sale"]["price"].is_i64());
+    assert!(line["variants"][0]["regular_price"].is_i64());
+    assert!(line["variants"][0]["sale"]["price"].is_i64());
 }

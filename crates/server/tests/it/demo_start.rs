@@ -10,7 +10,10 @@ use stanchion_testkit::{Postgres, TempDir, assert_contains};
 use crate::process::{fail, import, stanchion, succeed};
 use crate::server::{Fetch as _, Server, serve, status};
 
-const WITH_BUNDLE: usize = demo::PRODUCTS + 1;
+/// Counts the products of the demo, including its bundle.
+fn with_bundle() -> usize {
+    demo::products(demo::SEED, demo::VARIANTS).count() + 1
+}
 
 #[tokio::test]
 async fn a_demo_start_creates_a_catalog_and_a_key() {
@@ -25,12 +28,12 @@ async fn a_demo_start_creates_a_catalog_and_a_key() {
     let categories = server.json("/v1/categories").await;
     let categories = categories["items"].as_array().expect("a list").len();
     assert_eq!(categories, demo::tree().concat().len());
-    let variants = server.json("/v1/products?category=fashion&sort=name").await;
-    let mut variants = variants["items"].as_array().expect("a list").iter();
-    assert!(variants.any(|variant| variant["options"][1] == "size" && variant["position"] == 5));
+    let fashion = server.json("/v1/products?category=fashion&sort=name").await;
+    let mut fashion = fashion["items"].as_array().expect("a list").iter();
+    assert!(fashion.any(|item| item["options"][1]["name"] == "Size" && item["variant_count"] == 6));
     server.wait_for_status("/v1/search", 200).await;
     let found = server
-        .json("/v1/products?q=saucep&category=kitchen&sort=price&limit=5")
+        .json("/v1/search?q=saucep&category=kitchen&sort=price&limit=5")
         .await;
     assert_eq!(found["items"].as_array().map(Vec::len), Some(5), "{found}");
     for path in ["/docs", "/openapi.json", "/healthz", "/readyz", "/metrics"] {
@@ -90,7 +93,7 @@ async fn the_first_page_shows_different_images_that_delay_no_upload() {
         .body(product_image(1).expect("an image"));
     assert_eq!(status(upload).await, 202);
     let url = |item: &Value| {
-        item["image"]["renditions"][0]["url"]
+        item["images"][0]["renditions"][0]["url"]
             .as_str()
             .map(str::to_owned)
     };
@@ -107,6 +110,16 @@ async fn the_first_page_shows_different_images_that_delay_no_upload() {
         .until("/v1/search?limit=24", |page| urls(page).len() == 24)
         .await;
     assert_contains(&page.to_string(), "knitwear");
+    let shows_its_color = |item: &Value| {
+        item["images"][1].is_object()
+            && item["variant"]["image_ids"] == json!([item["images"][0]["id"]])
+    };
+    server
+        .until("/v1/search?category=shirts", |page| {
+            let mut items = page["items"].as_array().into_iter().flatten();
+            items.any(shows_its_color)
+        })
+        .await;
     for url in urls(&page) {
         assert_eq!(server.status(&url).await, 200);
     }
@@ -219,7 +232,7 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(
         exported.lines().count(),
-        WITH_BUNDLE,
+        with_bundle(),
         "one was added and one deleted"
     );
     assert!(exported.contains("\"MINE-1\""));
@@ -242,14 +255,14 @@ async fn a_demo_start_refuses_a_catalog_with_other_products() {
 async fn a_demo_start_continues_an_interrupted_fill() {
     let directory = TempDir::new().expect("a directory");
     let mut lines = Vec::new();
-    for product in demo::products(demo::SEED, 700) {
+    for product in demo::products(demo::SEED, 720) {
         serde_json::to_writer(&mut lines, &product).expect("JSON");
         lines.push(b'\n');
     }
     import(stanchion(directory.path()), &lines).await;
     Server::demo(directory.path()).await.stop().await;
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
-    assert_eq!(exported.lines().count(), WITH_BUNDLE);
+    assert_eq!(exported.lines().count(), with_bundle());
 }
 
 #[tokio::test]
@@ -261,7 +274,10 @@ async fn a_demo_start_keeps_the_currency_of_the_shop() {
     import(stanchion(directory.path()), &line).await;
     Server::demo(directory.path()).await.stop().await;
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
-    assert_eq!(exported.matches(r#""currency":"USD""#).count(), WITH_BUNDLE);
+    assert_eq!(
+        exported.matches(r#""currency":"USD""#).count(),
+        with_bundle()
+    );
 }
 
 #[tokio::test]
@@ -278,7 +294,7 @@ async fn the_demo_runs_on_postgres() {
     let server = Server::start_demo(migrating).await;
     assert_eq!(server.create(&server.key, "MINE-1").await.status(), 201);
     server.wait_for_status("/v1/search", 200).await;
-    let found = server.json("/v1/products?q=teap").await;
+    let found = server.json("/v1/search?q=teap").await;
     assert!(
         !found["items"].as_array().expect("a list").is_empty(),
         "{found}"

@@ -268,9 +268,9 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
         let log = server.running.stderr();
         assert_eq!(log.matches(line).count(), 1, "{log}");
     }
-    let found = server.json("/v1/products?q=PG-1").await;
+    let found = server.json("/v1/products?sku=PG-1").await;
     assert_eq!(
-        found["items"][0]["sku"], "PG-1",
+        found["items"][0]["variant"]["sku"], "PG-1",
         "acknowledged writes are kept: {found}"
     );
     assert_eq!(server.create(&server.key, "PG-2").await.status(), 201);

@@ -29,7 +29,7 @@ fn mitigate(directory: &Path, key: &str, servers: &[Server], line: &str) -> Proc
 }
 
 async fn is_search_off(server: &Server) -> bool {
-    let search = server.anonymous(Method::GET, "/v1/products?q=a");
+    let search = server.anonymous(Method::GET, "/v1/search?q=a");
     search.read_text().await.contains("switched-off")
 }
 
@@ -74,7 +74,7 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
     let on_both = |line: &str| mitigate(directory, &key, &servers, line);
 
     postgres.stop().await;
-    open_breaker(&servers[0], "database", "/v1/products?q=N").await;
+    open_breaker(&servers[0], "database", "/v1/products?sku=N").await;
     hold("the cache of keys expires", Duration::from_secs(1)).await;
     let said = succeed(on_both(NO_SEARCH).arg("10m")).await;
     assert_eq!(said.matches("not stored yet").count(), 2, "{said}");
@@ -103,7 +103,7 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
     assert!(is_search_off(&third).await);
     succeed(mitigate(directory, &key, &servers[..1], "end quiet")).await;
     for server in servers.iter().chain([&third]) {
-        let searches = || async { server.status("/v1/products?q=a").await == 200 };
+        let searches = || async { server.status("/v1/search?q=a").await == 200 };
         eventually("the search is back", DEADLINE, searches).await;
     }
 
@@ -228,7 +228,7 @@ async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterward
     open_breaker(&server, "image_store", &image).await;
     redis.pause().await;
     for dependency in ["redis", "redis-cache"] {
-        open_breaker(&server, dependency, "/v1/products?q=N").await;
+        open_breaker(&server, dependency, "/v1/products?sku=N").await;
     }
     redis.resume();
     std::fs::remove_file(pipe).expect("a pipe");

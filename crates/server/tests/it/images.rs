@@ -22,7 +22,7 @@ use serde_json::json;
 use stanchion_testkit::{Azure, Postgres, Process, S3, eventually};
 
 use crate::process::{Arguments as _, DEADLINE};
-use crate::server::Fetch as _;
+use crate::server::{Fetch as _, id_of};
 use client::{ImagesClient, image_id, in_cloud, lamp};
 
 /// Uploads an image, checks its renditions, deletes it, and waits until its files are deleted.
@@ -43,6 +43,12 @@ async fn assert_life_cycle(client: &ImagesClient) {
     for rendition in ready["renditions"].as_array().expect("renditions") {
         client.assert_served(rendition).await;
     }
+    let largest_jpeg = &ready["renditions"][0];
+    assert_eq!(ready["url"], largest_jpeg["url"]);
+    let url = ready["url"].as_str().expect("a URL");
+    let download = client.anonymous(Method::GET, url).fetch().await;
+    assert_eq!(download.status(), StatusCode::OK);
+    assert_eq!(download.headers()["content-type"], "image/jpeg");
     let shown = client.get(&format!("/v1/products/{product}")).await;
     assert_eq!(
         shown["images"],
@@ -65,28 +71,49 @@ async fn assert_life_cycle(client: &ImagesClient) {
 }
 
 #[tokio::test]
-async fn a_copied_image_is_ready_at_once_and_keeps_the_files() {
+async fn an_image_that_shows_only_a_disabled_variant_is_private() {
     let client = ImagesClient::open().await;
-    let product = client.product("A-1").await;
-    let taken = client.upload(&product, lamp(1)).await;
-    let ready = client.rendered(image_id(&taken), 6).await;
-    let files = client.stored().len();
-    let lamp_b = json!({"sku": "B-1", "name": "Lamp", "category": "lamps", "regular_price": 1, "currency": "EUR"});
-    let body = json!({"variants": [{"product": lamp_b, "copy_images": [ready["id"]]}]});
-    let save = client.request(Method::PUT, "/v1/groups/lamp").json(&body);
-    let group: serde_json::Value = save.fetch().await.json().await.expect("JSON");
-    assert_eq!(group["images"][0]["renditions"], ready["renditions"]);
+    let variant = |sku: &str, enabled: bool| json!({"sku": sku, "options": {"Size": sku}, "regular_price": 1, "enabled": enabled});
+    let variants = [variant("S", true), variant("M", false)];
+    let lamps = json!({"name": "Lamp", "slug": "lamp", "status": "active", "currency": "EUR", "variants": variants});
+    let product = client.post("/v1/products", lamps).await;
+    let upload = async |variant: &str| {
+        let path = format!("/v1/products/lamp/images?variant={variant}");
+        let request = client.request(Method::POST, &path).body(lamp(1));
+        request.status_and_json().await
+    };
+    let public_status =
+        async |path: &str| client.anonymous(Method::GET, path).fetch().await.status();
+    assert_eq!(upload(id_of(&product)).await.0, 422, "it is no variant");
+    assert_eq!(client.get("/v1/products/lamp").await["images"], json!([]));
 
-    // The files of this image disappear after those of the original would have.
-    let other = client.upload(&product, lamp(2)).await;
-    client.rendered(image_id(&other), 6).await;
-    for image in [&taken, &other] {
-        client
-            .delete(&format!("/v1/images/{}", image_id(image)))
-            .await;
+    let (_, taken) = upload(id_of(&product["variants"][1])).await;
+    let image = format!("/v1/images/{}", image_id(&taken));
+    client.rendered(image_id(&taken), 6).await;
+    assert_eq!(public_status(&image).await, 404);
+    // The same bytes for another variant are the same image.
+    assert_eq!(upload(id_of(&product["variants"][0])).await.1, taken);
+    assert_eq!(public_status(&image).await, 200);
+    let shown = client.get("/v1/products/lamp").await;
+    for index in 0..2 {
+        assert_eq!(shown["variants"][index]["image_ids"], taken["image_ids"]);
     }
-    client.wait_for_files(files).await;
-    client.assert_served(&ready["renditions"][0]).await;
+
+    let first = format!("/v1/variants/{}", id_of(&product["variants"][0]));
+    client
+        .ok(
+            Method::PATCH,
+            &first,
+            json!({"enabled": false, "image_ids": []}),
+        )
+        .await;
+    let (_, taken) = client
+        .request(Method::POST, "/v1/products/lamp/images")
+        .body(lamp(2))
+        .status_and_json()
+        .await;
+    let unlinked = format!("/v1/images/{}", image_id(&taken));
+    assert_eq!(public_status(&unlinked).await, 404, "nothing is for sale");
 }
 
 /// Waits until a rendition is deleted. A client with a cached copy gets 404, too.
@@ -180,7 +207,8 @@ async fn images_have_an_alternative_text_a_position_and_the_current_public_url()
     let mut client = ImagesClient::with_setting("STANCHION_MEDIA__PUBLIC_URL", cdn).await;
     let id = client.product("A-1").await;
     let product = format!("/v1/products/{id}");
-    client.upload(&id, lamp(1)).await;
+    let other = client.upload(&id, lamp(1)).await;
+    client.rendered(image_id(&other), 6).await;
     let upload = client.request(
         Method::POST,
         &format!("{product}/images?alt=Front&position=0"),
@@ -200,22 +228,20 @@ async fn images_have_an_alternative_text_a_position_and_the_current_public_url()
     assert_eq!(renamed["images"][1], moved);
     let listed = client.get("/v1/products").await;
     assert_eq!(listed["items"][0]["images"][1], moved);
-    let found = client.get("/v1/products?q=lamp").await;
-    assert_eq!(found["items"][0]["images"][1], moved);
+    let has_images = |found: &serde_json::Value| found["items"][0]["images"][1] == moved;
+    client.until("/v1/search?q=lamp", has_images).await;
 
-    // A variant without an image shows that of its group, as long as it has one.
-    let sibling = format!("/v1/products/{}", client.product("A-2").await);
-    patch(&sibling, json!({"slug": "lamp"})).await;
-    for (slug, has_image) in [("lamp", true), ("other", false)] {
-        assert_eq!(patch(&product, json!({"slug": slug})).await.0, 200);
-        let item = &client.get("/v1/search?q=A-2").await["items"][0];
-        let url = item["image"]["renditions"][0]["url"].as_str();
-        assert_eq!(
-            url.map(|url| url.starts_with(cdn)),
-            has_image.then_some(true),
-            "{item}"
-        );
-    }
+    // A variant without an image of its own shows the first one of its product.
+    let variant = format!("/v1/variants/{}", id_of(&renamed["variants"][0]));
+    let shown = client.get(&variant).await;
+    assert_eq!(shown["image"], renamed["images"][0]);
+    let url = shown["image"]["url"].as_str().expect("a URL");
+    assert!(url.starts_with(cdn), "{url}");
+    assert_eq!(
+        patch(&variant, json!({"image_ids": [moved["id"]]})).await.0,
+        200
+    );
+    assert_eq!(client.get(&variant).await["image"], moved);
 
     // The first rendition was read and written again when the others were added.
     let url = moved["renditions"][0]["url"].as_str().expect("a URL");
@@ -224,4 +250,6 @@ async fn images_have_an_alternative_text_a_position_and_the_current_public_url()
     client.restart().await;
     let without_setting = client.get(&image).await;
     assert_eq!(without_setting["renditions"][0]["url"].as_str(), relative);
+    assert_eq!(moved["url"], url);
+    assert_eq!(without_setting["url"].as_str(), relative);
 }

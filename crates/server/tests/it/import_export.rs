@@ -2,7 +2,7 @@ use stanchion_testkit::{Postgres, Process, TempDir, assert_contains, data};
 
 use crate::process::{directory_with_database, fail, finish, import, stanchion, succeed};
 
-const GOOD: &str = r#"{"sku":"A-1","name":"Tent","description":"","category":"camping","regular_price":1,"currency":"EUR","attributes":{},"status":"active"}"#;
+const GOOD: &str = r#"{"sku":"A-1","name":"Tent","description":"","categories":["camping"],"regular_price":1,"currency":"EUR","attributes":{},"status":"active"}"#;
 
 #[tokio::test]
 async fn export_import_export_is_byte_identical_on_sqlite() {
@@ -26,7 +26,7 @@ async fn round_trip(first: impl Fn() -> Process, second: impl Fn() -> Process) {
     let printed = import(first(), &lines).await;
     assert_eq!(
         printed,
-        "2465 lines: 2465 created, 0 updated, 0 unchanged, 0 failed\n"
+        "2465 variants: 2465 created, 0 updated, 0 unchanged, 0 failed\n"
     );
     let exported = succeed(first().arg("export")).await;
     assert_eq!(exported.lines().count(), data::RETAIL_PRODUCTS);
@@ -85,7 +85,7 @@ async fn invalid_lines_are_reported_with_number_and_reason_and_the_others_are_im
     }
     assert_eq!(
         running.stdout(),
-        "7 lines: 2 created, 0 updated, 0 unchanged, 5 failed\n"
+        "7 variants: 2 created, 0 updated, 0 unchanged, 5 failed\n"
     );
     let exported = succeed(stanchion(directory.path()).arg("export")).await;
     assert_eq!(exported.lines().count(), 2, "{exported}");
@@ -119,7 +119,7 @@ async fn a_replacing_import_restores_an_export() {
         .map(|line| {
             let product: serde_json::Value = serde_json::from_str(line).expect("JSON");
             let change = serde_json::json!({
-                "sku": product["sku"], "regular_price": 1, "weight_grams": 5,
+                "sku": product["variants"][0]["sku"], "regular_price": 1, "weight_grams": 5,
                 "attributes": {"wrong": true},
             });
             format!("{change}\n")
@@ -128,7 +128,7 @@ async fn a_replacing_import_restores_an_export() {
     let prices = stanchion(directory.path()).args(["import", "-"]);
     assert_contains(
         &succeed(prices.input(changed.as_bytes())).await,
-        "2465 lines: 0 created, 2465 updated, 0 unchanged, 0 failed\n\
+        "2465 variants: 0 created, 2465 updated, 0 unchanged, 0 failed\n\
          warning   A price has changed more than tenfold.",
     );
     let restore = stanchion(directory.path()).args(["import", "--replace", "-"]);

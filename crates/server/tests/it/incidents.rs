@@ -318,7 +318,7 @@ async fn a_server_forwards_its_requests_to_another() {
     .await;
     succeed(sender.command("mitigate start test --disable search --ttl 5m --reason test")).await;
     eventually("an alert", DEADLINE, async || {
-        assert_eq!(sender.server.status("/v1/products?q=lamp").await, 503);
+        assert_eq!(sender.server.status("/v1/search?q=lamp").await, 503);
         receiver
             .text("/v1/incidents")
             .await

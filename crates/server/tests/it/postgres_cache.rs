@@ -104,7 +104,9 @@ async fn popular_products_are_cached_before_the_first_request() {
     let path = new_product(&server).await;
     server.stop().await;
     let server = Server::start(serve(directory.path())).await;
-    assert_eq!(cache_status(&server, &path).await, "stanchion; hit");
+    for path in [path.as_str(), "/v1/products/product-mine-1"] {
+        assert_eq!(cache_status(&server, path).await, "stanchion; hit");
+    }
     server.stop().await;
 }
 

@@ -15,7 +15,7 @@ const BURST: usize = 20;
 async fn client(server: &Server, number: usize) -> bool {
     let sku = format!("POOL-{number}");
     let path = format!("/v1/products/{}", server.product(&sku).await);
-    assert_eq!(server.json(&path).await["sku"], sku.as_str());
+    assert_eq!(server.json(&path).await["variants"][0]["sku"], sku.as_str());
 
     let lines = json!({"lines": [{"sku": "HOT", "quantity": 1}], "ttl_seconds": 60});
     let reserved = server.post("/v1/reservations", lines).await;

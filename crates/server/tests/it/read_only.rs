@@ -150,7 +150,12 @@ async fn a_server_and_a_worker_start_on_a_standby_and_take_up_their_work_after_i
 
 async fn serves_only_reads(server: &Server) {
     server.wait_for_status("/readyz", 200).await;
-    for path in ["/v1/products", "/v1/search?q=lamp", "/v1/products?q=lamp"] {
+    for path in [
+        "/v1/products",
+        "/v1/search?q=lamp",
+        "/v1/products/product-lamp",
+        "/v1/variants?sku=LAMP",
+    ] {
         assert_contains(&server.text(path).await, "\"LAMP\"");
     }
     assert_eq!(server.get("/v1/stock/TENT").await["on_hand"], 1);

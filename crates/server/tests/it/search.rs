@@ -122,13 +122,12 @@ async fn a_disabled_search_and_wrong_synonyms_name_their_settings() {
     let directory = TempDir::new().expect("a directory");
     let wrong = serve(directory.path()).env("STANCHION_SEARCH__SYNONYMS", "sofa");
     assert_contains(&fail(wrong.arg("--check")).await, "sofa = couch");
+    import(stanchion(directory.path()), &lines("Sofa", 1)).await;
     let server =
         Server::start(serve(directory.path()).env("STANCHION_SEARCH__ENABLED", "false")).await;
-    for path in [
-        "/v1/search",
-        "/v1/products?q=a",
-        "/v1/products?attribute=a:b",
-    ] {
+    let related = server.json("/v1/products/sofa/related").await;
+    assert_eq!(related, json!({"items": []}));
+    for path in ["/v1/search", "/v1/search?q=a", "/v1/search?attribute=a:b"] {
         let (status, problem) = server.anonymous(Method::GET, path).status_and_json().await;
         assert_eq!(
             (status, &problem["type"]),

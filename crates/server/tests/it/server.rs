@@ -145,7 +145,7 @@ impl Server {
         self.post(&path, body).await;
     }
 
-    /// Creates an active product and returns its id.
+    /// Creates an active product with one variant, and returns the id of the product.
     pub(crate) async fn product(&self, sku: &str) -> String {
         let created = self.post("/v1/products", product(sku)).await;
         id_of(&created).to_owned()
@@ -263,7 +263,7 @@ pub(crate) fn product_lines(count: usize) -> Vec<u8> {
 
 pub(crate) fn product(sku: &str) -> Value {
     json!({
-        "sku": sku, "name": format!("Product {sku}"), "category": "tests", "status": "active",
+        "sku": sku, "name": format!("Product {sku}"), "categories": ["tests"], "status": "active",
         "regular_price": 1, "currency": "EUR",
     })
 }

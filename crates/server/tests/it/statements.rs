@@ -9,37 +9,13 @@ use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{Backend, Statement, Store, StoreConfig, StoreError};
 use stanchion_testkit::{SqliteFile, in_repository};
 
-/// Placeholders of the catalog and the stock, with their texts.
-const PLACEHOLDERS: [(&str, &str); 4] = [
-    ("{uncounted}", stanchion_catalog::backend::UNTRACKED_SQLITE),
-    ("{selected}", "p.sku, p.status"),
-    ("{columns}", "sku, status"),
-    ("{parameters}", "?3, ?4"),
-];
-/// Placeholders of the catalog, with the files that replace them.
-const PARTS: [(&str, &str); 3] = [
-    ("{product}", "product_columns.sql"),
-    ("{filter}", "list_filter.sql"),
-    ("{order}", "list_order.sql"),
-];
 /// Directories with statements that run once for each command.
 const RUN_ONCE: [&str; 2] = ["/src/backup/", "store/src/migrate/"];
 
-/// All statements for SQLite, with their paths.
+/// All statements that are written for SQLite alone, with their paths.
 fn statements() -> Vec<(PathBuf, String)> {
     let crates = in_repository("crates");
-    let parts = PARTS.map(|(name, file)| {
-        let path = crates.join("domain/catalog/src/backend/sqlite").join(file);
-        (
-            name,
-            fs::read_to_string(path).expect("a part of statements"),
-        )
-    });
-    let fill = |sql: &str| {
-        let parts = parts.iter().map(|(name, part)| (*name, part.as_str()));
-        let replace = |sql: String, (name, text): (&str, &str)| sql.replace(name, text);
-        parts.chain(PLACEHOLDERS).fold(sql.to_owned(), replace)
-    };
+    let fill = |sql: &str| sql.replace("{uncounted}", stanchion_catalog::UNTRACKED_SQLITE);
     let mut directories = vec![crates.clone()];
     let mut statements = Vec::new();
     while let Some(directory) = directories.pop() {
@@ -54,7 +30,6 @@ fn statements() -> Vec<(PathBuf, String)> {
             } else if name.contains("/src/")
                 && (name.contains("/sqlite/") || name.ends_with("_sqlite.sql"))
                 && name.ends_with(".sql")
-                && !PARTS.iter().any(|(_, file)| path.ends_with(file))
                 && !is_run_once
             {
                 let text = fs::read_to_string(&path).expect("a statement");
@@ -143,7 +118,7 @@ async fn sqlite_prepares_no_statement_again_for_other_values() {
         panic!("SQLite")
     };
     let check = |connection: &Connection| -> Result<(), StoreError> {
-        assert!(statements().len() > 100);
+        assert!(statements().len() > 90);
         assert_eq!(prepared_again(connection), Vec::<PathBuf>::new());
         // Without the setting, the same check finds statements.
         connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, false)?;

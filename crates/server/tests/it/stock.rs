@@ -23,7 +23,7 @@ async fn available(server: &Server, sku: &str) -> i64 {
     stock["available"].as_i64().expect("a number")
 }
 
-/// Starts a server with five units of the product `A`.
+/// Starts a server with five units of the SKU `A`.
 async fn server_with_stock(site: &Site) -> Server {
     let server = Server::with_key(site.serve()).await;
     assert_eq!(server.create(&server.key, "A").await.status(), 201);
@@ -32,14 +32,19 @@ async fn server_with_stock(site: &Site) -> Server {
 }
 
 #[tokio::test]
-async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
+async fn every_demo_variant_has_stock_and_the_audit_finds_an_inconsistency() {
     let site = Site::new();
     let server = Server::demo(site.path()).await;
-    let list = server.json("/v1/products?limit=200").await;
-    let items = list["items"].as_array().expect("a list").clone();
+    let skus = |page: Value| -> Vec<String> {
+        let items = page["items"].as_array().expect("a list").iter();
+        items
+            .map(|item| item["sku"].as_str().expect("a SKU").to_owned())
+            .collect()
+    };
+    let for_sale = skus(server.json("/v1/variants?limit=80").await);
     let mut levels = Vec::new();
-    for item in &items[..40] {
-        levels.push(available(&server, item["sku"].as_str().expect("a SKU")).await);
+    for sku in &for_sale {
+        levels.push(available(&server, sku).await);
     }
     assert!(
         levels.contains(&0) && levels.iter().any(|level| (1..=5).contains(level)),
@@ -47,16 +52,17 @@ async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
     );
     let locations = server.get("/v1/locations").await;
     assert_eq!(locations["items"][1]["name"], "City store");
-    let sellable = [
-        json!("KIT-SET"),
-        server.get("/v1/stock?state=backorder").await["items"][0]["sku"].take(),
-    ];
+    let backorders = skus(server.get("/v1/stock?state=backorder&limit=20").await);
+    let path = format!("/v1/variants?sku={}", backorders.join("&sku="));
+    let backorders_for_sale = skus(server.json(&path).await);
+    let sellable = ["KIT-SET", backorders_for_sale[0].as_str()];
     let lines = sellable.map(|sku| json!({"sku": sku, "quantity": 1}));
     let held = server
         .post("/v1/reservations", json!({"lines": lines}))
         .await;
     assert_contains(&held.to_string(), r#""backordered":1"#);
-    let sku = "KIT-000077".to_owned();
+    let plenty = levels.iter().position(|level| *level > 5);
+    let sku = &for_sale[plenty.expect("a variant with many units")];
     let line = json!({"lines": [{"sku": sku, "quantity": 2}]});
     assert_eq!(post(&server, "/v1/reservations", line).await.0, 201);
     let said = site.succeed(&["audit"]).await;
@@ -65,7 +71,7 @@ async fn every_demo_product_has_stock_and_the_audit_finds_an_inconsistency() {
 
     let database = site.connect();
     let broken = "UPDATE stanchion_stock_stock SET on_hand = on_hand + 1 WHERE sku = ?1";
-    database.execute(broken, [&sku]).expect("broken");
+    database.execute(broken, [sku]).expect("broken");
     let audit = site.command(&["audit", "--json"]);
     let (status, running) = finish(audit).await;
     assert_eq!(status.code(), Some(1));
@@ -136,7 +142,7 @@ async fn idempotency_keys_belong_to_a_caller_and_reservations_do_not() {
     server.stop().await;
 }
 
-/// Changes the stock of a product while another client keeps its table locked.
+/// Changes the stock of a variant while another client keeps its table locked.
 async fn change_locked_stock(site: &Site, lock: impl AsyncFnOnce()) -> Server {
     site.succeed(&["migrate"]).await;
     let serve = site

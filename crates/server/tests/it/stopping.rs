@@ -14,7 +14,7 @@ async fn unfinished_import(server: &Server) -> TcpStream {
     let address = server.base.trim_start_matches("http://");
     let mut stream = TcpStream::connect(address).await.expect("connected");
     let head = format!(
-        "POST /v1/products/import HTTP/1.1\r\nhost: {address}\r\nauthorization: Bearer {}\r\n\
+        "POST /v1/catalog/import HTTP/1.1\r\nhost: {address}\r\nauthorization: Bearer {}\r\n\
          content-type: application/x-ndjson\r\ntransfer-encoding: chunked\r\n\r\n",
         server.key
     );
@@ -121,7 +121,7 @@ async fn a_stop_does_not_wait_for_queued_documents_of_the_search_index() {
     succeed(Process::new("mkfifo").arg(list_of_files)).await;
     // The indexer queues the product, and then fails to read its new category before the commit.
     let change = "BEGIN IMMEDIATE;
-        UPDATE stanchion_catalog_products SET category = 'new';
+        UPDATE stanchion_catalog_products SET categories = json_array('new');
         INSERT INTO stanchion_store_feed (topic, key, version, kind, at_us)
         SELECT 'product', hex(id), 2, 'updated', updated_at_us FROM stanchion_catalog_products;
         INSERT INTO stanchion_store_feed (topic, key, version, kind, at_us)

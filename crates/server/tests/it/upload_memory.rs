@@ -16,7 +16,7 @@ use crate::process::{DEADLINE, new_key};
 use crate::server::Server;
 use crate::site::Site;
 
-const CSV: &str = "/v1/products/import?currency=EUR";
+const CSV: &str = "/v1/catalog/import?currency=EUR";
 const HEADER: &str = "Handle,Title,Variant Price,Body (HTML),Image Src\n";
 const NDJSON: &str = "application/x-ndjson";
 const JSON: &str = "application/json";
@@ -145,7 +145,7 @@ async fn a_csv_file_waits_for_the_one_before() {
     let target = Target::start().await;
     let row = |n: usize| format!("p{n},Lamp {n},1,,\n");
     let rows: String = (0..1_000).map(row).collect();
-    // The response starts with the bad row, before any product is written.
+    // The response starts with the bad row, before the last product is written.
     let first = target.server.request(Method::POST, CSV);
     let first = first.body(format!("{HEADER}a,b,1,,,,x\n{rows}")).send();
     let _running = first.await.unwrap();
@@ -176,16 +176,30 @@ async fn csv_files_of_short_rows_fit() {
 }
 
 #[tokio::test]
-async fn csv_variants_that_copy_a_large_gallery_fit() {
+async fn csv_variants_with_a_large_gallery_fit() {
     let target = Target::start().await;
-    let image = |n| format!("lamp,,,,https://shop.example/{n}{}\n", "a".repeat(1_900));
-    let variants = (0..2_000).map(|n| format!("lamp,,{n},,\n"));
+    let image = |n| format!("lamp,,,,,https://shop.example/{n}{}\n", "a".repeat(1_900));
+    let variants = (1..2_000).map(|n| format!("lamp,,1,,{n},\n"));
     let rows: String = (0..50).map(image).chain(variants).collect();
-    let file = format!("{HEADER}lamp,Lamp,1,,\n{rows}");
+    let header = "Handle,Title,Variant Price,Option1 Name,Option1 Value,Image Src";
+    let file = format!("{header}\nlamp,Lamp,1,Size,0,\n{rows}");
     let response = target.send(1, CSV, "text/csv", file).await;
     // Four batches of this size can wait while one is written.
     target.assert_fits(5);
-    assert_contains(&response, "more than 48 MiB");
+    assert_contains(&response, "\"created\":2000");
+}
+
+#[tokio::test]
+async fn ndjson_lines_of_the_largest_size_fit() {
+    let target = Target::start().await;
+    let objects = vec!["{\"\":0}"; 54_000].join(",");
+    let text = "a".repeat(15 * MIB);
+    let line = format!("{{\"sku\":\"A\",\"name\":\"{text}\",\"unknown\":[{objects}]}}\n");
+    let responses = target
+        .send(STREAMS, "/v1/catalog/import", NDJSON, line)
+        .await;
+    target.assert_fits(1);
+    assert_eq!(responses.matches("200 OK").count(), STREAMS, "{responses}");
 }
 
 #[tokio::test]
@@ -195,7 +209,7 @@ async fn ndjson_lines_of_tiny_objects_fit() {
         "{{\"sku\":\"A\",\"attributes\":{{\"a\":{}}}}}\n",
         tiny_objects()
     );
-    let responses = target.send(1, "/v1/products/import", NDJSON, line).await;
+    let responses = target.send(1, "/v1/catalog/import", NDJSON, line).await;
     // With enough CPUs, all streams parse a line at the same time.
     target.assert_fits(STREAMS as u64);
     assert_contains(&responses, "more JSON values");
@@ -240,8 +254,7 @@ async fn bulk_jobs_of_tiny_items_fit() {
 #[tokio::test]
 async fn the_largest_images_fit() {
     let target = Target::start().await;
-    let product =
-        json!({"sku": "A", "name": "A", "category": "a", "regular_price": 1, "currency": "EUR"});
+    let product = json!({"sku": "A", "name": "A", "categories": ["a"], "regular_price": 1, "currency": "EUR"});
     let product = target.server.post("/v1/products", product).await;
     let path = format!("/v1/products/{}/images", product["id"].as_str().unwrap());
     let mut image = Vec::new();

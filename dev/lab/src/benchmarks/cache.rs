@@ -20,9 +20,9 @@ pub(crate) struct Options {
     /// Duration of each load in seconds
     #[arg(long, default_value_t = 2)]
     seconds: u32,
-    /// Number of products for the part `rates`
+    /// Number of variants for the part `rates`
     #[arg(long, default_value_t = 100_000)]
-    products: usize,
+    variants: usize,
     /// Simulated time of each policy in the part `rule`, in minutes
     #[arg(long, default_value_t = 75)]
     minutes: u64,

@@ -77,7 +77,7 @@ async fn measure(server: &Server, url: &str, key: &str, report: &mut Report) -> 
             hanging.push(stream);
         }
         tokio::time::sleep(Duration::from_millis(200)).await;
-        rejections.push(microseconds(server, "/v1/products?sort=price", key, true)?);
+        rejections.push(microseconds(server, "/v1/products?sort=name", key, true)?);
         lock.rollback().await?;
     }
     let ratio = ratio(&rejections, &reads);

@@ -57,7 +57,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
 /// Callgrind numbers its dumps, and appends the number to the name `dumps`.
 async fn measure(server: &Server, key: &str, dumps: &Path) -> anyhow::Result<Report> {
     let page = items(&get_body(server.address(), "/v1/products?limit=3").await?)?;
-    let field = |at: usize, name| page[at][name].as_str().unwrap_or_default();
+    let field = |at: usize, name| page[at]["variant"][name].as_str().unwrap_or_default();
     let mut lines = Vec::new();
     for sku in [0, 1, 2].map(|at| field(at, "sku")) {
         let path = format!("/v1/stock/{sku}/adjustments");
@@ -66,10 +66,10 @@ async fn measure(server: &Server, key: &str, dumps: &Path) -> anyhow::Result<Rep
             .await?;
         lines.push(format!(r#"{{"sku":"{sku}","quantity":1}}"#));
     }
-    let product = format!("/v1/products/{}", field(0, "id"));
+    let product = format!("/v1/products/{}", field(0, "product_id"));
+    let variant = format!("/v1/variants/{}", field(0, "id"));
     let cart = format!(r#"{{"lines":[{}]}}"#, lines.join(","));
-    let new =
-        r#"{"sku":"NEW-#","name":"Lamp","category":"Lamps","regular_price":4900,"currency":"EUR"}"#;
+    let new = r#"{"sku":"NEW-#","name":"Lamp #","categories":["Lamps"],"regular_price":4900,"currency":"EUR"}"#;
     let requests = [
         ("`/healthz`", "GET", "/healthz", ""),
         ("product from the cache", "GET", &product, ""),
@@ -83,7 +83,7 @@ async fn measure(server: &Server, key: &str, dumps: &Path) -> anyhow::Result<Rep
         (
             "change a price",
             "PATCH",
-            &product,
+            &variant,
             r#"{"regular_price":#}"#,
         ),
         ("create a product", "POST", "/v1/products", new),

@@ -20,9 +20,9 @@ pub(crate) struct Options {
     /// Duration of a measurement in seconds; each one is repeated three times
     #[arg(long, default_value_t = 5)]
     seconds: u32,
-    /// Number of products
+    /// Number of variants
     #[arg(long, default_value_t = 10_000)]
-    products: usize,
+    variants: usize,
     /// Run only the comparisons with these tools: `pocketbase`, `river`, `graphile-worker`, `gubernator` or `meilisearch`
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
@@ -39,7 +39,7 @@ struct Bench {
     binary: Binary,
     directory: TempDir,
     seconds: u32,
-    products: usize,
+    variants: usize,
     only: Vec<String>,
     report: Report,
 }
@@ -85,7 +85,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         binary: Binary::build()?,
         directory: tempfile::tempdir()?,
         seconds: options.seconds,
-        products: options.products,
+        variants: options.variants,
         only: options.only.clone(),
         report: Report::new("Stanchion beside other tools"),
     };

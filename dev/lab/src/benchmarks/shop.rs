@@ -17,16 +17,16 @@ use crate::products::Data;
 use crate::report::Report;
 use crate::server::{Binary, Server};
 
-/// Number of products that are bought and edited.
+/// Number of variants that are bought and edited.
 const ON_SALE: usize = 20_000;
 const SEARCH_CLIENTS: u32 = 4;
 
 /// Options of the benchmark.
 #[derive(clap::Args)]
 pub(crate) struct Options {
-    /// Number of demo products in the catalog.
+    /// Number of demo variants in the catalog.
     #[arg(long, default_value_t = 100_000)]
-    products: usize,
+    variants: usize,
     /// Directory with `catalog.ndjson` and `queries.txt`, to use instead of the demo products.
     #[arg(long)]
     catalog: Option<PathBuf>,
@@ -53,15 +53,20 @@ struct Shop<'a> {
     /// API keys of the shop's backend and of its storefront.
     writer: String,
     reader: String,
-    on_sale: Vec<Product>,
+    on_sale: Vec<Variant>,
     seconds: u32,
 }
 
 #[derive(Deserialize)]
-struct Product {
+struct Variant {
     id: String,
     sku: String,
-    slug: Option<String>,
+    product: Product,
+}
+
+#[derive(Deserialize)]
+struct Product {
+    slug: String,
 }
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
@@ -71,9 +76,9 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let data = Data::new(
         options.catalog.as_deref(),
         directory.path(),
-        options.products,
+        options.variants,
     )?;
-    let variants = std::fs::read_to_string(&data.catalog)?.lines().count();
+    let variants = data.variants()?;
     let mut report = Report::new(&format!("Everyday work with {variants} variants"));
     for database in Database::ALL {
         let title = database.title();
@@ -126,23 +131,23 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
 }
 
 impl Shop<'_> {
-    /// Gives the newest products more units than a benchmark can sell.
+    /// Gives the first variants more units than a benchmark can sell.
     async fn add_stock(&mut self) -> anyhow::Result<()> {
         #[derive(Deserialize)]
         struct Page {
-            items: Vec<Product>,
+            items: Vec<Variant>,
             next_cursor: Option<String>,
         }
         let mut after = Some(String::new());
         while let Some(cursor) = after.filter(|_| self.on_sale.len() < ON_SALE) {
-            let path = format!("/v1/products?limit=200{cursor}");
+            let path = format!("/v1/variants?limit=200{cursor}");
             let page: Page =
                 serde_json::from_str(&self.server.call("GET", &path, &self.reader, "").await?)?;
             self.on_sale.extend(page.items);
             after = page.next_cursor.map(|cursor| format!("&cursor={cursor}"));
         }
         let mut counts = String::new();
-        for Product { sku, .. } in &self.on_sale {
+        for Variant { sku, .. } in &self.on_sale {
             writeln!(counts, r#"{{"sku":"{sku}","on_hand":1000000}}"#)?;
         }
         self.count(&counts).await

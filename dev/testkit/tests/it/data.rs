@@ -1,7 +1,9 @@
 use std::collections::HashSet;
 
 use serde_json::Value;
-use stanchion_testkit::data::{RETAIL_PRODUCTS, Source, generated_products, retail_products};
+use stanchion_testkit::data::{
+    RETAIL_PRODUCTS, Source, generated_products, retail_products, variant_products,
+};
 
 fn parse(lines: &[u8]) -> Vec<Value> {
     let text = std::str::from_utf8(lines).expect("the products are UTF-8");
@@ -11,29 +13,32 @@ fn parse(lines: &[u8]) -> Vec<Value> {
 
 /// Checks the properties that products of both sources have.
 fn assert_shape(products: &[Value]) {
-    const KEYS: [&str; 8] = [
+    const KEYS: [&str; 7] = [
         "attributes",
-        "category",
+        "categories",
         "currency",
         "description",
         "name",
-        "regular_price",
-        "sku",
         "status",
+        "variants",
     ];
     assert_eq!(products.len(), RETAIL_PRODUCTS);
-    let skus: HashSet<&str> = products.iter().filter_map(|p| p["sku"].as_str()).collect();
+    let skus: HashSet<&str> = products
+        .iter()
+        .filter_map(|p| p["variants"][0]["sku"].as_str())
+        .collect();
     assert_eq!(skus.len(), RETAIL_PRODUCTS);
     let categories: HashSet<&str> = products
         .iter()
-        .filter_map(|p| p["category"].as_str())
+        .filter_map(|p| p["categories"][0].as_str())
         .collect();
     assert!(categories.len() >= 20);
     for product in products {
         let mut keys: Vec<&String> = product.as_object().expect("an object").keys().collect();
         keys.sort();
         assert_eq!(keys, KEYS);
-        assert!(product["regular_price"].is_u64());
+        assert_eq!(product["variants"].as_array().map(Vec::len), Some(1));
+        assert!(product["variants"][0]["regular_price"].is_u64());
         assert_eq!(product["currency"], "EUR");
         for (name, value) in product["attributes"].as_object().expect("an object") {
             assert!(
@@ -65,4 +70,20 @@ fn generated_products_have_the_same_fields_and_are_reproducible() {
     let lines = generated_products();
     assert_shape(&parse(&lines));
     assert!(lines == generated_products());
+}
+
+#[test]
+fn each_variant_has_a_value_for_each_option_of_its_product() {
+    let products = parse(&variant_products());
+    assert!(products.len() >= 40);
+    for product in &products {
+        assert_eq!(product["currency"], "EUR");
+        for option in product["options"].as_array().expect("options") {
+            let name = option["name"].as_str().expect("a name");
+            let values = option["values"].as_array().expect("values");
+            for variant in product["variants"].as_array().expect("variants") {
+                assert!(values.contains(&variant["options"][name]), "{variant}");
+            }
+        }
+    }
 }

@@ -8,6 +8,8 @@ enum Layer {
     Kernel,
     Store,
     Domain,
+    /// The one domain crate that builds on another, the catalog.
+    Importer,
     Web,
     /// The module that runs the jobs of the others.
     Jobs,
@@ -34,6 +36,7 @@ const LAYERS: &[(&str, Layer)] = &[
     ("stanchion-guard", Layer::Domain),
     ("stanchion-incident", Layer::Domain),
     ("stanchion-brokers", Layer::Domain),
+    ("stanchion-importer", Layer::Importer),
     ("stanchion-web", Layer::Web),
     ("stanchion-jobs-api", Layer::Jobs),
     ("stanchion-shop", Layer::Shop),
@@ -88,8 +91,9 @@ fn problem(from: Layer, to: Layer, name: &str, for_tests: bool) -> Option<&'stat
         (Layer::Outside, _) => None,
         // A test may reach sideways and down, and never up.
         _ if for_tests && to <= from => None,
-        (Layer::Domain, Layer::Domain) => Some("a module joins domain crates"),
-        (Layer::Web, Layer::Domain) if !FOR_WEB.contains(&name) => {
+        (Layer::Importer, Layer::Domain) if name == "stanchion-catalog" => None,
+        (Layer::Domain | Layer::Importer, Layer::Domain) => Some("a module joins domain crates"),
+        (Layer::Web, Layer::Domain | Layer::Importer) if !FOR_WEB.contains(&name) => {
             Some("only modules know the features")
         }
         _ if to < from => None,
@@ -120,6 +124,7 @@ mod tests {
         for (name, imports) in [
             ("stanchion-store", "stanchion-kernel"),
             ("stanchion-catalog", "stanchion-store"),
+            ("stanchion-importer", "stanchion-catalog"),
             ("stanchion-shop", "stanchion-catalog"),
             ("stanchion-shop", "stanchion-web"),
             ("stanchion-web", "stanchion-limiter"),

@@ -16,7 +16,7 @@ const MAX_ADDRESSES: usize = 32;
 pub enum Scope {
     /// `class:lists`
     Class(Class),
-    /// `route:GET /v1/products/{id}`
+    /// `route:GET /v1/products/{product}`
     Route(String),
     /// `client:203.0.113.7`. Create it with [`Scope::client`].
     Client(IpAddr),

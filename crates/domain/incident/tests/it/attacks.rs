@@ -8,7 +8,7 @@ use stanchion_testkit::assert_contains;
 use crate::shop::{investigator, point};
 
 const SALE: &str = "POST /v1/reservations";
-const READ: &str = "GET /v1/products/{id}";
+const READ: &str = "GET /v1/products/{product}";
 const LIST: &str = "GET /v1/products";
 const JOBS: &str = "POST /v1/jobs/bulk";
 const BACKEND: &str = "0195a2c4-0000-7000-8000-000000000001";

@@ -140,9 +140,9 @@ async fn check(header: &str, identifying: usize, product: Generator) {
         let products: Vec<_> = (0..5).map(|n| product(&mut dice, n)).collect();
         let whole = file(header, &products, &all);
         assert_eq!(rejection(&shop, &whole).await, None, "{whole}");
-        let expected = shop.products().await;
+        let expected = shop.variants().await;
         let assert_same = async |last: &str| {
-            let found = shop.products().await;
+            let found = shop.variants().await;
             for (found, expected) in found.values().zip(expected.values()) {
                 assert!(
                     found == expected,
@@ -156,6 +156,13 @@ async fn check(header: &str, identifying: usize, product: Generator) {
             let rarity = 2 + dice.roll(3);
             let mut columns = all.clone();
             columns.retain(|at| dice.roll(rarity) == 0 || *at < kept);
+            // A description cannot be changed in part.
+            let header_at = |name: &str| header.split(',').position(|column| column == name);
+            let descriptions = ["Short description", "Description"].map(header_at);
+            if kept == identifying && !descriptions.iter().flatten().all(|at| columns.contains(at))
+            {
+                columns.retain(|at| !descriptions.contains(&Some(*at)));
+            }
             let subset = file(header, &products, &columns);
             let rejection = rejection(&shop, &subset).await;
             assert!(

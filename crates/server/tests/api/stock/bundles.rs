@@ -1,4 +1,4 @@
-//! Products that consist of others.
+//! Variants that consist of others.
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -25,7 +25,8 @@ async fn a_kit_follows_its_components(shop: Shop) {
     let body = merged(kit("KIT", &components), &json!({"track_stock": false}));
     let made = shop.post("/v1/products", Some("kit"), body).created().await;
     let path = format!("/v1/products/{}", id_of(&made));
-    assert_eq!(shop.get(&path).ok().await["components"], components);
+    let page = shop.get(&path).ok().await;
+    assert_eq!(page["variants"][0]["components"], components);
     shop.receive("LAMP", 3).await;
     shop.assert_availability("KIT", "sold_out").await;
     shop.edit_product("SECRET", json!({"track_stock": false}))
@@ -37,7 +38,8 @@ async fn a_kit_follows_its_components(shop: Shop) {
     for public in [
         &path,
         "/v1/products",
-        "/v1/groups/kit",
+        "/v1/products/kit",
+        "/v1/variants",
         "/v1/search?q=KIT",
         "/v1/availability?sku=KIT",
     ] {
@@ -88,10 +90,9 @@ async fn a_kit_is_edited_renamed_and_deleted(shop: Shop) {
         .await;
     let path = format!("/v1/products/{}", id_of(&made));
     let order = shop.create_reservation("KIT", 1).await;
-    let replacement = merged(
-        made,
-        &json!({"sku": "SET", "slug": "set", "components": one_line("VASE", 1)}),
-    );
+    let set = json!({"sku": "SET", "components": one_line("VASE", 1)});
+    let variants = [merged(made["variants"][0].clone(), &set)];
+    let replacement = merged(made, &json!({"slug": "set", "variants": variants}));
     shop.world
         .overwrite(Method::PUT, &path)
         .bearer_auth(&shop.key)
@@ -108,7 +109,7 @@ async fn a_kit_is_edited_renamed_and_deleted(shop: Shop) {
     let before = shop.get(&path).ok().await;
     shop.edit_product("VASE", json!({"sku": "URN"})).ok().await;
     let after = shop.get(&path).ok().await;
-    assert_eq!(after["components"], one_line("URN", 1));
+    assert_eq!(after["variants"][0]["components"], one_line("URN", 1));
     assert_ne!(after["version"], before["version"]);
     let order = shop.create_reservation("SET", 4).await;
     shop.assert_availability("SET", "sold_out").await;
@@ -178,9 +179,6 @@ async fn invalid_bundles_change_nothing(shop: Shop) {
         let problem = async { response }.refused(409, "bundle-conflict").await;
         assert_eq!(problem["reason"], reason);
     }
-    shop.patch("/v1/groups/kit", json!({"components": null}))
-        .invalid_at("/components")
-        .await;
     shop.reserve(None, one_line("KIT", 1_000_000_000))
         .invalid_at("/lines")
         .await;

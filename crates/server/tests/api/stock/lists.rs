@@ -23,8 +23,8 @@ async fn assert_lists(shop: &Shop, cases: &[(&str, &[&str])]) {
 }
 
 async fn stock_is_searched_by_name_sku_and_barcode(shop: Shop) {
-    let lamp = json!({"name": "Zoë’s 100% brass light", "barcode": "036000291452", "slug": "light",
-        "options": ["size", "watts"], "attributes": {"size": "M", "watts": 40}});
+    let lamp = json!({"name": "Zoë’s 100% brass light", "slug": "light",
+        "variants": [{"sku": "LAMP", "barcode": "036000291452", "options": {"Size": "M", "Watts": "40"}}]});
     let lamp = shop.edit_product("LAMP", lamp).ok().await;
     shop.edit_product("VASE", json!({"name": "Brass vase"}))
         .ok()
@@ -51,10 +51,12 @@ async fn stock_is_searched_by_name_sku_and_barcode(shop: Shop) {
         ],
     )
     .await;
-    assert_eq!(
-        shop.get("/v1/stock?code=LAMP").ok().await["items"][0]["product"],
-        json!({"id": lamp["id"], "name": lamp["name"], "status": "active", "option_values": ["M", "40"], "barcode": "036000291452"})
-    );
+    let item = shop.get("/v1/stock?code=LAMP").ok().await["items"][0].take();
+    let expected = json!({
+        "product": {"id": lamp["id"], "slug": "light", "name": lamp["name"], "status": "active"},
+        "variant_id": lamp["variants"][0]["id"], "options": {"Size": "M", "Watts": "40"}, "barcode": "036000291452",
+    });
+    assert_eq!(merged(item.clone(), &expected), item);
     assert_eq!(
         shop.get("/v1/stock?location=mars").ok().await,
         json!({"items": [], "next_cursor": null, "unmatched_filters": [{"name": "location", "value": "mars"}]})

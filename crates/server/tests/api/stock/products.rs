@@ -1,4 +1,4 @@
-//! How a product's SKU and its `track_stock` field affect its stock.
+//! How a variant's SKU and its `track_stock` field affect its stock.
 
 use serde_json::json;
 
@@ -16,7 +16,7 @@ async fn an_untracked_product_is_always_available(shop: Shop) {
         let patch = json!({"track_stock": track_stock, "slug": "lamp"});
         shop.edit_product("LAMP", patch).ok().await;
         let search = format!("/v1/search?q=LAMP&in_stock={}", !track_stock);
-        for path in ["/v1/availability?sku=LAMP", "/v1/groups/lamp", &search] {
+        for path in ["/v1/availability?sku=LAMP", "/v1/products/lamp", &search] {
             let shown = shop.get(path).ok().await;
             let shown = shown.pointer("/items/0").unwrap_or(&shown);
             assert_eq!(shown["availability"], level, "{path}");
@@ -44,7 +44,7 @@ async fn two_encodings_of_a_sku_are_the_same_sku(shop: Shop) {
     let sku = "U\u{308}";
     shop.edit_product("LAMP", json!({"sku": sku})).ok().await;
     let lines = [sku, composed].map(|sku| json!({"sku": sku}));
-    let imported = shop.post_ndjson("/v1/products/import", &lines).await;
+    let imported = shop.post_ndjson("/v1/catalog/import", &lines).await;
     assert_eq!(imported[0]["reason"]["duplicate_sku"]["first_line"], 1);
     let count = [json!({"sku": sku, "on_hand": 2})];
     shop.post_ndjson("/v1/stock-counts", &count).await;
@@ -56,7 +56,7 @@ async fn two_encodings_of_a_sku_are_the_same_sku(shop: Shop) {
         .await;
     for query in [
         "products?sku",
-        "products?q=lamp&sku",
+        "variants?sku",
         "search?q",
         "availability?sku",
         "reservations?sku",

@@ -13,7 +13,7 @@ on_both_databases! {
     availability_is_checked_for_a_quantity
     writing_off_units_needs_the_scope_for_stock
     a_bundle_or_an_untracked_product_stays_until_its_orders_ship
-    a_group_save_renames_an_order_and_accepts_a_short_count
+    a_save_renames_an_order_and_accepts_a_short_count
     lists_and_the_feed_show_shortages_backorders_and_unsellable_units
 }
 
@@ -163,17 +163,12 @@ async fn writing_off_units_needs_the_scope_for_stock(shop: Shop) {
         key,
         world: shop.world,
     };
-    let group = |method| {
-        let request = editor.world.request(method, "/v1/groups/cup");
-        request.bearer_auth(&editor.key).header("if-match", "*")
-    };
-    let replace =
-        json!({"remove": [cup["id"]], "variants": [{"product": product("MUG", "active")}]});
+    let mug = json!({"sku": "MUG", "regular_price": 900});
+    let replace = json!({"remove_variants": [cup["variants"][0]["id"]], "variants": [mug]});
     for (response, sku) in [
         (editor.delete_product("LAMP").await, "LAMP"),
         (editor.delete_product("CUP").await, "CUP"),
-        (group(Method::DELETE).fetch().await, "CUP"),
-        (group(Method::PUT).json(&replace).fetch().await, "CUP"),
+        (editor.edit_product("CUP", replace).await, "CUP"),
         (
             editor.edit_product("VASE", json!({"sku": "LEFT"})).await,
             "LEFT",
@@ -211,18 +206,15 @@ async fn a_bundle_or_an_untracked_product_stays_until_its_orders_ship(shop: Shop
         ("KIT", json!({"components": one_line("LAMP", 1)})),
         ("CARD", json!({"track_stock": false})),
     ] {
-        create(&shop, sku, fields).await;
+        let made = create(&shop, sku, fields).await;
         let order = order(&shop, sku, 1).await;
         let renamed = format!("{sku}-2");
         shop.edit_product(sku, json!({"sku": renamed})).ok().await;
-        let group = format!("/v1/groups/{}", sku.to_lowercase());
-        let group = shop
-            .world
-            .request(Method::DELETE, &group)
-            .bearer_auth(&shop.key);
+        let other = json!({"sku": "OTHER", "regular_price": 900});
+        let replace = json!({"remove_variants": [made["variants"][0]["id"]], "variants": [other]});
         for response in [
             shop.delete_product(&renamed).await,
-            group.header("if-match", "*").fetch().await,
+            shop.edit_product(&renamed, replace).await,
         ] {
             let problem = async { response }.refused(409, "stock-unshipped").await;
             assert_eq!(problem["sku"], renamed);
@@ -236,14 +228,14 @@ async fn a_bundle_or_an_untracked_product_stays_until_its_orders_ship(shop: Shop
     shop.assert_sound().await;
 }
 
-async fn a_group_save_renames_an_order_and_accepts_a_short_count(shop: Shop) {
+async fn a_save_renames_an_order_and_accepts_a_short_count(shop: Shop) {
     let cup = create(&shop, "CUP", json!({})).await;
     shop.receive("CUP", 5).await;
     let order = order(&shop, "CUP", 3).await;
     let save = |on_hand: i64| {
         let stock = json!({"on_hand": on_hand, "expected": 5});
-        let variant = json!({"id": cup["id"], "product": {"sku": "MUG"}, "stock": stock});
-        let request = shop.world.request(Method::PUT, "/v1/groups/cup");
+        let variant = json!({"id": cup["variants"][0]["id"], "sku": "MUG", "stock": stock});
+        let request = shop.world.request(Method::PUT, "/v1/products/cup");
         let request = request.bearer_auth(&shop.key).header("if-match", "*");
         request.json(&json!({"variants": [variant]})).fetch()
     };

@@ -83,7 +83,7 @@ impl Shop {
         let in_stock = level != "sold_out";
         for path in [
             format!("/v1/availability?sku={sku}"),
-            format!("/v1/groups/{}", sku.to_lowercase()),
+            format!("/v1/products/{}", sku.to_lowercase()),
             format!("/v1/search?q={sku}&in_stock={in_stock}"),
         ] {
             eventually(

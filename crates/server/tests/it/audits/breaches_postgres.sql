@@ -8,7 +8,7 @@ UPDATE stanchion_stock.reservations SET state = 'released', lines = '[{"sku": "S
 WHERE id = lpad(to_hex(5 * 50 + 1), 32, '0')::uuid;
 UPDATE stanchion_stock.reservations SET created_at = 'epoch', expires_at = now() - interval '11 minutes'
 WHERE id = lpad(to_hex(6 * 50 + 40), 32, '0')::uuid;
-UPDATE stanchion_catalog.products SET sku = 'RENAMED' WHERE sku = 'S-99';
+UPDATE stanchion_catalog.variants SET sku = 'RENAMED' WHERE sku = 'S-99';
 UPDATE stanchion_stock.stock SET confirmed = 1 WHERE sku = 'S-7';
 -- All sums agree, but the last cart got its units after the shelf was empty.
 ALTER TABLE stanchion_stock.stock_movements DISABLE TRIGGER append_only;

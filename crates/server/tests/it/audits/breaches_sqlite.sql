@@ -8,7 +8,7 @@ UPDATE stanchion_stock_stock SET reserved = on_hand + 1 WHERE sku = 'S-4';
 UPDATE stanchion_stock_reservations SET state = 'released', lines = '[{"sku": "S-5", "quantity": 2}]'
 WHERE id = unhex(printf('%032x', 5 * 50 + 1));
 UPDATE stanchion_stock_reservations SET expires_at_us = 1 WHERE id = unhex(printf('%032x', 6 * 50 + 40));
-UPDATE stanchion_catalog_products SET sku = 'RENAMED' WHERE sku = 'S-99';
+UPDATE stanchion_catalog_variants SET sku = 'RENAMED' WHERE sku = 'S-99';
 UPDATE stanchion_stock_stock SET confirmed = 1 WHERE sku = 'S-7';
 -- All sums agree, but the last cart got its units after the shelf was empty.
 DROP TRIGGER stanchion_stock_no_update;

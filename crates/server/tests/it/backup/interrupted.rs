@@ -57,7 +57,6 @@ const SCHEMA: Schema = Schema {
         "stanchion_store_instance.cluster",
         "stanchion_store_instance.written_by",
     ],
-    references: &[],
     missing_objects: "SELECT DISTINCT key FROM stanchion_store_object_references
         WHERE key NOT IN (SELECT key FROM archived_objects) ORDER BY key",
     damaged_objects: "SELECT key, bytes FROM archived_objects WHERE bytes = 0",

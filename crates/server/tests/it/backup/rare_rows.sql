@@ -19,9 +19,7 @@ FROM stanchion_stock_stock_movements WHERE sku = 'POT' AND version <= 4 GROUP BY
 DELETE FROM stanchion_stock_stock_movements WHERE sku = 'POT' AND version <= 4;
 UPDATE stanchion_stock_reservations SET imported = 1 WHERE lines ->> '$[0].sku' = 'POT';
 UPDATE stanchion_stock_stock SET imported_reservation = (SELECT id FROM stanchion_stock_reservations WHERE imported) WHERE sku = 'PAN';
-INSERT INTO stanchion_catalog_former_slugs (slug, product_id) SELECT 'alte-lampe', id FROM stanchion_catalog_products WHERE sku = 'LAMP';
 UPDATE stanchion_limiter_limits SET placement = '{"per":"client","callers":"all","routes":["GET /v1/changes"]}';
 INSERT INTO stanchion_stock_settings (id, low_stock, version, is_applied, recheck_at_us) VALUES (1, 0, 2, 1, 4102444800000000);
-INSERT INTO stanchion_catalog_former_prices (product_id, replaced_at_us, regular_price, sale_price, sale_starts_at_us, sale_ends_at_us)
-SELECT id, updated_at_us, 900, 700, 1000001, 4102444800000000 FROM stanchion_catalog_products WHERE sku = 'LAMP';
-UPDATE stanchion_catalog_products SET repriced_at_us = updated_at_us + 1, edited_version = 2 WHERE sku = 'GONE';
+UPDATE stanchion_catalog_variants SET repriced_at_us = updated_at_us + 1, origin = '{"id":"4711"}' WHERE sku = 'TENT';
+UPDATE stanchion_catalog_products SET origin = '{"handle":"zelt-für-zwei"}' WHERE slug = 'moss-tent';

@@ -157,7 +157,7 @@ async fn a_modified_backup_cannot_change_the_schema_and_gets_one_verdict() {
     forge("", older);
     rejects("newer than the manifest says").await;
 
-    let schema = "DROP INDEX stanchion_catalog_products_by_sku; DELETE FROM stanchion_web_migrations; CREATE TABLE pragma_table_list (a)";
+    let schema = "DROP INDEX stanchion_catalog_variants_by_sku; DELETE FROM stanchion_web_migrations; CREATE TABLE pragma_table_list (a)";
     forge(schema, manifest);
     succeed(process(site.path(), "sqlite:clean.db", &["restore", "one"])).await;
     let all =

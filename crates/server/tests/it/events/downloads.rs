@@ -9,8 +9,9 @@ use axum::response::{IntoResponse as _, Redirect};
 use futures_util::{future::join_all, stream};
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_importer::{Gallery, ImageColumns, ImageLink};
+use stanchion_kernel::Uuid;
 use stanchion_media::demo::product_image;
-use stanchion_shop::images::{ImageUrl, ProductImages};
 use stanchion_shop::{Products, ShopSettings};
 use stanchion_store::Store;
 use stanchion_testkit::{Database, assert_contains, assert_lacks, eventually};
@@ -57,7 +58,7 @@ async fn origin(address: &str) -> (String, impl Fn() -> usize) {
     (url, move || requests.load(SeqCst))
 }
 
-/// Enqueues an import for the product `C`, and returns the path of the job.
+/// Enqueues an import for the variant `C`, and returns the path of the job.
 async fn enqueue(shop: &Shop, url: &str) -> String {
     let args = json!({"sku": "C", "url": url, "alt": url.rsplit('/').next()});
     let job = json!({"kind": "image.import", "queue": "images", "args": args});
@@ -180,24 +181,22 @@ async fn follow_lists(shop: Shop) {
     let host = Host::open(store, HostConfig::default(), Default::default()).await;
     let importer = Products::new(&host.expect("a host"), &ShopSettings::default());
     let importer = importer.expect("products");
+    let ids = join_all(["A", "B", "C"].map(|sku| shop.product(sku))).await;
     let state = async |skus: &str, names: &str, dry_run| {
-        let image = |name: &str| ImageUrl {
-            url: format!("{base}/{name}"),
-            alt: Some(name.into()),
-        };
-        let list = |sku: char| ProductImages {
-            sku: sku.into(),
-            images: names.split_whitespace().map(image).collect(),
-        };
-        let lists: Vec<_> = skus.chars().map(list).collect();
+        let gallery = gallery(&base, names);
+        let mut lists: Vec<(Uuid, &Gallery)> = Vec::new();
+        for (sku, id) in "ABC".chars().zip(&ids) {
+            if skus.contains(sku) {
+                lists.push((id.parse().expect("an id"), &gallery));
+            }
+        }
         let stated = importer.state_images(&lists, dry_run).await;
         stated.expect("lists").enqueued
     };
-    let ids = join_all(["A", "B", "C"].map(|sku| shop.product(sku))).await;
-    // The image 4 is no longer listed when its job runs.
-    assert_eq!(state("AB", "4", false).await, 1);
-    for (dry_run, enqueued) in [(true, 3), (false, 3), (false, 0)] {
-        assert_eq!(state("AB", "1 404 2 1", dry_run).await, enqueued);
+    // The image 4 is no longer listed when its jobs run.
+    assert_eq!(state("AB", "4", false).await, 2);
+    for (dry_run, enqueued) in [(true, 6), (false, 6), (false, 0)] {
+        assert_eq!(state("AB", "1 404 2", dry_run).await, enqueued);
     }
     // Another batch and a single job want the same URLs at the same time.
     state("C", "2", false).await;
@@ -205,11 +204,12 @@ async fn follow_lists(shop: Shop) {
     let embedded = "STANCHION_JOBS__EMBEDDED_WORKER";
     let worker = shop.serve(shop.command().env(embedded, "true")).await;
     galleries(&shop, &ids, ["12", "12", "21"]).await;
-    assert_eq!(requests(), 3, "{}", shop.get("/v1/jobs").await);
-    // The same list again repeats only the failed download.
+    // Each image is requested once, and the missing one once for each of its products.
+    assert_eq!(requests(), 4, "{}", shop.get("/v1/jobs").await);
+    // The same list again repeats only the failed downloads.
     assert_eq!(state("AB", "1 404 2", false).await, 0);
     galleries(&shop, &ids, ["12", "12", "21"]).await;
-    assert_eq!(requests(), 4);
+    assert_eq!(requests(), 6);
     let dead = shop.get("/v1/jobs?state=dead").await;
     assert_contains(&dead.to_string(), "responded with 404");
     let rendered = r#"renders_total{encoding="jpg",outcome="rendered"} 2"#;
@@ -224,16 +224,40 @@ async fn follow_lists(shop: Shop) {
     // A later import finds the image 3.
     state("C", "3", false).await;
     galleries(&shop, &ids, ["32", "321", "31"]).await;
-    assert_eq!((state("AB", "", false).await, requests()), (1, 6));
-    galleries(&shop, &ids, ["", "1", "31"]).await;
+    // A file without any image for a product is no reason to empty its gallery.
+    assert_eq!(state("AB", "", false).await, 0);
+    assert_eq!(state("AB", "2", false).await, 2);
+    galleries(&shop, &ids, ["2", "21", "31"]).await;
+    assert_eq!(requests(), 8);
+}
+
+/// Returns a complete gallery of the files with these names, which are also their alternative texts.
+fn gallery(base: &str, names: &str) -> Gallery {
+    let image = |name: &str| ImageLink {
+        url: format!("{base}/{name}"),
+        alt: name.into(),
+        skus: Vec::new(),
+    };
+    Gallery {
+        images: names.split_whitespace().map(image).collect(),
+        stated_skus: Vec::new(),
+        columns: ImageColumns {
+            has_gallery: true,
+            has_order: true,
+            has_alt: true,
+            has_invalid: false,
+        },
+    }
 }
 
 /// Waits until all downloads have ended, and the rendered images of the products have these alternative texts.
 async fn galleries(shop: &Shop, ids: &[String], expected: [&str; 3]) {
     let all = |list: &Value| list.as_array().cloned().unwrap_or_default().into_iter();
     let has_ended = |job: Value| job["state"] == "completed" || job["state"] == "dead";
-    shop.until("/v1/jobs", |page| all(&page["items"]).all(has_ended))
-        .await;
+    shop.until("/v1/jobs?limit=100", |page| {
+        all(&page["items"]).all(has_ended)
+    })
+    .await;
     for (id, expected) in ids.iter().zip(expected) {
         let rendered = |product: &Value| {
             all(&product["images"]).filter(|image| image["renditions"][5].is_object())

@@ -13,7 +13,7 @@ fn import(sku: &str, key: &str) -> Value {
     json!({"kind": "image.import", "queue": "images", "args": {"sku": sku, "key": key}})
 }
 
-/// Enqueues the import of a file for the product `A-1`, and returns the id of the job.
+/// Enqueues the import of a file for the variant `A-1`, and returns the id of the job.
 async fn enqueue(shop: &Shop, key: &str) -> String {
     id_of(&shop.post("/v1/jobs", import("A-1", key)).await).to_owned()
 }
@@ -33,7 +33,7 @@ async fn a_file_in_the_inbox_waits_for_its_product_and_becomes_an_image() {
     let early = enqueue(&shop, key).await;
     let path = format!("/v1/jobs/{early}");
     let waiting = shop.until(&path, |job| job["failures"] != 0).await;
-    assert_contains(&waiting.to_string(), "no product has the SKU");
+    assert_contains(&waiting.to_string(), "no variant has the SKU");
     let product = format!("/v1/products/{}", shop.product("A-1").await);
     shop.job_in_state(&early, "completed").await;
     let mut again = import("A-1", key);

@@ -21,7 +21,7 @@ media.directory = 'work'
 jobs.concurrency = 8
 jobs.lease_ms = 60000";
 
-/// The directory of one product in the inbox.
+/// The directory of one variant in the inbox.
 struct Folder<'a> {
     shop: &'a Shop,
     sku: &'a str,
@@ -31,6 +31,11 @@ struct Folder<'a> {
 impl<'a> Folder<'a> {
     async fn new(shop: &'a Shop, sku: &'a str) -> Self {
         let product = format!("/v1/products/{}", shop.product(sku).await);
+        Self::of_variant(shop, sku, product)
+    }
+
+    /// `product` is the path of an existing product.
+    fn of_variant(shop: &'a Shop, sku: &'a str, product: String) -> Self {
         let folder = Self { shop, sku, product };
         fs::create_dir(folder.path("")).expect("a directory");
         folder
@@ -85,6 +90,20 @@ impl<'a> Folder<'a> {
         eventually(&format!("{} shows {numbers:?}", self.sku), DEADLINE, shown).await;
     }
 
+    /// Waits until the variant is linked to the photos with these numbers, in the order of the gallery.
+    async fn is_shown_by(&self, numbers: &[u8]) {
+        let is_linked = |product: &Value| {
+            let mut variants = product["variants"].as_array().into_iter().flatten();
+            let variant = variants.find(|variant| variant["sku"] == self.sku);
+            let ids = variant.and_then(|variant| variant["image_ids"].as_array());
+            let images = product["images"].as_array().into_iter().flatten();
+            let own = images.filter(|image| ids.is_some_and(|ids| ids.contains(&image["id"])));
+            let widths = own.map(|image| image["width"].as_u64());
+            widths.eq(numbers.iter().map(|number| Some(u64::from(*number))))
+        };
+        self.shop.until(&self.product, is_linked).await;
+    }
+
     async fn edit(&self, index: usize, fields: Value) {
         let path = format!("/v1/images/{}", id_of(&self.images().await[index]));
         self.shop.ok(Method::PATCH, &path, fields).await;
@@ -114,6 +133,7 @@ async fn behaves_like_a_folder(shop: &Shop) {
         copies_and_renamed_files_share_an_image(Folder::new(shop, "B").await),
         a_chosen_order_stays(Folder::new(shop, "C").await),
         an_upload_is_never_replaced(Folder::new(shop, "E").await),
+        each_variant_gets_the_files_of_its_own_directory(shop),
     );
     the_newest_content_wins(Folder::new(shop, "D").await).await;
 }
@@ -216,6 +236,40 @@ async fn an_upload_is_never_replaced(folder: Folder<'_>) {
     folder.put("1.gif", 1).await;
     folder.put("1.gif", 2).await;
     folder.shows(&[1, 2]).await;
+    // The only variant of a product needs no links.
+    folder.is_shown_by(&[]).await;
+}
+
+async fn each_variant_gets_the_files_of_its_own_directory(shop: &Shop) {
+    let variant = |sku: &str| json!({"sku": sku, "options": {"Color": sku}, "regular_price": 100});
+    let variants = ["BLUE", "RED"].map(variant);
+    let tee = json!({"name": "Tee", "currency": "EUR", "status": "active", "variants": variants});
+    let product = format!(
+        "/v1/products/{}",
+        id_of(&shop.post("/v1/products", tee).await)
+    );
+    let blue = Folder::of_variant(shop, "BLUE", product.clone());
+    let red = Folder::of_variant(shop, "RED", product);
+    // The second photo is the same for both.
+    red.put("2.gif", 5).await;
+    red.put("1.gif", 2).await;
+    blue.put("2.gif", 5).await;
+    blue.put("1.gif", 1).await;
+    blue.shows(&[1, 2, 5]).await;
+    blue.is_shown_by(&[1, 5]).await;
+    red.is_shown_by(&[2, 5]).await;
+
+    red.put("1.gif", 3).await;
+    red.put("2.gif", 6).await;
+    blue.shows(&[1, 3, 5, 6]).await;
+    blue.is_shown_by(&[1, 5]).await;
+    red.is_shown_by(&[3, 6]).await;
+
+    // A lifecycle rule has deleted the file, so the same bytes in another directory are no rename.
+    fs::remove_file(blue.path("1.gif")).expect("a file");
+    red.put("3.gif", 1).await;
+    red.is_shown_by(&[1, 3, 6]).await;
+    blue.is_shown_by(&[1, 5]).await;
 }
 
 /// The job that has read the old content needs much longer than the one for the new content.

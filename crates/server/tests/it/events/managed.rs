@@ -12,7 +12,7 @@ use stanchion_testkit::{Clock, TempDir, assert_contains, assert_lacks, eventuall
 use super::shop::{Request, Shop, Webhook};
 use super::webhooks::on_both;
 use crate::process::{DEADLINE, finish, new_key, succeed};
-use crate::server::{Fetch as _, Server};
+use crate::server::{Fetch as _, Server, id_of, product};
 
 pub(super) const ALLOWED: &str = "webhooks.allowed_networks = ['127.0.0.1/32']\n";
 const ERP: &str = "/v1/subscriptions/erp";
@@ -305,6 +305,42 @@ async fn a_caller_needs_the_scopes_of_the_types_and_cannot_change_the_configurat
     assert_eq!(log["items"][0]["status"], 307);
     assert_eq!(log["items"][0]["response"], Value::Null);
     assert_eq!(hook.requests().len(), 2);
+}
+
+#[tokio::test]
+async fn the_slugs_of_drafts_reach_only_urls_that_editors_have_chosen() {
+    let shop = Shop::on_sqlite(ALLOWED).await;
+    let key = new_key(shop.command(), "subscriptions:admin,catalog:read").await;
+    let put_as_reader = async |name: &str, body: Value| {
+        let request = shop.with(&key, Method::PUT, &format!("/v1/subscriptions/{name}"));
+        request.json(&body).status_and_json().await.0
+    };
+    let of_editor = Webhook::start().await;
+    let of_reader = Webhook::start().await;
+    create(&shop, &of_editor, "product.*").await;
+    let to_reader = input(&of_reader.url, "product.*");
+    assert_eq!(put_as_reader("erp", to_reader.clone()).await, 403);
+    // Other types do not free the URL, because earlier events may have been set aside.
+    let images = json!({"types": ["image.*"]});
+    assert_eq!(put_as_reader("erp", images).await, 200);
+    assert_eq!(put_as_reader("erp", to_reader.clone()).await, 403);
+    let narrower = json!({"types": ["product.created"]});
+    assert_eq!(put_as_reader("erp", narrower.clone()).await, 200);
+
+    // A change by an editor does not make the reader's URL trustworthy.
+    assert_eq!(put_as_reader("feed", to_reader).await, 201);
+    shop.put("/v1/subscriptions/feed", narrower).await;
+
+    let mut draft = product("SECRET");
+    draft["status"] = "draft".into();
+    let draft = shop.post("/v1/products", draft).await;
+    let public = shop.product("A").await;
+    for (hook, expected) in [(&of_editor, &draft["slug"]), (&of_reader, &Value::Null)] {
+        let event = hook.event("product.created", id_of(&draft)).await;
+        assert_eq!(event["data"]["slug"], *expected);
+        let event = hook.event("product.created", &public).await;
+        assert_eq!(event["data"]["slug"], "product-a");
+    }
 }
 
 #[tokio::test]

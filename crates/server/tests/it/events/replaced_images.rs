@@ -1,11 +1,11 @@
-//! Later imports of a shop file in which the URLs of the images have changed.
+//! The images of a shop file, and later imports in which their URLs or their variants have changed.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 
 use axum::http::{StatusCode, Uri};
 use reqwest::Method;
-use serde_json::Value;
+use serde_json::{Value, json};
 use stanchion_media::demo::product_image;
 use stanchion_testkit::{assert_contains, assert_lacks};
 use tokio::net::TcpListener;
@@ -15,7 +15,7 @@ use super::shop::Shop;
 use crate::process::succeed;
 use crate::server::{Fetch as _, id_of};
 
-/// A shop that imports products with one variant each, and the host of its images.
+/// A shop that imports files, and the host of its images.
 struct Importer {
     shop: Shop,
     base: String,
@@ -42,37 +42,84 @@ impl Importer {
         Self { shop, base, files }
     }
 
-    /// Imports a gallery of words `PATH:SEED`, or `PATH` for a missing file. Returns the report when all jobs have ended.
+    /// Returns the URL for a word `PATH:SEED`, which the host serves from now on, or for `PATH`, which leaves the host as it is.
+    fn url(&self, word: &str) -> String {
+        let (path, seed) = word.split_once(':').unwrap_or((word, ""));
+        let mut files = self.files.lock().expect("a lock");
+        files.extend(seed.parse().ok().map(|seed| (format!("/{path}"), seed)));
+        format!("{}/{path}", self.base)
+    }
+
+    /// Imports a product with one variant and a gallery of words for [`Importer::url`].
     async fn import(&self, sku: &str, gallery: &str) -> String {
-        let mut csv = format!(
-            "Handle,Title,Variant SKU,Variant Price,Status,Variant Image,Image Src\n{sku},Tee,{sku},10,active,,"
-        );
-        let mut urls = Vec::new();
-        for word in gallery.split(' ') {
-            let (path, seed) = word.split_once(':').unwrap_or((word, ""));
-            let mut files = self.files.lock().expect("a lock");
-            files.extend(seed.parse().ok().map(|seed| (format!("/{path}"), seed)));
-            urls.push(format!("{}/{path}\n", self.base));
+        let header = "Handle,Title,Variant SKU,Variant Price,Status,Variant Image,Image Src";
+        let urls: Vec<_> = gallery.split(' ').map(|word| self.url(word)).collect();
+        let urls = urls.join(&format!("\n{sku},,,,,,"));
+        self.run(&format!("{header}\n{sku},Tee,{sku},10,active,,{urls}\n"))
+            .await
+    }
+
+    /// Returns a file with the product `tee`. Each row has a variant, with one word for the gallery and one for its own image.
+    fn tee(&self, rows: &[(&str, &str)]) -> String {
+        let header = "Handle,Title,Status,Option1 Name,Option1 Value,Variant SKU,Variant Price,Image Src,Variant Image";
+        let cell = |word: &str| {
+            if word.is_empty() {
+                String::new()
+            } else {
+                self.url(word)
+            }
+        };
+        let mut lines = vec![header.to_owned()];
+        for (number, &(gallery, own)) in rows.iter().enumerate() {
+            let product = if number == 0 { "Tee,active,Size" } else { ",," };
+            let images = [cell(gallery), cell(own)].join(",");
+            lines.push(format!("tee,{product},{number},TEE-{number},10,{images}"));
         }
-        csv += &urls.join(&format!("{sku},,,,,,"));
+        lines.join("\n")
+    }
+
+    /// Imports a file, and returns the report without waiting for the jobs.
+    async fn send(&self, csv: &str) -> String {
         let command = self
             .shop
             .command()
             .args(["import", "-", "--currency", "EUR"]);
-        let report = succeed(command.input(csv.as_bytes())).await;
+        succeed(command.input(csv.as_bytes())).await
+    }
+
+    /// Imports a file, and returns the report when all jobs have ended.
+    async fn run(&self, csv: &str) -> String {
+        let report = self.send(csv).await;
         let has_ended = |job: &Value| job["state"] != "waiting" && job["state"] != "running";
         let have_ended = |jobs: &Value| items(&jobs["items"]).iter().all(has_ended);
         self.shop.until("/v1/jobs?limit=100", have_ended).await;
         report
     }
 
-    /// Reads the current ids of the images of a product, in their order.
-    async fn ids(&self, sku: &str) -> Vec<String> {
-        let path = format!("/v1/products?sku={sku}");
+    /// Reads the current state of a product.
+    async fn product(&self, slug: &str) -> Value {
+        let path = format!("/v1/products/{slug}");
         let request = self.shop.request(Method::GET, &path);
         let request = request.header("cache-control", "no-cache");
-        let (_, page) = request.status_and_json().await;
-        let images = items(&page["items"][0]["images"]).iter();
+        request.status_and_json().await.1
+    }
+
+    /// Returns the indexes of the images of each variant of `tee`.
+    async fn links(&self) -> Value {
+        let product = self.product("tee").await;
+        let images = items(&product["images"]);
+        let links = |variant: &Value| -> Value {
+            let ids = variant["image_ids"].as_array().into_iter().flatten();
+            ids.map(|id| images.iter().position(|image| image["id"] == *id))
+                .collect()
+        };
+        items(&product["variants"]).iter().map(links).collect()
+    }
+
+    /// Reads the current ids of the images of a product, in their order.
+    async fn ids(&self, slug: &str) -> Vec<String> {
+        let product = self.product(slug).await;
+        let images = items(&product["images"]).iter();
         images.map(|image| id_of(image).to_owned()).collect()
     }
 }
@@ -171,4 +218,103 @@ async fn a_later_import_shares_an_image_that_has_a_public_url() {
     importer.import("a", "a:1").await;
     importer.import("b", "a").await;
     assert_eq!(importer.ids("b").await.len(), 1);
+}
+
+#[tokio::test]
+async fn variants_follow_the_images_of_later_files_on_sqlite() {
+    follow_variant_images(Shop::on_sqlite(&config()).await).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn variants_follow_the_images_of_later_files_on_postgres() {
+    follow_variant_images(Shop::on_postgres(&config()).await).await;
+}
+
+async fn follow_variant_images(shop: Shop) {
+    let importer = Importer::start(shop).await;
+    let first = importer.tee(&[("a:1", "a"), ("b:2", "b"), ("", "")]);
+    importer.run(&first).await;
+    assert_eq!(importer.links().await, json!([[0], [1], []]));
+    let before = importer.product("tee").await;
+    importer.run(&first).await;
+    assert_eq!(importer.product("tee").await, before);
+
+    // A link that a merchant has added stays.
+    let variant = format!("/v1/variants/{}", id_of(&before["variants"][2]));
+    let link = json!({"image_ids": [before["images"][0]["id"]]});
+    let request = importer.shop.request(Method::PATCH, &variant);
+    let (status, body) = request
+        .header("if-match", "*")
+        .json(&link)
+        .status_and_json()
+        .await;
+    assert_eq!(status, 200, "{body}");
+    importer
+        .run(&importer.tee(&[("a", "b"), ("b", ""), ("", "")]))
+        .await;
+    assert_eq!(importer.links().await, json!([[1], [], [0]]));
+
+    // A variant keeps its image until the new one can be downloaded.
+    let third = importer.tee(&[("a", "c"), ("b", ""), ("c", "")]);
+    importer.run(&third).await;
+    assert_eq!(importer.links().await, json!([[1], [], [0]]));
+    importer.url("c:3");
+    importer.run(&third).await;
+    assert_eq!(importer.links().await, json!([[2], [], [0]]));
+
+    // Without the column for the variants' images, neither a link nor a linked image goes.
+    let before = importer.product("tee").await;
+    let header = "Handle,Title,Option1 Name,Option1 Value,Variant SKU,Variant Price,Image Src";
+    let [a, b] = ["a", "b"].map(|word| importer.url(word));
+    let rows = format!("tee,Tee,Size,0,TEE-0,10,{a}\ntee,,,1,TEE-1,10,{b}");
+    importer.run(&format!("{header}\n{rows}")).await;
+    assert_eq!(importer.product("tee").await, before);
+}
+
+#[tokio::test]
+async fn many_variants_share_the_photos_of_their_product() {
+    const PHOTOS: usize = 21;
+    let importer = Importer::start(Shop::on_sqlite(ALLOWED).await).await;
+    let photos: Vec<_> = (0..PHOTOS).map(|n| format!("{n}:{n}")).collect();
+    let row = |n: usize| {
+        (
+            photos.get(n).map_or("", String::as_str),
+            photos[n % PHOTOS].as_str(),
+        )
+    };
+    let rows: Vec<_> = (0..96).map(row).collect();
+    let file = importer.tee(&rows);
+    importer.send(&file).await;
+    // Each photo has a deadline of its own.
+    for count in 1..=PHOTOS {
+        let has_count = |jobs: &Value| items(&jobs["items"]).len() >= count;
+        importer
+            .shop
+            .until("/v1/jobs?state=completed&limit=100", has_count)
+            .await;
+    }
+    let expected: Vec<_> = (0..96).map(|n| [n % PHOTOS]).collect();
+    assert_eq!(importer.links().await, json!(expected));
+
+    let database = rusqlite::Connection::open(importer.shop.directory.path().join("shop.db"));
+    let database = database.expect("a database");
+    let count = |rows: &str| -> i64 {
+        let count = format!("SELECT count(*) FROM {rows}");
+        database
+            .query_row(&count, [], |row| row.get(0))
+            .expect("a count")
+    };
+    assert_eq!(count("stanchion_catalog_images"), 21);
+    let feed = "stanchion_store_feed WHERE topic IN ('product', 'image', 'stock')";
+    let entries = count(feed);
+    assert!((21..=70).contains(&entries), "{entries}");
+    let page = importer.shop.anonymous(Method::GET, "/v1/products/tee");
+    let page = page.header("cache-control", "no-cache").fetch().await;
+    assert_eq!(page.status(), 200);
+    let bytes = page.bytes().await.expect("a page").len();
+    assert!(bytes < 150_000, "{bytes}");
+
+    assert_contains(&importer.run(&file).await, "21 present, 0 waiting");
+    assert_eq!(count(feed), entries);
 }

@@ -61,7 +61,8 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
     let id = shop.product("A-1").await;
     let event = all.event("product.created", &id).await;
     assert_eq!(event["specversion"], "1.0");
-    assert_eq!(event["data"], json!({"key": id, "version": 1}));
+    let data = json!({"key": id, "version": 1, "slug": "product-a-1"});
+    assert_eq!(event["data"], data);
     all.event("category.created", "tests").await;
     // Events about different subjects arrive in any order.
     let request = all
@@ -73,13 +74,18 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
     assert_eq!(headers["webhook-id"], id_of(&event));
 
     stock_changes_its_level(&shop, &all, &stock).await;
+    for kind in ["stock.available", "stock.short"] {
+        assert_eq!(stock.event(kind, "A-1").await["data"]["product_id"], id);
+    }
 
     let other = shop.product("B-2").await;
-    rename(&shop, &other, "Lamp").await;
-    shop.delete(&format!("/v1/products/{other}")).await;
-    for (kind, version) in [("product.deleted", 3), ("product.updated", 2)] {
-        assert_eq!(all.event(kind, &other).await["data"]["version"], version);
-    }
+    let path = format!("/v1/products/{other}");
+    shop.ok(Method::PATCH, &path, json!({"slug": "lamp"})).await;
+    shop.delete(&path).await;
+    let renamed = json!({"key": other, "version": 2, "slug": "lamp", "former_slug": "product-b-2"});
+    assert_eq!(all.event("product.updated", &other).await["data"], renamed);
+    let deleted = json!({"key": other, "version": 3, "slug": "lamp"});
+    assert_eq!(all.event("product.deleted", &other).await["data"], deleted);
     let shown = subscription(&shop, |status| status["backlog"] == 0).await;
     assert_eq!(shown["connection"], "connected");
     assert_eq!(shown["last_error"], Value::Null);
@@ -87,7 +93,7 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
 }
 
 async fn stock_changes_its_level(shop: &Shop, all: &Webhook, stock: &Webhook) {
-    let untracked = json!({"sku": "U-1", "name": "Gift card", "category": "gifts", "track_stock": false,
+    let untracked = json!({"sku": "U-1", "name": "Gift card", "categories": ["gifts"], "track_stock": false,
         "regular_price": 1, "currency": "EUR"});
     shop.post("/v1/products", untracked).await;
     for (sku, delta) in [("U-1", 1), ("U-1", -1), ("A-1", 5)] {

@@ -70,7 +70,12 @@ async fn the_trace_of_an_upload_contains_the_rendering_of_all_encodings() {
     };
     eventually("the spans of both jobs have arrived", DEADLINE, has_both).await;
     let names = names();
-    for wanted in ["POST /v1/products/{id}/images", "fetch", "render", "put"] {
+    for wanted in [
+        "POST /v1/products/{product}/images",
+        "fetch",
+        "render",
+        "put",
+    ] {
         assert!(
             names.iter().any(|name| name == wanted),
             "{wanted}: {names:?}"

@@ -85,6 +85,8 @@ async fn the_same_bytes_repair_an_image_whose_original_was_lost() {
     client.upload(&product, jpeg(30, 20)).await;
     client.restart().await;
     client.image_is(id, "failed").await;
+    let without_renditions = client.get(&format!("/v1/images/{id}")).await;
+    assert_eq!(without_renditions.get("url"), None);
     assert_eq!(client.upload(&product, jpeg(60, 40)).await, taken);
     client.image_is(id, "ready").await;
     assert_eq!(

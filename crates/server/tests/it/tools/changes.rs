@@ -22,8 +22,12 @@ async fn the_example_copies_all_products_and_follows_their_changes() {
         .start();
     mirror.wait_for_line("copied 1 products", DEADLINE).await;
     assert_eq!(server.create(&key, "SECOND").await.status(), 201);
-    mirror.wait_for_line("updated SECOND", DEADLINE).await;
+    mirror
+        .wait_for_line("updated product-second", DEADLINE)
+        .await;
     server.delete(&format!("/v1/products/{first}")).await;
-    mirror.wait_for_line("removed FIRST", DEADLINE).await;
+    mirror
+        .wait_for_line("removed product-first", DEADLINE)
+        .await;
     server.stop().await;
 }

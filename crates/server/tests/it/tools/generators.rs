@@ -13,7 +13,7 @@ const BUILD: Duration = Duration::from_mins(10);
 /// Makes short runs of Java faster.
 const JAVA_OPTIONS: &str = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC";
 /// Output of the example.
-const EXPECTED: &str = "created TENT-1\nlisted 1\npatched 12900 EUR\nfiltered 1\nfiltered 0\nreserved held\nsold confirmed\nshipped fulfilled\n";
+const EXPECTED: &str = "created TENT-1\npatched 12900 EUR\nlisted 1\nlisted 0\nreserved held\nsold confirmed\nshipped fulfilled\n";
 
 /// A directory with the document of a running server.
 struct Project {

@@ -45,9 +45,12 @@ const TEXTS: [&str; 30] = [
 fn products(currency: &str) -> Vec<u8> {
     let product = |(at, text): (usize, &str)| {
         json!({
-            "sku": text, "name": text, "category": text, "description": format!("{text}\r\n\tnext  line "), "barcode": "0012345678905",
-            "regular_price": 10_i64.pow(at as u32 % 16), "cost": at, "currency": currency,
-            "sale": {"price": 1_100 + 10 * at, "starts_at": "2001-02-03T04:05:06.789Z", "ends_at": "2150-01-01T00:00:00Z"},
+            "name": text, "categories": [text], "description": format!("{text}\r\n\tnext  line "), "currency": currency,
+            "variants": [{
+                "sku": text, "options": {"Size": text}, "attributes": {"fit": text}, "barcode": "0012345678905",
+                "regular_price": 10_i64.pow(at as u32 % 16), "cost": at,
+                "sale": {"price": 1_100 + 10 * at, "starts_at": "2001-02-03T04:05:06.789Z", "ends_at": "2150-01-01T00:00:00Z"},
+            }],
             "attributes": {"text": text, "list": [text, 1], "number": at as f64 / 8.0, "flag": at % 2 == 0},
             "private_attributes": {"note": text},
         })

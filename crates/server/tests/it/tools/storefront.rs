@@ -7,7 +7,7 @@ use crate::server::Server;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium and Playwright"]
-async fn each_page_of_the_storefront_is_one_request_without_a_key() {
+async fn each_page_of_the_storefront_waits_for_one_request_without_a_key() {
     let directory = TempDir::new().expect("a directory");
     let [api, shop] = [free_port(), free_port()].map(|port| format!("127.0.0.1:{port}"));
     let process = stanchion(directory.path())

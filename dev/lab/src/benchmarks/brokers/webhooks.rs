@@ -88,6 +88,6 @@ async fn measure_case(bench: &Bench, database: Database, case: &Case) -> anyhow:
 }
 
 fn product(number: u64) -> Value {
-    json!({"sku": format!("LAB-{number}"), "name": "Lamp", "category": "lab", "status": "active",
+    json!({"sku": format!("LAB-{number}"), "name": format!("Lamp {number}"), "categories": ["lab"], "status": "active",
         "regular_price": 1_999, "currency": "EUR"})
 }

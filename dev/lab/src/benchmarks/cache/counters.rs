@@ -93,12 +93,14 @@ async fn postgres(time: Duration) -> anyhow::Result<Counted> {
     let catalog = Catalog::new(&store, Ids::new(Clock::system(), Entropy::system()));
     let mut products = Vec::new();
     for client in 0..CLIENTS {
-        let product: ProductInput = serde_json::from_value(json!({
-            "sku": format!("LAB-{client:02}"), "name": "A viewed product", "category": "lab",
+        let product = json!({
+            "sku": format!("LAB-{client:02}"), "name": format!("Product {client:02}"), "categories": ["lab"],
             "regular_price": 100, "currency": "EUR", "status": "active",
-        }))?;
-        let product = product.check().ok().context("an invalid product")?;
-        products.push(catalog.create(None, product).await?.id);
+        });
+        let input = ProductInput::from_json(product)?;
+        let write = catalog.prepare(None, input)?.context("nothing to write")?;
+        products.push(write.id);
+        catalog.write(None, Arc::from([write])).await?;
     }
     let count = move |product: usize| {
         let catalog = catalog.clone();

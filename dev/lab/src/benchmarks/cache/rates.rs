@@ -23,7 +23,7 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
     for database in Database::ALL {
         let directory = tempfile::tempdir()?;
         let products = directory.path().join("products.ndjson");
-        generate(&products, options.products)?;
+        generate(&products, options.variants)?;
         let empty = database.empty(&postgres, directory.path()).await?;
         binary.import(&empty.url, &products).await?;
         let server = binary.serve(&empty.url, &[]).await?;

@@ -90,7 +90,7 @@ async fn invalidate(shop: &Shop) -> anyhow::Result<()> {
             .map(|(_, sku)| format!("{{\"sku\":\"{sku}\",\"description\":\"Edition {number}\"}}\n"))
             .collect();
         let import = shop.post(
-            "/v1/products/import",
+            "/v1/catalog/import",
             "application/x-ndjson",
             lines.as_bytes(),
         );
@@ -209,10 +209,10 @@ async fn enabled_search(binary: &Binary) -> Found {
     let visit = async |visitor: u32| {
         let mut connection = Connection::open(shop.server.address()).await?;
         for number in (visitor..).step_by(200) {
-            // The punctuation makes each search a miss of the cache.
+            // The punctuation makes each search different.
             let marks = format!("{number:b}").replace('0', ".").replace('1', ",");
             let search = format!(
-                "GET /v1/products?q=s+{marks} HTTP/1.1\r\nhost: lab\r\nx-forwarded-for: 198.51.100.{visitor}\r\n\r\n"
+                "GET /v1/search?q=s+{marks}&facet=* HTTP/1.1\r\nhost: lab\r\nx-forwarded-for: 198.51.100.{visitor}\r\n\r\n"
             );
             if connection.status(search.as_bytes()).await? != 200 {
                 sleep(Duration::from_secs(1)).await;

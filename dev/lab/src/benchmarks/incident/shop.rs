@@ -45,7 +45,7 @@ impl Shop {
         let product = |item: &Value| {
             Some((
                 item["id"].as_str()?.to_owned(),
-                item["sku"].as_str()?.to_owned(),
+                item["variant"]["sku"].as_str()?.to_owned(),
             ))
         };
         let products = items(&page)?

@@ -16,8 +16,8 @@ import (
 const pragmas = "?_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL)&_pragma=journal_size_limit(200000000)" +
 	"&_pragma=synchronous(FULL)&_pragma=foreign_keys(ON)&_pragma=temp_store(MEMORY)&_pragma=cache_size(-32000)"
 
-var texts = []string{"sku", "name", "description", "category", "currency", "status"}
-var values = []string{"regular_price", "attributes"}
+var texts = []string{"sku", "name", "description", "currency", "status"}
+var values = []string{"categories", "regular_price", "attributes"}
 
 func main() {
 	app := pocketbase.NewWithConfig(pocketbase.Config{
@@ -35,7 +35,7 @@ func main() {
 	}
 }
 
-// fill creates the collection with the products of the file PRODUCTS. Reads and writes need no credentials.
+// fill creates the collection with a record for each variant in the file PRODUCTS. Reads and writes need no credentials.
 func fill(app core.App) error {
 	public := ""
 	products := core.NewBaseCollection("products")
@@ -61,12 +61,18 @@ func fill(app core.App) error {
 		if err := json.Unmarshal(lines.Bytes(), &product); err != nil {
 			return err
 		}
-		record := core.NewRecord(products)
-		for _, name := range append(texts, values...) {
-			record.Set(name, product[name])
-		}
-		if err := app.SaveNoValidate(record); err != nil {
-			return err
+		for _, variant := range product["variants"].([]any) {
+			record := core.NewRecord(products)
+			for _, name := range append(texts, values...) {
+				value, ok := variant.(map[string]any)[name]
+				if !ok {
+					value = product[name]
+				}
+				record.Set(name, value)
+			}
+			if err := app.SaveNoValidate(record); err != nil {
+				return err
+			}
 		}
 	}
 	return lines.Err()

@@ -47,7 +47,7 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     }
     let binary = POCKETBASE.build(bench.directory.path())?;
     let products = bench.directory.path().join("products.ndjson");
-    generate(&products, bench.products)?;
+    generate(&products, bench.variants)?;
     let (_pocketbase, theirs) = pocketbase(bench, &binary, &products).await?;
     let (_stanchion, ours) = stanchion(bench, &products).await?;
     let what = format!("create a product, SQLite, {CLIENTS} clients");

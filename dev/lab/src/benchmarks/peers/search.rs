@@ -31,7 +31,7 @@ pub(super) async fn measure(bench: &Bench, options: &Options) -> anyhow::Result<
         return Ok(());
     }
     let directory = bench.directory.path();
-    let data = Data::new(options.catalog.as_deref(), directory, bench.products)?;
+    let data = Data::new(options.catalog.as_deref(), directory, bench.variants)?;
     let theirs = Meilisearch::start(directory).await?;
     let indexed = theirs.index(&data).await?;
     let url = format!("sqlite:{}", directory.join("search.db").display());
@@ -56,9 +56,9 @@ impl Search<'_> {
         first.end().await;
         let server = self.bench.binary.serve(url, &[]).await?;
         tokio::time::sleep(Duration::from_secs(3)).await;
-        let lines = std::fs::read_to_string(&self.data.catalog)?.lines().count();
+        let variants = self.data.variants()?;
         let report = &mut self.report;
-        let what = format!("import of {lines} variants into SQLite");
+        let what = format!("import of {variants} variants into SQLite");
         report.note(&what, format!("{imported:.1} s"), String::new());
         report.note(
             "first start until searches succeed, with the build of the index",

@@ -9,7 +9,7 @@ use futures_util::future::try_join_all;
 use stanchion_kernel::{Clock, Entropy, Uuid};
 use tokio::time::sleep;
 
-use super::{Product, Shop};
+use super::{Shop, Variant};
 use crate::connection::{Connection, request};
 use crate::latencies::Latencies;
 use crate::report::Report;
@@ -125,29 +125,28 @@ impl Day<'_> {
     }
 
     async fn act(&self, connection: &mut Connection, action: Action) -> anyhow::Result<()> {
-        let Product { id, slug, .. } = self.pick(&self.shop.on_sale);
+        let Variant { id, product, .. } = self.pick(&self.shop.on_sale);
         let get = |path: &str| request("GET", path, &self.shop.reader, "");
-        let last = match (action, slug) {
-            (Action::Page, Some(slug)) => get(&format!("/v1/groups/{slug}")),
-            (Action::Page, None) => get(&format!("/v1/products/{id}")),
-            (Action::Search, _) => get(self.pick::<String>(&self.searches)),
-            (Action::Availability, _) => get(&format!(
+        let last = match action {
+            Action::Page => get(&format!("/v1/products/{}", product.slug)),
+            Action::Search => get(self.pick::<String>(&self.searches)),
+            Action::Availability => get(&format!(
                 "/v1/availability?sku={}",
                 self.cart().join("&sku=")
             )),
-            (Action::Edit, _) => {
+            Action::Edit => {
                 let price = format!(
                     r#"{{"regular_price":{}}}"#,
                     u16::from_le_bytes(self.random.bytes())
                 );
                 request(
                     "PATCH",
-                    &format!("/v1/products/{id}"),
+                    &format!("/v1/variants/{id}"),
                     &self.shop.writer,
                     &price,
                 )
             }
-            (Action::Checkout, _) => {
+            Action::Checkout => {
                 let reserve = self.with_key("POST", "/v1/reservations", &self.lines())?;
                 let made: serde_json::Value =
                     serde_json::from_slice(connection.send(&reserve).await?)?;

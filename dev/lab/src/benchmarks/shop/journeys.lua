@@ -1,4 +1,4 @@
--- Each global function sets wrk up for one journey. `products` lists the id and the SKU of each product on sale.
+-- Each global function sets wrk up for one journey. `variants` lists the id and the SKU of each variant on sale.
 local ffi = require("ffi")
 ffi.cdef("int getpid(void);")
 local run, sent = ffi.C.getpid(), 0
@@ -15,11 +15,11 @@ local function with_key(method, path, body)
    return wrk.format(method, path, nil, body)
 end
 
--- One product from each third of the list, so that no SKU occurs twice.
+-- One variant from each third of the list, so that no SKU occurs twice.
 local function lines()
-   local third = math.floor(#products / 3)
+   local third = math.floor(#variants / 3)
    local function line(part)
-      return '{"sku":"' .. products[part * third + math.random(third)][2] .. '","quantity":1}'
+      return '{"sku":"' .. variants[part * third + math.random(third)][2] .. '","quantity":1}'
    end
    return '{"lines":[' .. line(0) .. "," .. line(1) .. "," .. line(2) .. "]}"
 end
@@ -47,13 +47,14 @@ function reprice()
    wrk.headers["If-Match"] = "*"
    request = function()
       local body = '{"regular_price":' .. math.random(100000) .. "}"
-      return wrk.format("PATCH", "/v1/products/" .. products[math.random(#products)][1], nil, body)
+      return wrk.format("PATCH", "/v1/variants/" .. variants[math.random(#variants)][1], nil, body)
    end
 end
 
 function create()
    request = function()
-      local body = '{"sku":"' .. unique() .. '","name":"New lamp","category":"Lamps","regular_price":4900,"currency":"EUR","status":"active"}'
+      local sku = unique()
+      local body = '{"sku":"' .. sku .. '","name":"Lamp ' .. sku .. '","categories":["Lamps"],"regular_price":4900,"currency":"EUR","status":"active"}'
       return with_key("POST", "/v1/products", body)
    end
 end

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use stanchion_testkit::Database;
 
-use super::{Product, Shop};
+use super::{Shop, Variant};
 use crate::peers::pgbench;
 use crate::peers::wrk::{self, Load, Plan};
 use crate::report::Report;
@@ -110,7 +110,7 @@ pub(super) async fn measure(
     across_locations(shop, report).await
 }
 
-/// Spreads every other product over four locations, and compares its carts with those of the remaining products.
+/// Spreads every other variant over four locations, and compares its carts with those of the remaining variants.
 async fn across_locations(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<()> {
     let (spread, plain): (Vec<_>, Vec<_>) = shop
         .on_sale
@@ -124,7 +124,7 @@ async fn across_locations(shop: &Shop<'_>, report: &mut Report) -> anyhow::Resul
         let body = format!(r#"{{"name":"{code}","priority":-1}}"#);
         shop.server.call("PUT", &path, &shop.writer, &body).await?;
     }
-    for (index, Product { sku, .. }) in spread.iter().enumerate() {
+    for (index, Variant { sku, .. }) in spread.iter().enumerate() {
         for (at, code) in LOCATIONS.into_iter().enumerate() {
             // Most SKUs run out at one location at once, so that carts are served from all four.
             let on_hand = if index % 4 == at { 1 } else { 1_000_000 };
@@ -138,8 +138,8 @@ async fn across_locations(shop: &Shop<'_>, report: &mut Report) -> anyhow::Resul
     let mut ours = Vec::new();
     let mut usual = Vec::new();
     for _ in 0..ROUNDS {
-        for (products, rates) in [(&spread, &mut ours), (&plain, &mut usual)] {
-            let load = load_with(shop, products, "cart", CONNECTIONS, shop.seconds).await?;
+        for (variants, rates) in [(&spread, &mut ours), (&plain, &mut usual)] {
+            let load = load_with(shop, variants, "cart", CONNECTIONS, shop.seconds).await?;
             rates.push(load.requests_per_second);
         }
     }
@@ -179,13 +179,13 @@ async fn load(
 /// Repeats a journey, and then waits for the search index, so that its work does not slow down the next measurement.
 async fn load_with(
     shop: &Shop<'_>,
-    products: &[&Product],
+    variants: &[&Variant],
     function: &str,
     connections: u32,
     seconds: u32,
 ) -> anyhow::Result<Load> {
-    let mut script = "local products = {\n".to_owned();
-    for Product { id, sku, .. } in products {
+    let mut script = "local variants = {\n".to_owned();
+    for Variant { id, sku, .. } in variants {
         writeln!(script, "{{'{id}', '{sku}'}},")?;
     }
     write!(

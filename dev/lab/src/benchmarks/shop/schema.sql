@@ -1,7 +1,9 @@
--- Tables that a team would write by hand. The products have our indexes and the same rows.
+-- Tables that a team would write by hand. The products and variants have our indexes and the same rows.
 CREATE SCHEMA plain;
 CREATE TABLE plain.products (LIKE stanchion_catalog.products INCLUDING ALL EXCLUDING GENERATED);
 INSERT INTO plain.products TABLE stanchion_catalog.products;
+CREATE TABLE plain.variants (LIKE stanchion_catalog.variants INCLUDING ALL EXCLUDING GENERATED);
+INSERT INTO plain.variants TABLE stanchion_catalog.variants;
 CREATE TABLE plain.stock (
     sku text COLLATE "C" PRIMARY KEY, on_hand bigint NOT NULL, reserved bigint NOT NULL CHECK (reserved <= on_hand), version bigint NOT NULL
 ) WITH (fillfactor = 20);

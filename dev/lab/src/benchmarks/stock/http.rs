@@ -38,7 +38,7 @@ pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
 }
 
 async fn add_stock(server: &Server, key: &str) -> anyhow::Result<()> {
-    let product = r#"{"sku":"LAB-HOT","name":"The product of a benchmark","category":"Benchmarks","status":"active","regular_price":100,"currency":"EUR"}"#;
+    let product = r#"{"sku":"LAB-HOT","name":"The product of a benchmark","categories":["Benchmarks"],"status":"active","regular_price":100,"currency":"EUR"}"#;
     let receipt = r#"{"delta":1000000000,"reason":"the stock of a benchmark"}"#;
     let posts = [
         ("/v1/products", product),

@@ -50,7 +50,7 @@ async fn the_official_library_verifies_a_webhook_with_either_secret() {
 /// Prints the collection in the form of an export.
 const DUMP: &str = "
 const client = new (require('mongodb').MongoClient)(process.argv[1]);
-const products = client.db().collection('products').find().sort('sku').project({ _id: 0, _copy: 0 });
+const products = client.db().collection('products').find().sort('_id').project({ _id: 0, _copy: 0 });
 products.forEach((product) => console.log(JSON.stringify(product))).then(() => client.close());
 ";
 
@@ -81,7 +81,7 @@ impl Mirror {
             products.collect::<Result<_, _>>().expect("JSON")
         };
         let server = &self.shop.server;
-        let path = "/v1/products/export?complete=true";
+        let path = "/v1/catalog/export?complete=true";
         let catalog = parse(&server.request(Method::GET, path).read_text().await);
         eventually(when, DEADLINE, || async {
             let dump = Process::new("node").args(["-e", DUMP, &self.mongodb.url("shop")]);

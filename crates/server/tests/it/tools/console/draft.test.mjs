@@ -10,20 +10,21 @@ const { Draft } =
 /** A stored product whose variants are named like "S Red". */
 function stored(...names) {
   const variants = names.map((name) => {
-    const [size, color] = name.split(" ");
-    const sku = `TS01-${size}-${color}`.toUpperCase();
+    const [Size, Color] = name.split(" ");
     return {
-      product: {
-        sku,
-        name: "Tee",
-        regular_price: 100,
-        options: ["size", "color"],
-        attributes: { size, color },
-      },
-      stock: [{ location: "default", on_hand: 5 }],
+      sku: `TS01-${Size}-${Color}`.toUpperCase(),
+      regular_price: 100,
+      options: { Size, Color },
+      image_ids: Color === "Red" ? ["red"] : [],
+      locations: [{ location: "default", on_hand: 5 }],
     };
   });
-  return new Draft({ slug: "tee", variants });
+  const options = ["Size", "Color"].map((name) => ({
+    name,
+    values: [...new Set(variants.map(({ options }) => options[name]))],
+  }));
+  const images = [{ id: "all" }, { id: "red" }];
+  return new Draft({ name: "Tee", slug: "tee", options, images, variants });
 }
 const skus = (draft) => draft.kept.map(({ cells }) => cells.sku).join(" ");
 
@@ -99,5 +100,15 @@ test("a new size of a bundle is neither a copy of it nor always available", () =
   assert.deepEqual(
     [medium.origin.components, medium.cells.track_stock],
     [undefined, "true"],
+  );
+});
+
+test("a new size gets the images of its color, and a new color gets none", () => {
+  const draft = stored("S Red", "S Blue");
+  draft.addValue(draft.options[0], "M");
+  draft.addValue(draft.options[1], "Green");
+  assert.deepEqual(
+    draft.kept.map(({ photos }) => photos.map(({ id }) => id).join()),
+    ["red", "", "", "red", "", ""],
   );
 });

@@ -72,7 +72,7 @@ async function createShop() {
       sku: `LAMP-${n}`,
       name: `Lamp ${n}`,
       description: "A lamp with a linen shade. ".repeat(20),
-      category: `lighting-${n % 50}`,
+      categories: [`lighting-${n % 50}`],
       regular_price: 1000 + (n % 9000),
       currency: "EUR",
       status: "active",

@@ -1,4 +1,4 @@
-// How prices are shown, and what the product form writes for sales and costs.
+// How prices are shown, and what the product page and the list write.
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 
@@ -11,6 +11,8 @@ const { shop, shopMoney } = await load("lib/shop.js");
 const { saleState } = await load("screens/catalog/sale.js");
 const { Draft } = await load("screens/catalog/editor/draft.js");
 const { toRequest } = await load("screens/catalog/editor/request.js");
+const { bodyOf } = await load("screens/catalog/editor/save.js");
+const { patchFor } = await load("screens/catalog/list/writes.js");
 
 Object.assign(shop, { currency: "PKR", decimals: 2 });
 const ended = {
@@ -25,30 +27,54 @@ const scheduled = {
   ends_at: "2090-12-31T22:59:59Z",
 };
 
-/** Types into the form of a product with this sale, and returns the patch or the cells with mistakes. */
-function edit(sale, cells) {
-  const product = {
-    id: "1",
-    sku: "LAMP",
-    name: "Lamp",
-    description: "",
-    category: "home",
-    status: "active",
+/** Returns a stored product with a variant for each of these fields. */
+const lamp = (...variants) => ({
+  id: "lamp",
+  name: "Lamp",
+  slug: "lamp",
+  description: "",
+  categories: ["home"],
+  status: "active",
+  options: [],
+  attributes: {},
+  images: [],
+  variants: variants.map((fields, index) => ({
+    id: `v${index}`,
+    version: 7 + index,
+    sku: `LAMP-${index}`,
+    position: index + 1,
+    options: {},
+    image_ids: [],
+    enabled: true,
     track_stock: true,
-    attributes: {},
-    images: [],
     regular_price: 2900,
     cost: 2150,
-    sale,
-  };
-  const draft = new Draft({ slug: "lamp", variants: [{ product }] });
-  for (const [cell, text] of Object.entries(cells)) draft.set(cell, text);
-  const unchanged = { apply: (attributes) => attributes };
-  const { shared, mistakes } = toRequest(draft, {
-    attributes: unchanged,
-    private_attributes: unchanged,
+    ...fields,
+  })),
+});
+
+/** Changes the form of a product, and returns the body of the request or the cells with mistakes. */
+function save(product, change) {
+  const draft = new Draft(product);
+  change(draft);
+  const none = { read: () => ({}) };
+  const request = toRequest(draft, {
+    attributes: none,
+    private_attributes: none,
   });
-  return mistakes.length > 0 ? mistakes.map(({ cell }) => cell) : shared;
+  return request.mistakes.length > 0
+    ? request.mistakes.map(({ cell }) => cell)
+    : bodyOf(draft, product, request).body;
+}
+
+/** Types into the form of a product with this sale. Returns the changes of its variant, or else the result of `save`. */
+function edit(sale, cells) {
+  const result = save(lamp({ sale }), (draft) => {
+    for (const [cell, text] of Object.entries(cells)) draft.set(cell, text);
+  });
+  if (!result.variants) return result;
+  const { id, version, ...fields } = result.variants[0];
+  return fields;
 }
 
 test("rupees have the decimal places of the shop, although Intl has none", () => {
@@ -64,6 +90,18 @@ test("a sale is scheduled, running, ended or without effect", () => {
     (sale) => saleState(sale, 2900),
   );
   assert.deepEqual(states, ["Scheduled", "Running", "Ended", "No effect"]);
+});
+
+test("the main category and the further ones are saved as one list", () => {
+  const saved = (cells) => edit(undefined, cells).categories;
+  assert.deepEqual(saved({ further_categories: "sale\nhome" }), [
+    "home",
+    "sale",
+  ]);
+  assert.deepEqual(saved({ category: "", further_categories: "sale" }), [
+    "sale",
+  ]);
+  assert.deepEqual(saved({ category: "" }), []);
 });
 
 test("an untouched sale and cost are not written", () => {
@@ -99,4 +137,46 @@ test("emptied cells remove the sale and the cost", () => {
     sale: null,
     cost: null,
   });
+});
+
+test("only changed fields and variants are sent, each variant with its version", () => {
+  const product = lamp({}, {}, {});
+  assert.deepEqual(
+    save(product, () => {}),
+    {},
+  );
+  const body = save(product, (draft) => {
+    draft.set("name", "Desk lamp");
+    draft.set("regular_price", "31", [draft.rows[1]]);
+    draft.toggle(draft.rows[2]);
+  });
+  assert.deepEqual(body, {
+    name: "Desk lamp",
+    variants: [{ id: "v1", version: 8, regular_price: 3100 }],
+    remove_variants: ["v2"],
+  });
+});
+
+test("a new variant cannot take the SKU of a stored one", () => {
+  const mistakes = save(lamp({}), (draft) => {
+    draft.options.push({ name: "Size", values: [] });
+    for (const size of ["S", "M"]) draft.addValue(draft.options[0], size);
+    draft.set("sku", "LAMP-0", [draft.rows[1]]);
+  });
+  assert.deepEqual(mistakes, ["sku"]);
+});
+
+test("the list replaces only the values that were seen, and repeats no write", () => {
+  const product = lamp({}, {});
+  const changes = product.variants.map((variant) => ({
+    product,
+    variant,
+    fields: { regular_price: 3000 },
+  }));
+  assert.deepEqual(
+    patchFor(lamp({ regular_price: 3000 }, { cost: 1, version: 9 }), changes),
+    { variants: [{ id: "v1", version: 9, regular_price: 3000 }] },
+  );
+  for (const current of [lamp({}, { regular_price: 5000 }), lamp({})])
+    assert.throws(() => patchFor(current, changes), { change: changes[1] });
 });

@@ -6,7 +6,7 @@ import test from "node:test";
 // Node.js would read a `.js` file as CommonJS.
 const source = readFileSync(
   new URL(
-    "../../../../../modules/console/assets/screens/catalog/table/pricing.js",
+    "../../../../../modules/console/assets/screens/catalog/list/pricing.js",
     import.meta.url,
   ),
 );

@@ -43,12 +43,14 @@ async function takeAll(user) {
   await capture(page, "console-incident.png", { width: 1360, height: 1000 });
 
   await user.link("Catalog").click();
-  await page.locator(".product img").first().waitFor();
+  await page.locator(".sheet img").first().waitFor();
   await capture(page, "console-catalog.png", { width: 1360, height: 880 });
 
-  await user.open("catalog?view=table&sort=newest");
+  await user.open("catalog?sort=newest");
+  await user.settle();
   for (const row of [1, 2, 4])
     await page.getByRole("row").nth(row).getByRole("checkbox").check();
+  await user.press("All variants");
   await capture(page, "console-table.png", { width: 1360, height: 800 });
 
   await user.link("New product").click();

@@ -81,13 +81,11 @@ class User {
       this.page.locator("#view[aria-busy]"),
       async () => {},
     );
-    // The frame of a description is meant to block things, so only the console's own document counts.
-    await this.page.addInitScript(() => {
-      if (window === top)
-        addEventListener("securitypolicyviolation", (it) =>
-          reportViolation(`${it.violatedDirective}: ${it.blockedURI}`),
-        );
-    });
+    await this.page.addInitScript(() =>
+      addEventListener("securitypolicyviolation", (it) =>
+        reportViolation(`${it.violatedDirective}: ${it.blockedURI}`),
+      ),
+    );
   }
 
   /** Calls the API with the admin key, like another operator, and returns the JSON of the successful response. */
@@ -98,7 +96,8 @@ class User {
       authorization: `Bearer ${this.key}`,
       "content-type": type,
       ...((method === "PATCH" ||
-        (route.startsWith("/v1/products/") && method === "DELETE")) && {
+        (/^\/v1\/(products|variants)\//.test(route) &&
+          method === "DELETE")) && {
         "if-match": "*",
       }),
       ...(route.endsWith("/fulfill") && {
@@ -194,6 +193,38 @@ class User {
     await this.fill(values);
     await this.press(action, this.dialog);
     await dialog.waitForElementState("hidden");
+  }
+
+  /** Runs an action that saves the product page, and waits until the page shows the saved product. */
+  async saves(action = () => this.press("Save changes")) {
+    const form = await this.page.locator(".product-form").elementHandle();
+    await action();
+    await form.waitForElementState("hidden");
+    await this.button("Save changes").waitFor();
+  }
+
+  /** Returns the variant with this SKU. */
+  variant = async (sku) =>
+    (await this.api("GET", `/v1/variants?sku=${sku}`)).items[0];
+
+  /** Pastes a column into a control, as a spreadsheet writes it. */
+  async pastes(label, lines) {
+    const control = this.page.getByLabel(label, { exact: true });
+    await control.click();
+    await control.evaluate(
+      (element, text) => {
+        const clipboardData = new DataTransfer();
+        clipboardData.setData("text/plain", text);
+        element.dispatchEvent(
+          new ClipboardEvent("paste", {
+            clipboardData,
+            bubbles: true,
+            cancelable: true,
+          }),
+        );
+      },
+      lines.map((line) => `${line}\r\n`).join(""),
+    );
   }
 
   /** Runs a task, and fails if it takes more clicks or fields than its budget. The page counts, so no step can avoid it. */

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use stanchion_testkit::{Process, Running, free_port};
 
 use super::{Data, timed};
@@ -15,7 +15,7 @@ use crate::server::{get_body, wait_until_up};
 pub(super) const PEER: &str = "Meilisearch 1.5";
 const PACKAGE: &str = "meilisearch=1.5";
 /// Fields that an item of `GET /v1/search` has too.
-const RETRIEVED: &str = "sku,slug,name,category,regular_price,sale,currency,attributes";
+const RETRIEVED: &str = "sku,slug,name,categories,regular_price,sale,currency,attributes";
 
 pub(super) struct Meilisearch {
     address: String,
@@ -40,19 +40,22 @@ impl Meilisearch {
         })
     }
 
-    /// Indexes the active products in one batch, and returns the duration in seconds.
+    /// Indexes the variants that are for sale in one batch, and returns the duration in seconds.
     pub(super) async fn index(&self, data: &Data) -> anyhow::Result<f64> {
         let settings = json!({
             "distinctAttribute": "slug",
-            "searchableAttributes": ["name", "sku", "category", "attributes", "description"],
+            "searchableAttributes": ["name", "sku", "categories", "attributes", "description"],
             "filterableAttributes": facets(&data.attributes),
         });
         self.run("PATCH", "settings", &settings.to_string()).await?;
         let catalog = std::fs::read_to_string(&data.catalog)?;
         let mut documents = Vec::new();
         for line in catalog.lines() {
-            if serde_json::from_str::<Value>(line)?["status"] == "active" {
-                documents.push(line);
+            let product: Value = serde_json::from_str(line)?;
+            if product["status"] == "active" {
+                let variants = product["variants"].as_array().context("variants")?.iter();
+                let enabled = variants.filter(|variant| variant["enabled"] != false);
+                documents.extend(enabled.map(|variant| document(&product, variant).to_string()));
             }
         }
         let documents = format!("[{}]", documents.join(","));
@@ -60,7 +63,7 @@ impl Meilisearch {
         Ok(timed(added).await?.0)
     }
 
-    /// Returns the URL of a search without its text. The category is a facet too.
+    /// Returns the URL of a search without its text. The categories are a facet too.
     pub(super) fn url(&self, attributes: &[&str]) -> String {
         let facets = facets(attributes).join(",");
         format!(
@@ -86,7 +89,26 @@ impl Meilisearch {
     }
 }
 
+/// Returns the document of a variant. As in our index, it has the product's attributes, its own, and its options.
+fn document(product: &Value, variant: &Value) -> Value {
+    let attributes: Map<String, Value> = [
+        &product["attributes"],
+        &variant["attributes"],
+        &variant["options"],
+    ]
+    .into_iter()
+    .filter_map(Value::as_object)
+    .flatten()
+    .map(|(name, value)| (name.to_lowercase(), value.clone()))
+    .collect();
+    json!({
+        "sku": variant["sku"], "regular_price": variant["regular_price"], "sale": variant["sale"],
+        "slug": product["slug"], "name": product["name"], "description": product["description"],
+        "categories": product["categories"], "currency": product["currency"], "attributes": attributes,
+    })
+}
+
 fn facets(attributes: &[&str]) -> Vec<String> {
     let attributes = attributes.iter().map(|name| format!("attributes.{name}"));
-    attributes.chain(["category".to_owned()]).collect()
+    attributes.chain(["categories".to_owned()]).collect()
 }

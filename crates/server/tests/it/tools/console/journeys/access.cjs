@@ -9,7 +9,7 @@ exports.keys = async (user) => {
   await user.api("POST", "/v1/products", {
     sku: "MUG-1",
     name: "Enamel mug",
-    category: "kitchen",
+    categories: ["kitchen"],
     status: "active",
     regular_price: 1290,
     currency: "EUR",

@@ -14,7 +14,7 @@ exports.attention = async (user) => {
       sku,
       name,
       status,
-      category: "home",
+      categories: ["home"],
       regular_price: 900,
       currency: "EUR",
     });
@@ -50,7 +50,7 @@ exports.attention = async (user) => {
   assert.ok(upload.ok);
   await user.until(
     "/v1/search?has_image=true",
-    ({ items }) => items[0]?.sku === "LAMP",
+    ({ items }) => items[0]?.variant.sku === "LAMP",
   );
   await user.link("See all: No image").click();
   await user.row(HOSTILE).waitFor();

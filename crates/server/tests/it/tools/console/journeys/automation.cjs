@@ -51,7 +51,7 @@ exports.webhooks = async (user) => {
   await user.api("POST", "/v1/products", {
     sku: "MUG-1",
     name: "Mug",
-    category: "kitchen",
+    categories: ["kitchen"],
     regular_price: 1290,
     currency: "EUR",
   });

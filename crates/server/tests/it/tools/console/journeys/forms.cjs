@@ -6,7 +6,7 @@ async function createMug(user) {
   const mug = {
     sku: "MUG-1",
     name: "Mug",
-    category: "kitchen",
+    categories: ["kitchen"],
     status: "active",
     regular_price: 1290,
     currency: "EUR",
@@ -32,12 +32,12 @@ async function isRejected(user, label, texts, submit) {
 /** Saves a price in the product form, after the form has rejected some other texts. */
 async function savesPrice(user, id, text, amount, rejected = []) {
   const save = () => user.press("Save changes");
-  await user.open(`catalog/${id}/edit`);
+  await user.open(`catalog/${id}`);
   await isRejected(user, "Regular price", rejected, save);
   await user.fill({ "Regular price": text });
-  await save();
-  await user.link("Edit").waitFor();
-  const { price } = await user.api("GET", `/v1/products/${id}`);
+  await user.saves();
+  const { variants } = await user.api("GET", `/v1/products/${id}`);
+  const [{ price }] = variants;
   assert.equal(price.amount, amount, `${text} ${price.currency}`);
 }
 
@@ -47,7 +47,7 @@ async function inCurrency(user, currency, action) {
   const cup = {
     sku: `CUP-${currency}`,
     name: `Cup ${currency}`,
-    category: "kitchen",
+    categories: ["kitchen"],
     regular_price: 1,
   };
   const { id } = await user.api("POST", "/v1/products", cup);
@@ -64,17 +64,13 @@ async function typeInCurrencies(user, german) {
   await inCurrency(user, "KWD", async (id) => {
     await savesPrice(user, id, "1.950", 1950, ["1,950"]);
     await savesPrice(german, id, "1,250", 1250, ["1.250"]);
-    await german.link("Edit").click();
     const price = german.page.getByLabel("Regular price", { exact: true });
     assert.equal(await price.inputValue(), "1,250");
-    await german.link("Cancel").click();
-    await german.link("Edit").waitFor();
   });
   await inCurrency(user, "EUR", (id) => savesPrice(german, id, "19.50", 1950));
 }
 
 exports.numbers = async (user) => {
-  const { page } = user;
   const save = () => user.press("Save changes");
   await user.signIn();
   await User.run(
@@ -87,7 +83,6 @@ exports.numbers = async (user) => {
   const id = await createMug(user);
   await savesPrice(user, id, "19,50", 1950);
   await savesPrice(user, id, " 1.1 ", 110);
-  await user.link("Edit").click();
   await isRejected(
     user,
     "Regular price",
@@ -100,26 +95,12 @@ exports.numbers = async (user) => {
   await isRejected(user, "Weight in grams", ["1,5", "1.000"], save);
   await user.audit();
   await user.fill({ "Weight in grams": "1500" });
-  await save();
-  await user.link("Edit").waitFor();
-  const saved = await user.api("GET", `/v1/products/${id}`);
+  await user.saves();
+  const saved = await user.variant("MUG-1");
   assert.deepEqual(
     [saved.price.amount, saved.regular_price, saved.weight_grams],
     [2000, 2490, 1500],
   );
-
-  await user.until(
-    "/v1/search",
-    ({ price_range }) => price_range?.currency === "EUR",
-  );
-  await user.open("catalog");
-  await page.locator("[name=price_min][placeholder]").waitFor();
-  await isRejected(user, "Lowest price", ["1,950"], () =>
-    page.keyboard.press("Enter"),
-  );
-  await user.fill({ "Lowest price": "19,50" });
-  await page.keyboard.press("Enter");
-  await page.waitForURL(/price_min=1950(&|$)/);
 
   await user.open("inventory/stock/MUG-1");
   await user.press("Adjust");
@@ -158,9 +139,8 @@ exports.leaving = async (user) => {
   await user.signIn();
   await user.open(`catalog/${id}`);
   // An untouched form does not ask.
-  await user.link("Edit").click();
   await user.link("Cancel").click();
-  await user.link("Edit").click();
+  await user.link("Mug").click();
   await stays("Name", [
     back,
     click("Inventory"),

@@ -17,7 +17,7 @@ async function create(user, n, name, units, more) {
   await user.api("POST", "/v1/products", {
     sku: `P-${n}`,
     name,
-    category: "kitchen",
+    categories: ["kitchen"],
     status: "active",
     regular_price: 1290,
     currency: "EUR",
@@ -64,13 +64,19 @@ const lists = (user, ...skus) =>
 
 exports.runningOut = async (user) => {
   const { page } = user;
-  const shirt = (size) => ({
-    slug: "shirt",
-    options: ["size"],
-    attributes: { size },
+  await user.api("POST", "/v1/products", {
+    name: "Linen shirt",
+    status: "active",
+    currency: "EUR",
+    variants: Object.entries({ Small: 4, Large: 40 }).map(
+      ([size, on_hand], index) => ({
+        sku: `P-${index + 1}`,
+        options: { size },
+        regular_price: 1290,
+        stock: { on_hand },
+      }),
+    ),
   });
-  await create(user, 1, "Linen shirt", 4, shirt("Small"));
-  await create(user, 2, "Linen shirt", 40, shirt("Large"));
   await create(user, 3, `Mug ${HOSTILE}`, 2);
   await create(user, 4, "Apron", 0);
   await create(user, 5, "Old kettle", 0, { status: "archived" });
@@ -138,11 +144,11 @@ exports.delivery = async (user) => {
         barcode(0),
         ...all.map(barcode).with(1, barcode(1).slice(1)),
       );
-      await user.sees("10 products, 11 units");
+      await user.sees("10 variants, 11 units");
       await page.keyboard.press("Tab");
       await page.keyboard.type("24\n");
       await user.press("Receive");
-      await user.sees("Received 34 units of 10 products.");
+      await user.sees("Received 34 units of 10 variants.");
     },
   );
   assert.deepEqual(await onHand(user), [2, 1, 1, 1, 1, 1, 1, 1, 1, 24]);
@@ -152,7 +158,7 @@ exports.delivery = async (user) => {
   await user.sees(`No product matches “${barcode(77)}”`);
   await line(user, "P-0").getByRole("textbox").click();
   await scanAtOnce(user, barcode(1));
-  await user.sees("3 products, 3 units");
+  await user.sees("3 variants, 3 units");
   await user.press("Receive");
   await user.sees("Some scans were not added");
   await user.audit();
@@ -166,7 +172,7 @@ exports.delivery = async (user) => {
   await user.sees("Not confirmed", line(user, "P-0"));
   await user.fill({ Reference: "typed later" });
   await user.press("Receive");
-  await user.sees("Received 1 unit of 1 product.");
+  await user.sees("Received 1 unit of 1 variant.");
   assert.deepEqual(await onHand(user), [3, 2, 1, 1, 1, 1, 1, 1, 1, 25]);
   await page.locator(".back").click();
   await user.row("Bowl 0").waitFor();
@@ -183,7 +189,7 @@ exports.count = async (user) => {
     await user.sees("sold but not shipped yet");
     await scan(user, ...[0, 1, 0, 2, 0, 1].map(barcode));
     await user.press("Save count");
-    await user.sees("Counted 6 units of 3 products.");
+    await user.sees("Counted 6 units of 3 variants.");
   });
   assert.deepEqual(await onHand(user), [3, 2, 1]);
 
@@ -192,7 +198,7 @@ exports.count = async (user) => {
   await user.order("P-1", 2);
   await user.order("P-2", 2);
   await scan(user, ...[0, 1, 2].map(barcode));
-  await user.sees("3 products, 3 units");
+  await user.sees("3 variants, 3 units");
   await user.sees("1 short for orders and carts", line(user, "P-1"));
   const { id } = await user.order("P-0", 1);
   await user.api("POST", `/v1/reservations/${id}/fulfill`, {});
@@ -207,13 +213,13 @@ exports.count = async (user) => {
 
   // A retry does not bring back a unit that has left since the first attempt, although the stock is as expected again.
   await scan(user, barcode(0), barcode(0));
-  await user.sees("1 product, 2 units");
+  await user.sees("1 variant, 2 units");
   await user.loseResponse("**/stock-counts");
   await user.press("Save count");
   await user.sees("Not confirmed", line(user, "P-0"));
   await user.api("POST", "/v1/stock/P-0/adjustments", { delta: -1 });
   await user.press("Save count");
-  await user.sees("Counted 2 units of 1 product.");
+  await user.sees("Counted 2 units of 1 variant.");
   assert.deepEqual(await onHand(user), [1, 1, 1]);
   await user.open("inventory/short");
   await lists(user, "P-1");
@@ -242,7 +248,7 @@ exports.locations = async (user) => {
   await user.audit();
   await user.fill({ [`To move: Cup ${HOSTILE}`]: 1 });
   await user.press("Transfer");
-  await user.sees("Transferred 1 unit of 1 product to Store");
+  await user.sees("Transferred 1 unit of 1 variant to Store");
   await user.open("inventory?sort=available");
   await page.getByLabel("Location").selectOption("koln");
   await lists(user, "P-2", "P-1");
@@ -259,7 +265,7 @@ exports.locations = async (user) => {
   await scan(user, "P-1", "P-1");
   await page.keyboard.type("cup");
   await user.dialog.getByRole("button", { name: /^Cup/ }).click();
-  await user.sees("2 products, 3 units");
+  await user.sees("2 variants, 3 units");
   await user.audit();
   await user.confirm("Save");
   await user.row(/Teapot.*2\s*5/).waitFor();

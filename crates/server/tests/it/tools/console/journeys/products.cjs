@@ -1,16 +1,19 @@
-// Journeys through the form for a product with variants.
+// Journeys through the page of a product with variants.
 const assert = require("node:assert/strict");
-const fs = require("node:fs");
+const path = require("node:path");
 const { HOSTILE } = require("../user.cjs");
 
-const PHOTO = `${__dirname}/../../../../../../../docs/images/demo-product.jpg`;
+const PHOTOS = [
+  "docs/images/demo-product.jpg",
+  "examples/images/LAMP-1.webp",
+].map((file) => path.join(__dirname, "../../../../../../..", file));
 
 const control = (user, label) =>
   user.page.getByLabel(label, { exact: true }).last();
-const variantsOf = async (user, slug) =>
-  (await user.api("GET", `/v1/groups/${slug}?details=true`)).variants;
+const productOf = (user, slug) =>
+  user.api("GET", `/v1/products/${slug}?details=true`);
 const each = async (user, slug, pick) =>
-  (await variantsOf(user, slug)).map(({ product }) => pick(product));
+  (await productOf(user, slug)).variants.map(pick);
 
 /** Clicks a control and types, as a person does. */
 async function type(user, label, keys) {
@@ -35,29 +38,35 @@ async function createShirt(user, price) {
         await user.types(keys);
       }
       await type(user, "Quantity of S / Red", "1\n2\n3\n4\n5\n6");
-      await user.press("Create product");
-      await user.sees("6 variants", user.page.locator("h2"));
+      await user.saves(() => user.press("Create product"));
+      await user.sees("6 variants", user.page.locator(".subtitle"));
     },
   );
-  const variants = await variantsOf(user, "linen-shirt");
+  const { status, options, variants } = await productOf(user, "linen-shirt");
+  assert.equal(status, "active");
+  assert.deepEqual(options, [
+    { name: "Size", values: ["S", "M", "L"] },
+    { name: "Color", values: ["Red", "Blue"] },
+  ]);
   assert.deepEqual(
-    variants.map(({ product, stock }) => [
-      product.sku,
-      product.price.amount,
-      product.status,
-      stock[0].on_hand,
+    variants.map(({ sku, price, enabled, locations }) => [
+      sku,
+      price.amount,
+      enabled,
+      locations[0].on_hand,
     ]),
     ["S-RED", "S-BLUE", "M-RED", "M-BLUE", "L-RED", "L-BLUE"].map(
-      (end, index) => [`LINEN-SHIRT-${end}`, 4950, "active", index + 1],
+      (end, index) => [`LINEN-SHIRT-${end}`, 4950, true, index + 1],
     ),
   );
-  return variants.map(({ product }) => product);
+  return variants;
 }
 
 exports.shirt = async (user) => {
   const [first, second] = await createShirt(user, "49.50");
-  await user.api("PATCH", `/v1/products/${second.id}`, {
-    status: "draft",
+  // A change of a variant does not conflict with one of the product's own fields.
+  await user.api("PATCH", `/v1/variants/${second.id}`, {
+    enabled: false,
     private_attributes: { shelf: 12 },
     cost: 2150,
     weight_grams: 180,
@@ -65,32 +74,30 @@ exports.shirt = async (user) => {
   await user.audit();
   await user.completes(
     "rename the shirt",
-    { clicks: 3, fields: 1 },
+    { clicks: 2, fields: 1 },
     async () => {
-      await user.link("Edit").click();
       await control(user, "Name").click();
       await user.fill({ Name: "Summer shirt" });
-      await user.press("Save changes");
+      await user.saves();
       await user.sees("Summer shirt", user.page.locator("h1"));
     },
   );
+  assert.equal((await productOf(user, "linen-shirt")).name, "Summer shirt");
   assert.deepEqual(
     await each(user, "linen-shirt", (it) => [
-      it.name,
-      it.status,
+      it.enabled,
       it.private_attributes,
       it.cost,
       it.weight_grams,
     ]),
     [0, 1, 2, 3, 4, 5].map((index) =>
       index === 1
-        ? ["Summer shirt", "draft", { shelf: 12 }, 2150, 180]
-        : ["Summer shirt", "active", undefined, undefined, undefined],
+        ? [false, { shelf: 12 }, 2150, 180]
+        : [true, undefined, undefined, undefined],
     ),
   );
 
   // A sale while the form is open is not undone.
-  await user.link("Edit").click();
   await user.fill({ "Quantity of S / Red": 10, "Barcode of L / Blue": 123 });
   await user.api("POST", `/v1/stock/${first.sku}/adjustments`, { delta: -1 });
   await user.press("Save changes");
@@ -100,16 +107,13 @@ exports.shirt = async (user) => {
   await user.sees("changed from 1 to 0", user.row("S / Red"));
   await user.audit();
   await user.fill({ "Quantity of S / Red": 9 });
-  await user.press("Save changes");
-  await user.link("Edit").waitFor();
+  await user.saves();
   assert.equal((await user.api("GET", `/v1/stock/${first.sku}`)).on_hand, 9);
 
   // A new quantity does not put the units of an unshipped order back on sale.
   await user.order(first.sku, 9);
-  await user.link("Edit").click();
   await user.fill({ "Quantity of S / Red": 10 });
-  await user.press("Save changes");
-  await user.link("Edit").waitFor();
+  await user.saves();
   assert.equal((await user.api("GET", `/v1/stock/${first.sku}`)).available, 1);
   await user.button("Archive").waitFor();
 
@@ -119,18 +123,14 @@ exports.shirt = async (user) => {
     async () => {
       await user.press("Archive");
       await user.sees("All 6 variants", user.dialog);
-      await user.confirm("Archive");
+      await user.saves(() => user.confirm("Archive"));
     },
   );
-  assert.deepEqual(
-    await each(user, "linen-shirt", (it) => it.status),
-    Array(6).fill("archived"),
-  );
+  assert.equal((await productOf(user, "linen-shirt")).status, "archived");
 };
 
 exports.germanShirt = async (user) => {
   const [first] = await createShirt(user, "49,50");
-  await user.link("Edit").click();
   assert.equal(
     await control(user, "Regular price of M / Red").inputValue(),
     "49,50",
@@ -139,31 +139,72 @@ exports.germanShirt = async (user) => {
   await user.press("Save changes");
   await user.sees("is ambiguous", user.row("M / Red"));
   await user.fill({ "Regular price of M / Red": "19,5" });
-  await user.press("Save changes");
-  await user.row(/M \/ Red.*19,50\s€/).waitFor();
+  await user.saves();
+  await user.sees(/19,50\s€ – 49,50\s€/, user.page.locator(".subtitle"));
 
-  // A new price does not reach a variant that a colleague has added.
-  await user.link("Edit").click();
+  // A new price does not reach a variant that a colleague has added, and it does not bring back one that they have deleted.
   await user.fill({ "Regular price": "25" });
-  await user.api("POST", "/v1/products", {
-    sku: "XL",
-    name: first.name,
-    slug: first.slug,
-    category: first.category,
-    position: 7,
-    regular_price: 9900,
-    currency: "EUR",
+  await user.api("PATCH", "/v1/products/linen-shirt", {
+    variants: [
+      { sku: "XL", options: { Size: "XL", Color: "Red" }, regular_price: 9900 },
+    ],
+    remove_variants: [first.id],
   });
   await user.press("Save changes");
-  await user.sees("Added", user.dialog);
-  await user.confirm("Save my changes");
-  await user.link("Edit").waitFor();
-  assert.deepEqual(await each(user, first.slug, (it) => it.price.amount), [
-    ...Array(6).fill(2500),
+  await user.row(/XL \/ Red.*Added/).waitFor();
+  await user.row(/S \/ Red.*Deleted/).waitFor();
+  await user.saves(() => user.confirm("Save my changes"));
+  assert.deepEqual(await each(user, "linen-shirt", (it) => it.price.amount), [
+    ...Array(5).fill(2500),
     9900,
   ]);
 };
 exports.germanShirt.options = { locale: "de-DE" };
+
+exports.scanner = async (user) => {
+  const { page } = user;
+  const codes = ["4006381333931", "036000291452", "96385074"];
+  let creations = 0;
+  page.on("request", (request) => {
+    if (request.method() === "POST") creations++;
+  });
+  await user.api("PUT", "/v1/shop", { currency: "EUR" });
+  await user.signIn();
+  await user.open("catalog/new");
+  // The form is valid from here on, so any submission would publish the product.
+  await user.fill({ Name: "Sock", "Regular price": "5" });
+  await user.types("\n");
+  await type(user, "Barcode", `${codes[0]}\n`);
+  await control(user, "Barcode").clear();
+  await user.press("Add option");
+  await user.types("Size\n\tS, M, L\n\n");
+  await type(user, "Barcode of S", `${codes.join("\n")}\n\n`);
+  await page.keyboard.press("Control+Enter");
+  await user.types(`${codes[0]}\n`);
+
+  await user.pastes("Regular price of M", ["6", "7,50"]);
+  await user.pastes("Quantity of S", [1, 2, 3, 4]);
+  await user.sees("Pasted only 3 of 4 values");
+  await user.pastes("SKU of S", ["A\tB", "C\tD"]);
+  await user.sees("Paste one column at a time");
+  assert.equal(creations, 0);
+
+  await page.keyboard.press("Control+Enter");
+  await user.saves(() => page.keyboard.press("Enter"));
+  assert.deepEqual(
+    await each(user, "sock", (it) => [
+      it.sku,
+      it.barcode,
+      it.regular_price,
+      it.locations[0].on_hand,
+    ]),
+    [
+      ["SOCK-S", codes[0], 500, 1],
+      ["SOCK-M", codes[1], 600, 2],
+      ["SOCK-L", codes[2], 750, 3],
+    ],
+  );
+};
 
 exports.sale = async (user) => {
   const ended = {
@@ -174,29 +215,28 @@ exports.sale = async (user) => {
   const created = await user.api("POST", "/v1/products", {
     sku: "LAMP",
     name: "Lamp",
-    category: "home",
+    categories: ["home"],
     status: "active",
     regular_price: 2900,
     currency: "EUR",
     cost: 2150,
     sale: ended,
   });
-  const route = `/v1/products/${created.id}`;
+  const [variant] = created.variants;
+  const route = `/v1/variants/${variant.id}`;
   const stored = () => user.api("GET", route);
   async function save() {
-    await user.press("Save changes");
-    await user.link("Edit").waitFor();
+    await user.saves();
     return stored();
   }
   await user.signIn();
-  await user.open(`catalog/${created.id}/edit`);
+  await user.open(`catalog/${created.id}`);
   await user.sees("Ended: €9.00");
   assert.equal(await control(user, "Cost").inputValue(), "21.50");
   await user.fill({ Name: "Desk lamp" });
-  assert.deepEqual((await save()).sale, created.sale);
+  assert.deepEqual((await save()).sale, variant.sale);
 
   // A new sale does not get the dates of the ended one.
-  await user.link("Edit").click();
   await user.fill({ "Sale price": "19" });
   assert.deepEqual((await save()).sale, {
     price: 1900,
@@ -206,7 +246,6 @@ exports.sale = async (user) => {
   await user.sees("Running: €19.00");
 
   // The browser is five hours ahead of UTC.
-  await user.link("Edit").click();
   await control(user, "Sale start").fill("2090-11-24T09:00");
   await control(user, "Sale end").fill("2090-11-20T00:00");
   await user.press("Save changes");
@@ -224,7 +263,7 @@ exports.sale = async (user) => {
   const scheduled = await user.api("PATCH", route, {
     sale: { ends_at: "2090-11-27T18:59:59Z" },
   });
-  await user.link("Edit").click();
+  await user.page.reload();
   assert.equal(
     await control(user, "Sale start").inputValue(),
     "2090-11-24T09:00",
@@ -236,7 +275,7 @@ exports.sale = async (user) => {
     [3100, scheduled.sale, 2150],
   );
 
-  // In the table, a scheduled sale keeps its dates, and an ended one passes none on.
+  // In the list, a scheduled sale keeps its dates, and an ended one passes none on.
   async function saveInTable(state, text) {
     await user.sees(state, user.row("LAMP"));
     await user.fill({ "Sale price of LAMP": text });
@@ -244,7 +283,7 @@ exports.sale = async (user) => {
     await user.page.getByText("unsaved change").waitFor({ state: "hidden" });
     return (await stored()).sale;
   }
-  await user.open("catalog?view=table");
+  await user.open("catalog");
   assert.deepEqual(await saveInTable("Scheduled", "18"), {
     ...scheduled.sale,
     price: 1800,
@@ -257,29 +296,36 @@ exports.sale = async (user) => {
     ends_at: null,
   });
 
-  await user.open(`catalog/${created.id}/edit`);
+  await user.open(`catalog/${created.id}`);
   await control(user, "Sale price").clear();
   const regular = await save();
   assert.deepEqual([regular.sale, regular.price.amount], [undefined, 3100]);
 };
 exports.sale.options = { timezoneId: "Asia/Karachi" };
 
-const isRendered = ({ variants }) =>
-  variants
-    .flatMap(({ product }) => product.images)
-    .every(({ state }) => state === "ready");
+const isRendered = ({ images }) =>
+  images.every(({ state }) => state === "ready");
 
 exports.variants = async (user) => {
   const { page } = user;
-  const photo = fs.readFileSync(PHOTO);
-  // A byte after the end of a JPEG makes it another file.
-  const file = (name, ...bytes) => ({
-    name,
-    mimeType: "image/jpeg",
-    buffer: Buffer.concat([photo, Buffer.of(...bytes)]),
-  });
-  const pictures = (slug) =>
-    each(user, slug, ({ sku, images }) => `${sku} ${images.length}`);
+  /** Returns the captions of a product's images, and then those of each variant. */
+  async function pictures(slug) {
+    const { images, variants } = await productOf(user, slug);
+    const captions = (images) => images.map(({ alt }) => alt).join();
+    return [
+      captions(images),
+      ...variants.map(({ sku, image_ids }) =>
+        `${sku} ${captions(images.filter(({ id }) => image_ids.includes(id)))}`.trim(),
+      ),
+    ];
+  }
+  async function pick(variant, image, scope) {
+    await user.press(`Images of ${variant}`);
+    await user.dialog.getByRole("checkbox", { name: image }).check();
+    await user.dialog.getByLabel("Use them for").selectOption(scope);
+    await user.audit();
+    await user.confirm("Choose");
+  }
   await user.signIn();
   await user.open("catalog/new");
   await user.fill({
@@ -288,94 +334,94 @@ exports.variants = async (user) => {
     Currency: "EUR",
     Category: "Hats",
   });
-  for (const keys of ["Size\tS\n", "Color\tRed,Blue\n"]) {
+  for (const keys of ["Size\tS, L\n", "Color\tRed,Blue\n"]) {
     await user.press("Add option");
     await user.types(keys);
   }
-  await page
-    .locator("[type=file]")
-    .setInputFiles([file("all.jpg"), file("red.jpg", 0)]);
-  await control(user, "Show red.jpg for").selectOption("Color: Red");
+  await page.locator("[type=file]").setInputFiles(PHOTOS);
+  await user.fill({ "Caption of image 1": "all", "Caption of image 2": "red" });
+  await pick("S / Red", "Image 2", "Color: Red");
+  await user.sees("Shows S / Red, L / Red");
   await user.audit();
-  await user.press("Create product");
-  await user.link("Edit").waitFor();
-  assert.deepEqual(await pictures("cap"), ["CAP-S-RED 2", "CAP-S-BLUE 1"]);
-  await user.until("/v1/groups/cap", isRendered);
+  await user.saves(() => user.press("Create product"));
+  assert.deepEqual(await pictures("cap"), [
+    "all,red",
+    "CAP-S-RED red",
+    "CAP-S-BLUE",
+    "CAP-L-RED red",
+    "CAP-L-BLUE",
+  ]);
+  await user.until("/v1/products/cap", isRendered);
 
   // A new size gets the images of its color, and a renamed value keeps its variants.
-  await user.link("Edit").click();
   await page.getByLabel("Option values").first().pressSequentially("M\n");
+  await user.press("Remove L");
   await control(user, "Rename Blue").fill("Navy");
   await user.press("Remove variant S / Navy");
   await user.press("Save changes");
-  await user.sees("Saving deletes S / Blue", user.dialog);
-  await user.confirm("Delete and save");
-  await user.sees("3 variants", page.locator("h2"));
+  await user.sees("Saving deletes S / Blue, L / Red, L / Blue", user.dialog);
+  await user.saves(() => user.confirm("Delete and save"));
+  await user.sees("3 variants", page.locator(".subtitle"));
   assert.deepEqual(await pictures("cap"), [
-    "CAP-S-RED 2",
-    "CAP-M-RED 2",
-    "CAP-M-NAVY 1",
+    "all,red",
+    "CAP-S-RED red",
+    "CAP-M-RED red",
+    "CAP-M-NAVY",
   ]);
 
   await user.link("Duplicate").click();
   await user.sees("Duplicate product");
   await user.fill({ Name: "Cap" });
-  await user.press("Create product");
+  await user.saves(() => user.press("Create product"));
   await user.sees("Draft", page.locator(".subtitle"));
-  const copies = ["CAP-2-S-RED 2", "CAP-2-M-RED 2", "CAP-2-M-NAVY 1"];
-  assert.deepEqual(await pictures("cap-2"), copies);
+  assert.deepEqual(await pictures(page.url().split("/").at(-1)), [
+    "all,red",
+    "CAP-2-S-RED red",
+    "CAP-2-M-RED red",
+    "CAP-2-M-NAVY",
+  ]);
   await user.press("Delete");
   await user.sees("S / Red, M / Red, M / Navy", user.dialog);
   await user.confirm("Delete");
+  await user.link("New product").waitFor();
   assert.deepEqual(
-    (await user.api("GET", "/v1/groups")).items.map(({ slug }) => slug),
+    (await user.api("GET", "/v1/products")).items.map(({ slug }) => slug),
     ["cap"],
   );
 
   // The original has kept its files, and an image leaves all its variants at once.
-  const [{ product }] = await variantsOf(user, "cap");
-  assert.ok(
-    (await fetch(new URL(product.images[0].renditions[0].url, user.base))).ok,
-  );
-  await user.open(`catalog/${product.id}`);
-  await user.sees("Shown for all variants");
-  await user.press("Show for fewer");
-  await user.dialog.getByLabel("Keep it for").selectOption("Color: Red");
-  await user.confirm("Save");
-  await user.sees("Shown for S / Red, M / Red");
+  const { id, images, variants } = await productOf(user, "cap");
+  assert.ok((await fetch(new URL(images[0].url, user.base))).ok);
+  await user.open(`catalog/${id}`);
+  await pick("M / Navy", "Image 1", "Only M / Navy");
+  await user.press("Remove image 2");
+  await user.press("Save changes");
+  await user.sees("Delete 1 image?", user.dialog);
+  await user.saves(() => user.confirm("Delete and save"));
   assert.deepEqual(await pictures("cap"), [
-    "CAP-S-RED 2",
-    "CAP-M-RED 2",
-    "CAP-M-NAVY 0",
-  ]);
-  await user.press("Delete image");
-  await user.confirm("Delete");
-  assert.deepEqual(await pictures("cap"), [
-    "CAP-S-RED 1",
-    "CAP-M-RED 1",
-    "CAP-M-NAVY 0",
+    "all",
+    "CAP-S-RED",
+    "CAP-M-RED",
+    "CAP-M-NAVY all",
   ]);
 
   // Proposed SKUs give way to those of other products, and sizes need no space after their commas.
-  await user.api("PATCH", `/v1/products/${product.id}`, { sku: "BOOT-39" });
+  await user.api("PATCH", `/v1/variants/${variants[0].id}`, { sku: "BOOT-39" });
   await user.open("catalog/new");
   await user.fill({ Name: "Boot", "Regular price": 90, Category: "Shoes" });
   await user.press("Add option");
   await user.types("Size\t38,39,40, 40,5\n");
   await user.press("Add attribute");
   await user.types("constructor\tAcme");
-  await user.press("Create product");
-  await user.link("Edit").waitFor();
+  await user.saves(() => user.press("Create product"));
   assert.deepEqual(
-    await each(user, "boot", (it) => `${it.sku} ${it.attributes.constructor}`),
-    ["38", "39", "40", "40-5"].map((size) => `BOOT-2-${size} Acme`),
+    await each(user, "boot", (it) => it.sku),
+    ["38", "39", "40", "40-5"].map((size) => `BOOT-2-${size}`),
   );
-  await user.link("Edit").click();
+  assert.equal((await productOf(user, "boot")).attributes.constructor, "Acme");
   await user.press("Remove attribute constructor");
-  await user.press("Save changes");
-  await user.link("Edit").waitFor();
-  const [boot] = await each(user, "boot", (it) => it.attributes);
-  assert.deepEqual(Object.values(boot), ["38"]);
+  await user.saves();
+  assert.deepEqual((await productOf(user, "boot")).attributes, {});
 };
 
 exports.description = async (user) => {
@@ -385,7 +431,7 @@ exports.description = async (user) => {
     // No route may hide the stock of a SKU that is an ordinary word.
     sku: "counts",
     name: "Tee",
-    category: "tops",
+    categories: ["tops"],
     status: "active",
     regular_price: 1900,
     currency: "EUR",
@@ -395,7 +441,7 @@ exports.description = async (user) => {
   const stored = () => user.api("GET", `/v1/products/${id}`);
   await user.until("/v1/search", ({ total }) => total === 1);
   await user.signIn();
-  await user.open(`catalog/${id}/edit`);
+  await user.open(`catalog/${id}`);
   const editor = page.getByRole("textbox", {
     name: "Description",
     exact: true,
@@ -421,8 +467,7 @@ exports.description = async (user) => {
   });
   assert.ok(await page.locator("datalist option[value=Linen]").count());
   await user.audit();
-  await user.press("Save changes");
-  await user.link("Edit").waitFor();
+  await user.saves();
   const saved = await stored();
   assert.equal(
     saved.description_html,
@@ -437,7 +482,6 @@ exports.description = async (user) => {
     ],
   );
 
-  await user.link("Edit").click();
   await editor.getByText("Soft").click();
   await editor.evaluate((element, html) => {
     const clipboardData = new DataTransfer();

@@ -11,32 +11,37 @@ const PHOTO = path.join(
 const product = (sku, name, more) => ({
   sku,
   name,
-  category: "kitchen",
+  categories: ["kitchen"],
   status: "active",
   regular_price: 1290,
   currency: "EUR",
   ...more,
 });
 const total = (user, count) =>
-  user.page
-    .locator(".subtitle")
-    .getByText(new RegExp(`^${count} products?$`))
-    .waitFor();
+  user.page.waitForFunction(
+    (count) => document.querySelectorAll(".sheet tbody tr").length === count,
+    count,
+  );
 
 async function importAndSearch(user) {
   const { page } = user;
-  const mugs = ["red", "blue"].map((color) =>
-    product(`MUG-${color}`, "Enamel mug", {
-      slug: "mug",
-      options: ["color"],
-      attributes: { color },
-    }),
-  );
+  const mug = {
+    name: "Enamel mug",
+    slug: "mug",
+    categories: ["kitchen"],
+    status: "active",
+    currency: "EUR",
+    variants: ["red", "blue"].map((color) => ({
+      sku: `MUG-${color}`,
+      options: { color },
+      regular_price: 1290,
+    })),
+  };
   const lamp = product("LAMP-1", "Desk lamp", {
     attributes: { color: "black" },
     regular_price: 4900,
   });
-  const lines = [...mugs, lamp, product("BAD-1", "")].map((line) =>
+  const lines = [mug, lamp, product("BAD-1", "")].map((line) =>
     JSON.stringify(line),
   );
   await user.press("Import");
@@ -47,7 +52,7 @@ async function importAndSearch(user) {
   });
   await user.press("Import now");
   await user.sees("Imported shop.jsonl");
-  await user.row(/^4\s*name/).waitFor();
+  await user.row(/^3\s*name/).waitFor();
   await user.audit();
   await user.until("/v1/search", ({ total }) => total === 2);
   await page.reload();
@@ -58,18 +63,12 @@ async function importAndSearch(user) {
   await total(user, 1);
   await page.getByRole("searchbox").clear();
   await total(user, 2);
-  await user.fill({ "Lowest price": "20,50" });
-  await page.keyboard.press("Enter");
-  await total(user, 1);
-  await user.sees("Desk lamp");
-  await user.link("Catalog").click();
-  await total(user, 2);
-  await page.getByRole("checkbox", { name: "blue" }).check();
+  await page.getByRole("searchbox").pressSequentially("blue");
   await total(user, 1);
   await page.reload();
-  await page.getByRole("link", { name: "Enamel mug" }).click();
-  await user.link("red").first().click();
-  await user.sees("MUG-red", page.locator(".subtitle"));
+  await total(user, 1);
+  await user.link("Enamel mug").click();
+  assert.equal(await page.getByLabel("SKU of red").inputValue(), "MUG-red");
 }
 
 async function arrangeImages(user) {
@@ -79,28 +78,22 @@ async function arrangeImages(user) {
     (file) => path.resolve(file),
   );
   await page.locator("[type=file]").setInputFiles(files);
+  await user.saves();
+  await page.locator(".media").scrollIntoViewIfNeeded();
+  // The page shows the images as soon as they are processed.
   await page.waitForFunction(
     () =>
-      [...document.querySelectorAll(".strip img")].filter(
+      [...document.querySelectorAll(".media img")].filter(
         (image) => image.naturalWidth > 0,
       ).length === 2,
   );
-  // The gallery is drawn again for each copy that becomes ready.
-  const { items } = await user.api("GET", "/v1/products?sku=MUG-red");
-  await user.until(`/v1/groups/${items[0].slug}?details=true`, ({ variants }) =>
-    variants.every(
-      ({ product }) =>
-        product.images.filter(({ state }) => state === "ready").length === 2,
-    ),
-  );
-  await page.reload();
-  await user.press("Image 2");
-  await user.press("Caption");
-  await user.confirm("Save", { "Alternative text": "From above" });
-  await user.press("Move earlier");
-  await user.until(
-    "/v1/products?sku=MUG-red",
-    ({ items }) => items[0].images[0].alt === "From above",
+  await user.fill({ "Caption of image 2": "From above" });
+  await user.press("Move image 2 earlier");
+  await user.saves();
+  const { images } = await user.api("GET", "/v1/products/mug");
+  assert.deepEqual(
+    images.map(({ alt }) => alt),
+    ["From above", undefined],
   );
   await user.audit();
 }
@@ -146,8 +139,14 @@ async function importExport(user) {
 
   const { items } = await user.api("GET", "/v1/products?sku=SKY-1");
   await user.open(`catalog/${items[0].id}`);
-  await user.sees("€21.50", page.locator(".facts"));
-  await user.sees("€59.00", page.locator(".offer s"));
+  for (const [label, text] of Object.entries({
+    Cost: "21.50",
+    "Regular price": "59.00",
+  }))
+    assert.equal(
+      await page.getByLabel(label, { exact: true }).inputValue(),
+      text,
+    );
 }
 
 exports.catalog = async (user) => {
@@ -185,16 +184,14 @@ exports.conflict = async (user) => {
     await user.press("Add attribute");
     await user.types(`${name}\t${value}`);
   }
-  await user.press("Create product");
-  await user.sees("9007199254740993");
-  await user.link("Edit").click();
+  await user.saves(() => user.press("Create product"));
   for (const [name, value] of Object.entries(typed))
     assert.equal(
       await user.page.getByLabel(`Value of ${name}`).inputValue(),
       value,
     );
   await user.fill({ Name: "My mug", "Regular price": "15" });
-  const route = `/v1/products/${/catalog\/(.*)\/edit/.exec(user.page.url())[1]}`;
+  const route = `/v1/products/${/catalog\/(.*)/.exec(user.page.url())[1]}`;
   await user.api("PATCH", route, { name: "Their mug", weight_grams: 300 });
   await user.audit();
   await user.press("Save changes");
@@ -203,12 +200,10 @@ exports.conflict = async (user) => {
   await user.confirm("Cancel");
   assert.equal((await user.api("GET", route)).name, "Their mug");
   await user.press("Save changes");
-  await user.confirm("Save my changes");
+  await user.saves(() => user.confirm("Save my changes"));
   await user.sees("Product saved");
-  const { name, price, weight_grams, attributes } = await user.api(
-    "GET",
-    route,
-  );
+  const { name, attributes, variants } = await user.api("GET", route);
+  const [{ price, weight_grams }] = variants;
   assert.deepEqual([name, price.amount, weight_grams], ["My mug", 1500, 300]);
   assert.deepEqual([attributes.model, attributes.size], ["1.10", 1.5]);
 
@@ -220,7 +215,6 @@ exports.conflict = async (user) => {
     (key) => sessionStorage.setItem("stanchion.key", key),
     writer.key,
   );
-  await user.link("Edit").click();
   await user.fill({ Name: "Kept mug" });
   await user.api("DELETE", `/v1/keys/${writer.id}`);
   await user.press("Save changes");
@@ -234,34 +228,38 @@ exports.conflict = async (user) => {
 exports.injection = async (user) => {
   const { page } = user;
   const description = `<p>Cloth</p>${HOSTILE}<script>document.body.append("Ran")</script><meta http-equiv=refresh content="0;url=/docs">`;
-  await user.api(
-    "POST",
-    "/v1/products",
-    product("ODD-1", HOSTILE, {
-      description,
-      description_html: description,
-      slug: "odd",
-      options: ["size"],
-      attributes: { size: HOSTILE },
-    }),
-  );
-  await user.until("/v1/search", ({ total }) => total === 1);
+  await user.api("POST", "/v1/products", {
+    name: HOSTILE,
+    description,
+    description_html: description,
+    slug: "odd",
+    status: "active",
+    currency: "EUR",
+    categories: [HOSTILE],
+    attributes: { material: HOSTILE },
+    variants: [HOSTILE, "M"].map((size, index) => ({
+      sku: `ODD-${index}`,
+      options: { size },
+      regular_price: 1290,
+    })),
+  });
+  // Without a key, the page shows the product and offers no change.
+  await user.open("catalog");
+  await page.getByRole("link", { name: HOSTILE }).click();
+  for (const part of ["h1", ".variants"])
+    await user.sees(HOSTILE, page.locator(part));
+  await user.sees("Cloth", page.locator(".prose"));
+  assert.doesNotMatch(await page.locator(".prose").innerText(), /Ran/);
+  assert.ok(await page.getByLabel("Name", { exact: true }).isDisabled());
+  assert.equal(await user.button("Save changes").count(), 0);
+  await user.audit();
+
   await user.signIn();
-  await user.link("Catalog").click();
-  await user.sees(HOSTILE, page.getByLabel("Filters"));
+  await user.link("Catalog").first().click();
+  await user.press("2 variants");
+  await user.sees(HOSTILE, user.row("ODD-0"));
   await user.assertNoInjection();
   await page.getByRole("link", { name: HOSTILE }).click();
-  for (const part of ["h1", ".facts"])
-    await user.sees(HOSTILE, page.locator(part));
-  assert.equal(
-    await page.getByTitle("Description").getAttribute("sandbox"),
-    "",
-  );
-  const frame = page.getByTitle("Description").contentFrame();
-  await user.sees("Cloth", frame);
-  assert.doesNotMatch(await frame.locator("body").innerText(), /Ran/);
-  await user.assertNoInjection();
-  await user.link("Edit").click();
   const editor = page.getByRole("textbox", {
     name: "Description",
     exact: true,
@@ -273,8 +271,8 @@ exports.injection = async (user) => {
   // Typed markup is text.
   await editor.press("ControlOrMeta+a");
   await editor.pressSequentially(`Plain ${HOSTILE}`);
-  await user.press("Save changes");
-  await user.sees(`Plain ${HOSTILE}`, frame);
+  await user.saves();
+  await user.sees(`Plain ${HOSTILE}`, editor);
   await user.assertNoInjection();
 };
 
@@ -451,7 +449,7 @@ async function shipImportedOrders(user) {
 
   await user.open("inventory/orders");
   await user.press("Ship all imported orders");
-  await user.sees("5 units of 2 products", user.dialog);
+  await user.sees("5 units of 2 variants", user.dialog);
   await submitWithLostResponse(user, "**/fulfill", "Ship all");
   await user.confirm("Ship all");
   await user.sees("1 imported order could not ship completely");

@@ -1,4 +1,4 @@
-// Journeys through the table of the catalog, the spreadsheet and the categories.
+// Journeys through the list of the catalog, the spreadsheet and the categories.
 const assert = require("node:assert/strict");
 const fs = require("node:fs");
 const { HOSTILE } = require("../user.cjs");
@@ -7,26 +7,27 @@ const numbered = (count) =>
   Array.from({ length: count }, (_, index) =>
     String(index).padStart(2, "0"),
   ).map((n) => ({ sku: `MUG-${n}`, name: `Mug ${n}` }));
-const shirts = ["S", "M"].map((size) => ({
-  sku: `TEE-${size}`,
+const tee = {
   name: "Tee",
-  slug: "tee",
-  options: ["size"],
-  attributes: { size },
-}));
+  variants: ["S", "M"].map((Size) => ({
+    sku: `TEE-${Size}`,
+    options: { Size },
+    regular_price: 1000,
+  })),
+};
 
 /** Imports active products that cost 10 euros, and signs in. */
 async function openShop(user, products) {
   const lines = products.map((fields) =>
     JSON.stringify({
-      category: "Kitchen",
+      categories: ["Kitchen"],
       status: "active",
-      regular_price: 1000,
+      ...(fields.sku && { regular_price: 1000 }),
       currency: "EUR",
       ...fields,
     }),
   );
-  const response = await fetch(`${user.base}/v1/products/import`, {
+  const response = await fetch(`${user.base}/v1/catalog/import`, {
     method: "POST",
     headers: {
       authorization: `Bearer ${user.key}`,
@@ -34,16 +35,18 @@ async function openShop(user, products) {
     },
     body: lines.join("\n"),
   });
-  assert.equal((await response.json()).summary.created, products.length);
+  const variants = products.flatMap((product) => product.variants ?? product);
+  assert.equal((await response.json()).summary.created, variants.length);
   await user.signIn();
 }
 
+/** Returns all variants by SKU. */
 const all = async (user) =>
-  (await user.api("GET", "/v1/products?sort=name&limit=200")).items;
-const bySku = async (user, sku) =>
-  (await user.api("GET", `/v1/products?sku=${sku}&details=true`)).items[0];
+  (await user.api("GET", "/v1/variants?limit=200")).items;
+const productOf = async (user, sku) =>
+  (await user.api("GET", `/v1/products?sku=${sku}`)).items[0];
 const change = async (user, sku, patch) =>
-  user.api("PATCH", `/v1/products/${(await bySku(user, sku)).id}`, patch);
+  user.api("PATCH", `/v1/products/${(await productOf(user, sku)).id}`, patch);
 const onHand = async (user, sku) =>
   (await user.api("GET", `/v1/stock/${sku}`)).on_hand;
 const control = (user, label) => user.page.getByLabel(label, { exact: true });
@@ -52,15 +55,19 @@ exports.table = async (user) => {
   const { page } = user;
   await openShop(user, [
     ...numbered(20),
-    { sku: "ODD", name: `Z${HOSTILE}`, category: HOSTILE, track_stock: false },
+    {
+      sku: "ODD",
+      name: `Z${HOSTILE}`,
+      categories: [HOSTILE],
+      track_stock: false,
+    },
   ]);
   await user.api("POST", "/v1/stock/MUG-00/adjustments", { delta: 10 });
   await user.open("catalog");
   await user.completes(
     "change twenty prices in the table",
-    { clicks: 2, fields: 20 },
+    { clicks: 1, fields: 20 },
     async () => {
-      await user.press("Table");
       await control(user, "Regular price of MUG-00").click();
       for (let n = 0; n < 20; n++) await page.keyboard.type(`${20 + n},50\n`);
       for (const key of ["Control+Enter", "Enter"])
@@ -86,7 +93,7 @@ exports.table = async (user) => {
   // The input survives a filter, and an attempt to leave.
   await page.getByRole("searchbox").pressSequentially("odd");
   await user.row("MUG-00").waitFor({ state: "detached" });
-  await user.answers("dismiss", () => user.link("Drafts").click());
+  await user.answers("dismiss", () => user.link("Inventory").click());
   await user.api("POST", "/v1/stock/MUG-00/adjustments", { delta: -1 });
   await change(user, "MUG-02", { regular_price: 3300 });
   await change(user, "MUG-04", { name: "Mug 04, renamed" });
@@ -100,8 +107,8 @@ exports.table = async (user) => {
     [await onHand(user, "MUG-00"), await onHand(user, "MUG-01")],
     [9, 4],
   );
-  assert.equal((await bySku(user, "MUG-02")).price.amount, 3300);
-  assert.deepEqual((await bySku(user, "MUG-04")).sale, {
+  assert.equal((await user.variant("MUG-02")).price.amount, 3300);
+  assert.deepEqual((await user.variant("MUG-04")).sale, {
     price: 990,
     starts_at: null,
     ends_at: null,
@@ -112,7 +119,7 @@ exports.table = async (user) => {
   await user.press("Save");
   await user.sees("Saved 3 changes");
   assert.equal(await onHand(user, "MUG-00"), 15);
-  assert.equal((await bySku(user, "MUG-02")).price.amount, 700);
+  assert.equal((await user.variant("MUG-02")).price.amount, 700);
 
   // A quantity includes the unshipped units, and is saved even if it is too low for them.
   await user.order("MUG-01", 4);
@@ -137,24 +144,104 @@ exports.table = async (user) => {
 };
 exports.table.options = { locale: "de-DE" };
 
+exports.list = async (user) => {
+  const { page } = user;
+  const cap = {
+    name: "Cap",
+    status: "draft",
+    variants: ["S", "M", "L"].map((Size, index) => ({
+      sku: `CAP-${Size}`,
+      options: { Size },
+      regular_price: 1000 + 100 * index,
+    })),
+  };
+  await openShop(user, [
+    { sku: "APRON", name: "Apron", status: "archived" },
+    { sku: "BOWL", name: "Bowl" },
+    cap,
+    ...numbered(90),
+  ]);
+  for (const sku of ["CAP-S", "CAP-L"])
+    await user.api("POST", `/v1/stock/${sku}/adjustments`, { delta: 4 });
+  const prices = (...skus) =>
+    Promise.all(
+      skus.map(async (sku) => (await user.variant(sku)).regular_price),
+    );
+
+  // Browsing needs no search index.
+  await page.route("**/v1/search?*", (route) =>
+    route.fulfill({ status: 501, json: {} }),
+  );
+  await user.open("catalog");
+  await user.row(/Cap.*3 variants.*Draft.*€10.00 – €12.00.*8/).waitFor();
+  await user.row(/Apron.*Archived/).waitFor();
+  assert.equal(await page.locator("tbody tr").count(), 50);
+  await page.getByRole("searchbox").fill("cap-l");
+  await user.row("Apron").waitFor({ state: "detached" });
+  await user.link("Cap").waitFor();
+  await page.unrouteAll();
+  await page.getByRole("searchbox").fill("apron");
+  await user.row(/Apron.*Archived/).waitFor();
+  await page.getByRole("searchbox").clear();
+  await user.link("Bowl").waitFor();
+
+  // A pasted column ends at a folded product, and continues through an unfolded one.
+  await user.pastes("Regular price of APRON", [1, 2, 3]);
+  await user.sees("Pasted only 2 of 3 values");
+  await user.press("3 variants");
+  await user.pastes("Regular price of BOWL", [4, 5, 6, 7, 8]);
+  await user.sees("6 unsaved changes");
+  await user.audit();
+  const { id } = await user.variant("CAP-M");
+  await user.api("PATCH", `/v1/variants/${id}`, { regular_price: 9900 });
+  await user.press("Save");
+  await user.row(/CAP-M.*changed the regular price to €99.00/).waitFor();
+  assert.deepEqual(
+    await prices("APRON", "BOWL", "CAP-S", "CAP-M", "CAP-L", "MUG-00"),
+    [100, 400, 500, 9900, 700, 800],
+  );
+  await user.press("Save");
+  await user.row(/Cap.*€5.00 – €7.00/).waitFor();
+
+  // Both ways back lead to the same filter, page and position.
+  await control(user, "Status").selectOption("Active");
+  await user.row("Apron").waitFor({ state: "detached" });
+  await user.press("Next");
+  const link = user.link("Mug 80");
+  for (const back of [
+    () => page.goBack(),
+    () => page.locator(".back").click(),
+  ]) {
+    await link.evaluate((element) =>
+      element.scrollIntoView({ block: "center" }),
+    );
+    const top = await page.evaluate(() => scrollY);
+    assert.ok(top > 0);
+    await link.click();
+    await user.button("Save changes").waitFor();
+    await back();
+    await user.sees("Page 2");
+    await page.waitForFunction((top) => Math.abs(scrollY - top) < 2, top);
+    assert.equal(await control(user, "Status").inputValue(), "active");
+  }
+};
+
 exports.bulk = async (user) => {
   const { page } = user;
   await openShop(user, [
     ...numbered(49),
-    { ...shirts[0], options: [] },
-    shirts[1],
+    tee,
     { sku: "ODD", name: `Z${HOSTILE}` },
   ]);
   await user.api("PUT", "/v1/categories/Clothes", {});
   await user.open("catalog");
   await user.completes(
     "start a sale of 20 % on two pages",
-    { clicks: 4, fields: 1 },
+    { clicks: 3, fields: 1 },
     async () => {
-      await user.press("Table");
       await control(user, "Select this page").check();
       await user.press("Select all that match");
-      await user.sees("52 selected");
+      await user.sees("51 selected");
       await user.press("Start a sale");
       await control(user, "Discount in percent").waitFor();
       await page.keyboard.type("20");
@@ -164,7 +251,7 @@ exports.bulk = async (user) => {
       await change(user, "MUG-01", { regular_price: 5000 });
       let isLost = false;
       await page.route(
-        `**/v1/products/${(await bySku(user, "MUG-02")).id}`,
+        `**/v1/products/${(await productOf(user, "MUG-02")).id}`,
         async (route) => {
           if (isLost || route.request().method() !== "PATCH")
             return route.continue();
@@ -194,13 +281,15 @@ exports.bulk = async (user) => {
   await user.press("Done");
   await user.sees("1 selected");
 
-  /** Runs an action on some variants of the first page. */
-  async function act(title, skus, fill, finish) {
-    for (const sku of skus) await control(user, `Select ${sku}`).check();
+  /** Runs an action on some products of the first page. */
+  async function act(title, names, fill, finish) {
+    for (const name of names) await control(user, `Select ${name}`).check();
     await user.press(title);
     await user.dialog.waitFor();
     await fill?.();
-    await user.dialog.getByRole("button", { name: /^Change \d/ }).click();
+    await user.dialog
+      .getByRole("button", { name: /^(Change|Delete) \d/ })
+      .click();
     await finish?.();
     await user.button("Deselect").waitFor({ state: "hidden" });
   }
@@ -216,37 +305,78 @@ exports.bulk = async (user) => {
     await user.sees("is more than the price of Mug 01");
     await user.fill({ "Percentage or amount": "0,5" });
   });
-  assert.equal((await bySku(user, "MUG-01")).price.amount, 4950);
-  await act("End the sale", ["MUG-00"]);
-  const regular = await bySku(user, "MUG-00");
+  assert.equal((await user.variant("MUG-01")).price.amount, 4950);
+  await act("End the sale", ["Mug 00"]);
+  const regular = await user.variant("MUG-00");
   assert.deepEqual([regular.price.amount, regular.sale], [1000, undefined]);
 
   // A rise during a sale applies to the regular price, and remains when the sale ends.
-  await act("Change prices", ["MUG-05"], () =>
+  await act("Change prices", ["Mug 05"], () =>
     user.fill({ "Percentage or amount": "10" }),
   );
-  const { price } = await bySku(user, "MUG-05");
+  const { price } = await user.variant("MUG-05");
   assert.deepEqual([price.amount, price.compare_at.amount], [800, 1100]);
-  await act("End the sale", ["MUG-05"]);
-  assert.equal((await bySku(user, "MUG-05")).price.amount, 1100);
+  await act("End the sale", ["Mug 05"]);
+  assert.equal((await user.variant("MUG-05")).price.amount, 1100);
 
-  await act("Start a sale", ["MUG-06"], async () => {
+  await act("Start a sale", ["Mug 06"], async () => {
     await user.fill({ "Discount in percent": "50" });
     await control(user, "Sale start").fill("2090-11-24T09:00");
   });
-  const scheduled = await bySku(user, "MUG-06");
+  const scheduled = await user.variant("MUG-06");
   assert.deepEqual([scheduled.price.amount, scheduled.sale.price], [1000, 500]);
   await user.sees("Scheduled", user.row("MUG-06"));
 
-  await act("Set status", ["MUG-03"]);
-  assert.equal((await bySku(user, "MUG-03")).status, "draft");
-  await user.row("MUG-03").waitFor({ state: "detached" });
-  await act("Set category", ["TEE-S"], () =>
+  await act("Set status", ["Mug 03"]);
+  assert.equal((await productOf(user, "MUG-03")).status, "draft");
+  await user.sees("Draft", user.row("MUG-03"));
+  await act("Set category", ["Tee"], () =>
     control(user, "New category").selectOption("Clothes"),
   );
-  assert.equal((await bySku(user, "TEE-M")).category, "Clothes");
+  assert.deepEqual((await productOf(user, "TEE-M")).categories, ["Clothes"]);
 
-  // A variant that was changed without a response leaves the selection, so repeating the action cannot change it twice.
+  await act("Add to category", ["Mug 07", "Tee"], () =>
+    control(user, "Add to").selectOption("Clothes"),
+  );
+  assert.deepEqual((await productOf(user, "MUG-07")).categories, [
+    "Kitchen",
+    "Clothes",
+  ]);
+  assert.deepEqual((await productOf(user, "TEE-M")).categories, ["Clothes"]);
+
+  for (const name of ["Mug 08", "Tee"])
+    await control(user, `Select ${name}`).check();
+  const [download] = await Promise.all([
+    page.waitForEvent("download"),
+    user.press("Export selection"),
+  ]);
+  const file = fs.readFileSync(await download.path(), "utf8");
+  assert.deepEqual(file.match(/MUG-\d+|TEE-\w|ODD/g).sort(), [
+    "MUG-08",
+    "TEE-M",
+    "TEE-S",
+  ]);
+
+  // A product with an unshipped order is not deleted, and stays selected.
+  await user.api("POST", "/v1/stock/MUG-09/adjustments", { delta: 1 });
+  await user.order("MUG-09", 1);
+  await act(
+    "Delete",
+    ["Mug 09"],
+    () => user.row(/Tee.*2 variants, 0 units.*Deleted/).waitFor(),
+    async () => {
+      await user.sees("Deleted 2 of 3 products");
+      await user.row(/Mug 09.*has orders that are not shipped/).waitFor();
+      await user.press("Done");
+      await user.sees("1 selected");
+      await user.press("Deselect");
+    },
+  );
+  await user.row("MUG-08").waitFor({ state: "detached" });
+  assert.equal(await productOf(user, "TEE-S"), undefined);
+  assert.ok(await productOf(user, "MUG-09"));
+
+  // A product that was changed without a response leaves the selection, so repeating the action cannot change it twice.
   await page.route("**/v1/products/*", async (route) => {
     if (route.request().method() !== "PATCH") return route.continue();
     await route.fetch();
@@ -254,13 +384,13 @@ exports.bulk = async (user) => {
   });
   await act(
     "Change prices",
-    ["MUG-04"],
+    ["Mug 04"],
     async () => {
       await user.fill({ "Percentage or amount": "10" });
     },
     () => user.press("Done"),
   );
-  assert.equal((await bySku(user, "MUG-04")).regular_price, 1100);
+  assert.equal((await user.variant("MUG-04")).regular_price, 1100);
 };
 
 exports.spreadsheet = async (user) => {
@@ -279,12 +409,21 @@ exports.spreadsheet = async (user) => {
         user.press("Export"),
       ]);
       assert.match(download.suggestedFilename(), /^products-.*\.csv$/);
-      const rows = fs.readFileSync(await download.path(), "utf8").split("\n");
-      rows[1] = rows[1].replace(",10.00,", ",12.50,");
-      rows[2] = rows[2].replace("Mug 01", `"${HOSTILE.replaceAll('"', '""')}"`);
-      assert.match(rows[0], /,currency,exported_quantity,quantity,/);
-      for (const row of [3, 4])
-        rows[row] = rows[row].replace(",EUR,0,,", ",EUR,0,7,");
+      const text = fs.readFileSync(await download.path(), "utf8");
+      const rows = text
+        .trim()
+        .split(/\r?\n/)
+        .map((row) => row.split(","));
+      const lineOf = (sku) => rows.findIndex((row) => row.includes(sku));
+      function edit(sku, column, before, after) {
+        const [row, at] = [rows[lineOf(sku)], rows[0].indexOf(column)];
+        assert.equal(row[at], before);
+        row[at] = after;
+      }
+      edit("MUG-00", "regular_price", "10.00", "12.50");
+      edit("MUG-01", "name", "Mug 01", `"${HOSTILE.replaceAll('"', '""')}"`);
+      assert.match(rows[0].join(), /,exported_quantity,quantity\b/);
+      for (const sku of ["MUG-02", "MUG-03"]) edit(sku, "quantity", "", "7");
       // The file must undo neither change, although only the second row has a new quantity.
       await adjust("MUG-00", -5);
       await adjust("MUG-03", 2);
@@ -301,19 +440,28 @@ exports.spreadsheet = async (user) => {
       });
       await user.row(/MUG-00\s*Regular price\s*€10.00 → €12.50/).waitFor();
       await user.sees(HOSTILE, user.row(/Name\s*Mug 01 →/));
-      assert.equal(await user.row("MUG-02").count(), 0);
+      const preview = page.getByRole("dialog");
+      assert.equal(await preview.getByText("MUG-02").count(), 0);
       await page.getByLabel("Also overwrite my stock").check();
       await user.row(/Mug 02.*Quantity\s*0 → 7/).waitFor();
-      await user.row(/^5.*changed since the export and is now 2/).waitFor();
+      await user
+        .row(
+          new RegExp(
+            `^${lineOf("MUG-03") + 1}.*changed since the export and is now 2`,
+          ),
+        )
+        .waitFor();
       await user.audit();
-      assert.equal((await bySku(user, "MUG-00")).price.amount, 1000);
+      assert.equal((await user.variant("MUG-00")).price.amount, 1000);
       await user.press("Import now");
       await user.sees("Imported edited.csv");
     },
   );
   await user.press("Done");
-  await user.sees("€12.50", page.locator(".products"));
-  assert.equal((await bySku(user, "MUG-01")).name, HOSTILE);
+  await page
+    .locator("[aria-label='Regular price of MUG-00'][value='12.50']")
+    .waitFor();
+  assert.equal((await productOf(user, "MUG-01")).name, HOSTILE);
   for (const [sku, units] of Object.entries({
     "MUG-00": 0,
     "MUG-02": 7,
@@ -334,7 +482,7 @@ exports.spreadsheet = async (user) => {
 exports.categories = async (user) => {
   const { page } = user;
   await openShop(user, [
-    ...shirts,
+    tee,
     { sku: "PAN", name: "Pan", slug: "pan" },
     { sku: "POT", name: "Pot" },
     { sku: "ODD", name: HOSTILE, slug: "odd" },
@@ -342,12 +490,11 @@ exports.categories = async (user) => {
       sku: "CAP",
       name: "Cap",
       slug: "cap",
-      category: "Clothes",
-      collections: ["Kitchen"],
+      categories: ["Clothes", "Kitchen"],
     },
   ]);
   await user.api("PUT", "/v1/categories/Odd", {
-    label: HOSTILE,
+    name: HOSTILE,
     description: HOSTILE,
   });
   const entry = (hasText) => page.locator(".entries li").filter({ hasText });
@@ -371,7 +518,6 @@ exports.categories = async (user) => {
       await user.press("Feature: Tee");
       await user.press("Feature: Pan");
       await saved();
-      // This product has no slug yet.
       await entry("Pot").dragTo(entry("Tee"), {
         targetPosition: { x: 100, y: 5 },
       });
@@ -382,7 +528,7 @@ exports.categories = async (user) => {
   // A colleague's change is kept, and the focus follows the row.
   const { featured } = await user.api("GET", "/v1/categories/Kitchen");
   await user.api("PATCH", "/v1/categories/Kitchen", {
-    featured: [...featured, "odd"],
+    featured: [...featured, (await productOf(user, "ODD")).id],
   });
   await user.button("Move up: Pan").focus();
   await page.keyboard.type("\n\n");
@@ -390,29 +536,23 @@ exports.categories = async (user) => {
   await user.button(`Unfeature: ${HOSTILE}`).waitFor();
   await user.audit();
 
-  await change(user, "TEE-S", { collections: ["Kitchen", "Odd"] });
-  await change(user, "TEE-M", { collections: ["Kitchen"] });
+  await change(user, "TEE-S", { categories: ["Kitchen", "Odd"] });
   await user.completes("move a product", { clicks: 2, fields: 0 }, async () => {
     await entry("Tee").dragTo(inTree("Clothes"));
     await user.confirm("Move");
   });
-  for (const [sku, own] of Object.entries({
-    "TEE-S": ["Odd"],
-    "TEE-M": undefined,
-  })) {
-    const { category, collections } = await bySku(user, sku);
-    assert.deepEqual([category, collections], ["Clothes", own]);
-  }
+  const moved = await productOf(user, "TEE-S");
+  assert.deepEqual(moved.categories, ["Clothes", "Odd"]);
   await user.until(
     "/v1/categories/Kitchen",
-    ({ featured }) => !featured.includes("tee"),
+    ({ featured }) => !featured.includes(moved.id),
   );
   await entry("Tee").waitFor({ state: "detached" });
   await user.press("Move to…: Cap");
   await control(user, "New category").selectOption("Odd");
   await user.confirm("Move");
-  const cap = await bySku(user, "CAP");
-  assert.deepEqual([cap.category, cap.collections], ["Clothes", ["Odd"]]);
+  const cap = await productOf(user, "CAP");
+  assert.deepEqual(cap.categories, ["Clothes", "Odd"]);
   await saved();
 
   await user.press("Delete");
@@ -428,8 +568,18 @@ exports.categories = async (user) => {
   await page.getByRole("heading", { name: "Cups" }).waitFor();
   await user.press("Edit");
   await control(user, "Inside").selectOption("Main menu");
-  await user.confirm("Save", { Name: "Glasses" });
+  await control(user, "Show in the menu").uncheck();
+  await user.confirm("Save", {
+    Name: "Glasses",
+    "Page title": "Wine glasses",
+    "Meta description": "Blown by hand.",
+  });
   await page.getByRole("heading", { name: "Glasses" }).waitFor();
+  const glasses = await user.api("GET", "/v1/categories/Kitchen%2FCups");
+  assert.deepEqual(
+    [glasses.in_menu, glasses.seo_title, glasses.seo_description],
+    [false, "Wine glasses", "Blown by hand."],
+  );
   await user.open("categories");
   await entry("Glasses").dragTo(entry("Clothes"), {
     targetPosition: { x: 100, y: 5 },
@@ -437,7 +587,7 @@ exports.categories = async (user) => {
   await user.sees(/^Saved$/);
   const { items } = await user.api("GET", "/v1/categories");
   assert.deepEqual(
-    items.sort((a, b) => a.position - b.position).map(({ label }) => label),
+    items.sort((a, b) => a.position - b.position).map(({ name }) => name),
     ["Glasses", "Clothes", "Kitchen", HOSTILE],
   );
   await user.audit();
