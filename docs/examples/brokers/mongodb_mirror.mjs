@@ -60,10 +60,18 @@ function get(path) {
   return fetch(STANCHION_URL + path, { headers });
 }
 
+/** Removes the fields of a product page that change without an event of the product. The export lacks them too. */
+function withoutPageFields(page) {
+  delete page.availability;
+  delete page.breadcrumbs;
+  for (const variant of page.variants) delete variant.availability;
+  return page;
+}
+
 async function copyProduct(id) {
   const response = await get(`/v1/products/${id}`);
   const body = await response.text();
-  if (response.ok) await products.replaceOne({ _id: id }, JSON.parse(body), { upsert: true });
+  if (response.ok) await products.replaceOne({ _id: id }, withoutPageFields(JSON.parse(body)), { upsert: true });
   else if (response.status === 404) await products.deleteOne({ _id: id });
   else throw new Error(`status ${response.status}: ${body}`);
 }
@@ -71,7 +79,7 @@ async function copyProduct(id) {
 /** Overwrites the collection in place, so that it stays readable and keeps its indexes. */
 async function copyEverything() {
   console.log("copying all products");
-  const response = await get("/v1/products/export?complete=true");
+  const response = await get("/v1/catalog/export?complete=true");
   if (!response.ok) throw new Error(`status ${response.status}: ${await response.text()}`);
   const _copy = new ObjectId();
   let rest = "";

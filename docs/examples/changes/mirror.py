@@ -20,6 +20,14 @@ PAUSE_S = 1
 TIMEOUT_S = 30
 
 
+def without_page_fields(page):
+    """Removes the fields of a product page that change without a new version of the product. The export lacks them too."""
+    del page["availability"], page["breadcrumbs"]
+    for variant in page["variants"]:
+        del variant["availability"]
+    return page
+
+
 class Mirror:
     def __init__(self, url, key):
         self.url = url.rstrip("/")
@@ -37,7 +45,7 @@ class Mirror:
         """Reads all products. The cursor is older than the export, so that no change is missed."""
         with self.get("/v1/changes?after=now") as response:
             cursor = json.load(response)["next_cursor"]
-        with self.get("/v1/products/export?complete=true") as lines:
+        with self.get("/v1/catalog/export?complete=true") as lines:
             products = [json.loads(line) for line in lines]
         self.products = {product["id"]: product for product in products}
         self.cursor = cursor
@@ -59,16 +67,16 @@ class Mirror:
         product = self.read(change["key"])
         if product:
             self.products[product["id"]] = product
-            print(f"updated {product['sku']}", flush=True)
+            print(f"updated {product['slug']}", flush=True)
         elif known:
             del self.products[change["key"]]
-            print(f"removed {known['sku']}", flush=True)
+            print(f"removed {known['slug']}", flush=True)
 
     def read(self, product):
         """Returns a product, or None if it is deleted or hidden."""
         try:
             with self.get(f"/v1/products/{product}") as response:
-                return json.load(response)
+                return without_page_fields(json.load(response))
         except urllib.error.HTTPError as error:
             if error.code == 404:
                 return None

@@ -14,31 +14,32 @@ public class Shop {
         var catalog = new CatalogApi(client);
         var stock = new StockApi(client);
 
-        var tent = new ProductInput().sku("TENT-1").name("Tent").category("camping").status(Status.STATUS_ACTIVE)
+        var tent = new ProductInput().sku("TENT-1").name("Tent").categories(List.of("camping")).status(Status.STATUS_ACTIVE)
                 .regularPrice(14900L).currency("EUR")
                 .attributes(Map.of("sleeping places", 2, "kg", 2.5, "vented", true, "poles", List.of("long", 1)));
         var created = catalog.createProductWithHttpInfo(tent, null);
         var product = created.getData();
-        System.out.println("created " + product.getSku());
-        System.out.println("listed " + list(catalog, null).size());
+        var variant = product.getVariants().get(0);
+        System.out.println("created " + variant.getSku());
 
         var patch = new ProductPatch().regularPrice(12900L).putAttributesItem("color", "moss");
-        var price = catalog.updateProduct(product.getId(), created.getHeaders().get("etag").get(0), patch).getPrice();
+        var patched = catalog.updateProduct(product.getSlug(), created.getHeaders().get("etag").get(0), patch);
+        var price = patched.getVariants().get(0).getPrice();
         System.out.println("patched " + price.getAmount() + " " + price.getCurrency());
 
-        for (var color : List.of("moss", "red")) {
-            System.out.println("filtered " + list(catalog, List.of("sleeping places:2", "color:" + color)).size());
+        for (var categories : List.of(List.of("lamps", "camping"), List.of("lamps"))) {
+            System.out.println("listed " + list(catalog, categories).size());
         }
 
-        stock.adjustStock(product.getSku(), new Adjustment().delta(5L), null, null);
-        var line = new Line().sku(product.getSku()).quantity(2L);
+        stock.adjustStock(variant.getSku(), new Adjustment().delta(5L), null, null);
+        var line = new Line().sku(variant.getSku()).quantity(2L);
         var held = stock.createReservation(new ReservationInput().addLinesItem(line), null);
         System.out.println("reserved " + held.getState());
         System.out.println("sold " + stock.confirmReservation(held.getId(), null, null, null).getState());
         System.out.println("shipped " + stock.fulfillReservation(held.getId(), "parcel-1", null, null).getState());
     }
 
-    private static List<Product> list(CatalogApi catalog, List<String> attributes) throws ApiException {
-        return catalog.listProducts(null, null, null, null, null, null, attributes, null, null, null).getItems();
+    private static List<ListedProduct> list(CatalogApi catalog, List<String> categories) throws ApiException {
+        return catalog.listProducts(null, null, null, null, null, categories, null, null, null).getItems();
     }
 }
