@@ -1191,7 +1191,7 @@ class HeldLine(TypedDict):
     """
     counted: bool
     """
-    Whether the line holds units. This is `false` if the SKU's stock was not tracked when the line was added or last increased. A bundle
+    Whether the line holds units. A line of an untracked SKU holds none, until the SKU is tracked and the line is paid for. A bundle
     holds units if one of its components does.
     """
     backordered: int

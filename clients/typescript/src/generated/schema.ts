@@ -3118,7 +3118,7 @@ export interface components {
              */
             quantity: number;
             /**
-             * @description Whether the line holds units. This is `false` if the SKU's stock was not tracked when the line was added or last increased. A bundle
+             * @description Whether the line holds units. A line of an untracked SKU holds none, until the SKU is tracked and the line is paid for. A bundle
              *     holds units if one of its components does.
              */
             counted: boolean;

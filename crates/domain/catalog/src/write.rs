@@ -133,6 +133,12 @@ impl VariantWrite {
         (before.sku != self.fields.sku).then_some(&before.sku)
     }
 
+    /// Whether its stock is tracked from now on, and was not before.
+    pub fn starts_tracking(&self) -> bool {
+        let before = self.before.as_ref();
+        self.fields.track_stock && before.is_some_and(|before| !before.track_stock)
+    }
+
     /// Whether it gets other components than it had.
     pub fn changes_components(&self) -> bool {
         let before = self.before.as_ref();
@@ -147,9 +153,11 @@ impl Write {
         self.version == 1
     }
 
-    /// Whether the stock must change in the same transaction, because a SKU moves or ends, or a bundle changes.
+    /// Whether the stock must change in the same transaction, because a SKU moves, ends or becomes tracked, or a bundle changes.
     pub fn reaches_stock(&self) -> bool {
-        !self.removed.is_empty() || self.may_change_bundles()
+        !self.removed.is_empty()
+            || self.may_change_bundles()
+            || self.variants.iter().any(VariantWrite::starts_tracking)
     }
 
     /// Whether a bundle changes, or a SKU that a bundle of another product can contain.

@@ -97,8 +97,12 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Err(cannot_list())
     }
 
-    /// Reads reservations without locks. The default is an error.
-    async fn reservations(&self, _scan: ReservationScan) -> Result<Vec<Reservation>, StoreError> {
+    /// Reads reservations without locks, in the caller's transaction if there is one. The default is an error.
+    async fn reservations(
+        &self,
+        _tx: Option<&mut dyn Transaction>,
+        _scan: ReservationScan,
+    ) -> Result<Vec<Reservation>, StoreError> {
         Err(cannot_list())
     }
 

@@ -127,6 +127,11 @@ pub enum Step {
         /// The location that gets them; `None` if they are not restocked.
         location: Option<String>,
     },
+    /// See [`Stock::start_counting`](crate::Stock::start_counting).
+    StartCounting {
+        /// The SKUs of the order that are counted from now on.
+        skus: Vec<String>,
+    },
     /// Releases the unshipped units.
     Release,
     /// Releases the units of a cart if it has expired.
@@ -149,7 +154,9 @@ impl Step {
         match self {
             Self::Amend { locations, .. } => locations.is_some(),
             Self::Fulfill { location, .. } | Self::Return { location, .. } => is_other(location),
-            Self::Confirm { .. } | Self::Release | Self::Expire => false,
+            Self::Confirm { .. } | Self::StartCounting { .. } | Self::Release | Self::Expire => {
+                false
+            }
         }
     }
 }
@@ -163,6 +170,10 @@ impl Action {
     pub(crate) fn skus(&self) -> Vec<&str> {
         match self {
             Self::Reserve { lines, .. } => lines.skus().collect(),
+            Self::Update {
+                step: Step::StartCounting { skus },
+                ..
+            } => skus.iter().map(String::as_str).collect(),
             Self::Update { seen, step, .. } => {
                 let mut skus: Vec<_> = seen.parts().map(|part| &*part.sku).collect();
                 if let Step::Amend {
@@ -287,7 +298,8 @@ impl Batch {
     pub fn needs_default_low_stock(&self, rows: &[StockRow]) -> bool {
         let lacks_row = LazyCell::new(|| rows.len() < self.skus().len());
         self.commands.iter().any(|command| match &command.action {
-            Action::Reserve { .. } | Action::Update { .. } => false,
+            Action::Reserve { .. } => false,
+            Action::Update { step, .. } => matches!(step, Step::StartCounting { .. }) && *lacks_row,
             Action::Adjust(_) | Action::Count { .. } | Action::Transfer(_) => *lacks_row,
             Action::Configure(_) | Action::SetComponents { .. } | Action::Rename { .. } => true,
         })

@@ -86,6 +86,7 @@ macro_rules! conformance_cases {
             settlements::exactly_one_of_a_payment_and_the_release_of_its_cart_wins,
             settlements::an_expired_reservation_is_ended_once,
             carts::a_line_follows_its_record_when_the_switch_changes,
+            carts::orders_get_their_units_when_counting_starts,
             carts::an_amendment_moves_only_the_difference_or_nothing,
             carts::only_one_of_the_changes_that_require_a_version_succeeds,
             carts::concurrent_amendments_and_ends_keep_the_ledger_exact,

@@ -12,6 +12,7 @@ mod hold;
 mod identity;
 mod levels;
 mod lot;
+mod tracking;
 mod update;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};

@@ -275,6 +275,7 @@ async fn update(
             stock.take_return(id, returned, None).await
         }
         Step::Release => stock.release(id, Release { if_version, key }, None).await,
+        Step::StartCounting { .. } => unreachable!("a switch needs a shared transaction"),
         Step::Expire => unreachable!("only sweepers expire reservations"),
     }
 }

@@ -267,7 +267,14 @@ impl StockStore for PostgresLedger {
         self.postgres.timed("stock_movements", entries).await
     }
 
-    async fn reservations(&self, scan: ReservationScan) -> Result<Vec<Reservation>, StoreError> {
+    async fn reservations(
+        &self,
+        tx: Option<&mut dyn Transaction>,
+        scan: ReservationScan,
+    ) -> Result<Vec<Reservation>, StoreError> {
+        if let Some(tx) = tx {
+            return read::scan(tx.postgres()?, scan).await;
+        }
         let mut connection = self.postgres.acquire().await?;
         let found = read::scan(&mut connection, scan);
         self.postgres.timed("stock_reservations", found).await

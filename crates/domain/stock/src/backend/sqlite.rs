@@ -161,9 +161,16 @@ impl StockStore for SqliteLedger {
         self.sqlite.read("stock_movements", read).await
     }
 
-    async fn reservations(&self, scan: ReservationScan) -> Result<Vec<Reservation>, StoreError> {
+    async fn reservations(
+        &self,
+        tx: Option<&mut dyn Transaction>,
+        scan: ReservationScan,
+    ) -> Result<Vec<Reservation>, StoreError> {
         let read = move |connection: &Connection| read::scan(connection, scan);
-        self.sqlite.read("stock_reservations", read).await
+        match tx {
+            None => self.sqlite.read("stock_reservations", read).await,
+            Some(tx) => tx.sqlite()?.0.run(read).await,
+        }
     }
 
     async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {

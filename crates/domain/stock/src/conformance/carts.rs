@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::{Subject, amend, is_short, key, paid, refusal, reserve_for, reserve_with};
+use super::{Subject, amend, is_short, key, paid, parcel, refusal, reserve_for, reserve_with};
 use crate::{
     Amend, Confirm, Fulfill, Refusal, Release, ReservationFilter, State, Stock, StockError,
 };
@@ -32,10 +32,60 @@ pub(super) async fn a_line_follows_its_record_when_the_switch_changes(subject: S
     ));
     subject.amend(free, &[("A", 4)]).await;
     subject.release(grown).await;
-    let sold = subject.confirm(both, paid(&[("A", 60)]));
-    assert_eq!(sold.await.expect("sold").lines[0].quantity, 60);
+    // Only the payment needs the units of a line that was not counted.
+    let pay = || subject.confirm(both, paid(&[("A", 60), ("ROWLESS", 9)]));
+    assert!(is_short(&pay().await));
     assert_eq!(subject.counts("A").await, (4, 4));
+    subject.receive("A", 60).await;
+    assert!(pay().await.expect("sold").lines[0].counted);
+    assert_eq!(subject.counts("A").await, (64, 64));
     assert_eq!(subject.stock.row("ROWLESS").await.expect("a result"), None);
+}
+
+pub(super) async fn orders_get_their_units_when_counting_starts(subject: Subject) {
+    subject.open(&["berlin"]).await;
+    subject.receive("~A", 1).await;
+    subject.receive("~B", 1).await;
+    subject
+        .bundle("KIT", &[("A", 2), ("B", 1)])
+        .await
+        .expect("a bundle");
+    let kit = subject.order(&[("KIT", 1)]).await;
+    let canceled = subject.order(&[("A", 1)]).await;
+    let begun = subject.order(&[("A", 3)]).await;
+    subject
+        .fulfill(begun, parcel(&[("A", 1)]))
+        .await
+        .expect("shipped");
+    subject.sell(&[("A", 7)]).await;
+
+    subject.receive("~A", -1).await;
+    let skus = ["A".to_owned()];
+    for _ in 0..2 {
+        let mut tx = subject.store.begin().await.expect("a transaction");
+        subject
+            .stock
+            .start_counting(&skus, &mut tx)
+            .await
+            .expect("counted");
+        tx.commit().await.expect("committed");
+        assert_eq!(subject.counts("A").await, (0, 5));
+    }
+    assert_eq!(subject.stock.audit(10).await.expect("an audit"), []);
+    let with_sku = ReservationFilter {
+        sku: Some("A".to_owned()),
+        ..ReservationFilter::default()
+    };
+    assert_eq!(subject.list(with_sku).await, [begun, canceled, kit]);
+
+    subject.find("A", Some("berlin"), 5).await;
+    assert!(subject.is_sold_out("A").await);
+    subject.release(canceled).await;
+    for order in [kit, begun] {
+        assert_eq!(subject.ship(order).await.state, State::Fulfilled);
+    }
+    assert_eq!(subject.counts("A").await, (1, 0));
+    assert_eq!(subject.counts("B").await, (0, 0));
 }
 
 pub(super) async fn an_amendment_moves_only_the_difference_or_nothing(subject: Subject) {

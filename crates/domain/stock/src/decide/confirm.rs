@@ -36,6 +36,9 @@ impl Decider {
         if undecided.is_some() {
             return Ok(undecided);
         }
+        if let Some(undecided) = self.start_counting_cart(cart)? {
+            return Ok(Some(undecided));
+        }
         let owner = Owner {
             id: cart.id,
             is_confirmed: false,

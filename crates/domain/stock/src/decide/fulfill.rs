@@ -204,7 +204,7 @@ impl Decider {
                     continue;
                 };
                 let row = self.row_or_new(&part.sku);
-                if row.epoch != part.epoch || !row.components.is_empty() {
+                if !self.can_hold_units(part) {
                     return Err(Refusal::NotRestockable { sku: row.sku });
                 }
                 check_bounds(&row, location, units)?;

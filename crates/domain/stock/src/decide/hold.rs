@@ -132,7 +132,7 @@ impl Decider {
     }
 
     /// Allocates the `new` lines, and reserves and releases the difference to the `old` ones. A refusal changes no stock.
-    fn hold(
+    pub(super) fn hold(
         &mut self,
         id: Uuid,
         old: &[HeldLine],

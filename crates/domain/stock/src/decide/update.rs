@@ -91,6 +91,7 @@ impl Decider {
             Step::Return { lines, location } => {
                 self.take_return(reservation, lines, location.as_deref())?;
             }
+            Step::StartCounting { skus } => self.start_counting_order(reservation, skus),
             Step::Release => self.end(reservation, State::Released),
             Step::Expire => {}
         }
@@ -186,6 +187,7 @@ fn is_done(reservation: &Reservation, step: &Step) -> bool {
             .as_ref()
             .is_none_or(|paid| was_confirmed_with(reservation, paid)),
         (Step::Release, State::Released) | (Step::Expire, State::Held) => true,
+        (Step::StartCounting { .. }, state) => state != State::Confirmed,
         _ => false,
     }
 }
@@ -206,6 +208,7 @@ fn is_allowed(reservation: &Reservation, step: &Step) -> bool {
         Step::Fulfill { .. } | Step::Release => state.is_open() || state == State::Expired,
         // Its lines say whether anything was shipped.
         Step::Return { .. } => true,
+        Step::StartCounting { .. } => state == State::Confirmed,
         Step::Expire => false,
     }
 }

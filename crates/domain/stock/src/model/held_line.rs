@@ -14,7 +14,7 @@ pub struct HeldLine {
     pub epoch: i64,
     /// Number of units, including shipped ones. For a component, this is the total for all bundles in its line.
     pub quantity: i64,
-    /// Whether the line holds units. This is `false` if the SKU's stock was not tracked when the line was added or last increased. A bundle
+    /// Whether the line holds units. A line of an untracked SKU holds none, until the SKU is tracked and the line is paid for. A bundle
     /// holds units if one of its components does.
     pub counted: bool,
     /// Number of units that are promised but have no location yet, because they were not in stock. For a bundle, it is the number of
@@ -89,6 +89,11 @@ impl HeldLine {
             .map(|units| (&*units.location, units.quantity - units.fulfilled))
             .chain([(BACKORDER, self.backordered)])
             .filter(|(_, quantity)| *quantity > 0)
+    }
+
+    /// Whether a part has one of these SKUs, and waits for a shipment without holding units.
+    pub(crate) fn awaits_uncounted(&self, skus: &[String]) -> bool {
+        !self.counted && self.fulfilled < self.quantity && skus.contains(&self.sku)
     }
 
     /// Adds unshipped units at a place of a part, or removes them if the quantity is negative.

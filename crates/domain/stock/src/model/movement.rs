@@ -26,7 +26,7 @@ pub enum MovementKind {
     Reallocated,
     /// Promised units were paid for. They stay on hand until they ship.
     Confirmed,
-    /// Unshipped orders of another shop system were taken over.
+    /// Unshipped orders were taken over from another shop system, or from the time when the SKU was not tracked.
     Imported,
     /// Confirmed units were shipped.
     Fulfilled,

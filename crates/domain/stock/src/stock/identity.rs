@@ -1,12 +1,17 @@
 //! Changes of what a SKU stands for. They run in the caller's transaction, which changes the product too.
 
-use stanchion_store::Transaction;
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::{StoreError, Transaction};
 
 use super::{Stock, failure, row};
-use crate::command::Action;
+use crate::backend::ReservationScan;
+use crate::command::{Action, Command, Step};
 use crate::error::{Invalid, StockError};
-use crate::model::{Line, Lines, MAX_COMPONENTS, Outcome, Refusal, StockRow};
+use crate::model::{Line, Lines, MAX_COMPONENTS, Outcome, Refusal, Reservation, StockRow};
 use crate::request::check_sku;
+
+/// Number of unshipped orders that [`Stock::start_counting`] reads and changes at once.
+const ORDER_PAGE: u32 = 200;
 
 impl Stock {
     /// Makes a SKU a bundle with these contents of one unit, or a single product again if there are none. Existing reservations keep
@@ -35,6 +40,56 @@ impl Stock {
         row(self
             .decide(Action::SetComponents { sku, components }, None, tx)
             .await?)
+    }
+
+    /// Promises unshipped orders their units of SKUs that were [not counted](crate::StockConfig::uncounted) so far, so that the next
+    /// count does not put these units on sale. Call it in the transaction that changes the switch. Repeating it changes nothing.
+    ///
+    /// The units become backorders, beyond the limit if necessary. Carts need no call, because they follow the switch when they are
+    /// confirmed. This reads all unshipped orders, so it is not meant for the path of a sale.
+    ///
+    /// # Errors
+    /// [`StockError::Store`]. After a conflict, run the transaction again.
+    pub async fn start_counting(
+        &self,
+        skus: &[String],
+        tx: &mut dyn Transaction,
+    ) -> Result<(), StockError> {
+        let backend = &self.engine.backend;
+        let mut after = (Timestamp::from_micros(0), Uuid::nil());
+        loop {
+            let scan = ReservationScan::Confirmed {
+                after,
+                is_newest_first: false,
+                limit: ORDER_PAGE,
+            };
+            let orders = backend.reservations(Some(tx), scan).await?;
+            let Some(Reservation {
+                id,
+                confirmed_at: Some(time),
+                ..
+            }) = orders.last()
+            else {
+                return Ok(());
+            };
+            after = (*time, *id);
+            let commands: Vec<_> = orders
+                .into_iter()
+                .filter_map(|order| counting_command(order, skus))
+                .collect();
+            if commands.is_empty() {
+                continue;
+            }
+            let outcomes = backend
+                .decide(Some(tx), self.engine.batch(commands))
+                .await?;
+            if !outcomes
+                .iter()
+                .all(|outcome| matches!(outcome, Outcome::Updated(_)))
+            {
+                return Err(StoreError::Conflict("an unshipped order has changed".into()).into());
+            }
+        }
     }
 
     /// Lists the SKUs of the bundles that contain a SKU, in order. It reads all bundles, so it is not meant for the path of a sale.
@@ -88,4 +143,19 @@ impl Stock {
         }
         Err(self.engine.busy())
     }
+}
+
+/// Returns the command that gives an order its units of these SKUs, if it waits for any. A damaged order is left to the audit.
+fn counting_command(order: Reservation, skus: &[String]) -> Option<Command> {
+    let awaited = order.parts().filter(|part| part.awaits_uncounted(skus));
+    let skus: Vec<_> = awaited.map(|part| part.sku.clone()).collect();
+    if skus.is_empty() {
+        return None;
+    }
+    let action = Action::Update {
+        seen: order.checked().ok()?,
+        step: Step::StartCounting { skus },
+        if_version: None,
+    };
+    Some(Command::new(action, None))
 }

@@ -266,7 +266,7 @@ impl Stock {
                     .await;
             }
         };
-        let found = self.engine.backend.reservations(scan).await?;
+        let found = self.engine.backend.reservations(None, scan).await?;
         let candidate = |found: Reservation| {
             let time = found.confirmed_at.unwrap_or(found.expires_at);
             ((time.as_micros(), found.id), Some(found))
@@ -289,15 +289,19 @@ impl Stock {
             entry.reservation_id.filter(|_| is_first)
         };
         let ids = ReservationScan::Ids(ledger.iter().filter_map(made).collect());
-        let found = backend.reservations(ids).await?.into_iter();
+        let found = backend.reservations(None, ids).await?.into_iter();
         let mut found: HashMap<_, _> = found.map(|found| (found.id, found)).collect();
         let candidate = |entry: &LedgerEntry| {
-            // Later imports change the reservation that the first one has made.
+            // Later imports change the reservation that the first one has made. An order of an uncounted SKU starts as a backorder.
             let is_origin = |id: &Uuid| {
                 entry.kind != MovementKind::Imported
-                    || found
-                        .get(id)
-                        .is_some_and(|order| order.created_at == entry.at)
+                    || found.get(id).is_some_and(|order| {
+                        if order.imported {
+                            order.created_at == entry.at
+                        } else {
+                            entry.location.is_none()
+                        }
+                    })
             };
             let id = made(entry).filter(is_origin);
             let reservation = id.and_then(|id| found.remove(&id));

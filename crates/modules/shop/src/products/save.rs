@@ -86,14 +86,17 @@ impl Products {
             let mut product = catalog.lock_product(&mut tx, id).await?;
             let Plan { write, counts } = plan(&product)?;
             let mut bundles = Vec::new();
-            if let Some(writes) = write {
-                let stored = self.write_in(&mut tx, &writes, write_off).await?;
+            if let Some(writes) = &write {
+                let stored = self.write_in(&mut tx, writes, write_off).await?;
                 let stored = stored.ok_or_else(stale)?;
                 product = writes[0].applied_to(Some(product), stored.saved);
                 bundles = stored.bundles;
             }
             // Buyers of these SKUs wait from here until the commit.
             counts.apply(self.stock(), &mut tx).await?;
+            if let Some(writes) = &write {
+                self.start_tracking(&mut tx, &writes[0]).await?;
+            }
             tx.commit().await?;
             Ok((product, bundles))
         })
@@ -121,6 +124,7 @@ impl Products {
                 let counted = self.stock().count(counts, Some("import"), Some(&mut tx));
                 counted.await?.into_iter().try_for_each(applied)?;
             }
+            self.start_tracking(&mut tx, write).await?;
             tx.commit().await?;
             Ok(Some(stored))
         })
@@ -194,6 +198,21 @@ impl Products {
             self.record_components(tx, variant, &known).await?;
         }
         Ok(Some(Stored { saved, bundles }))
+    }
+
+    /// Gives unshipped orders their units of the variants that are tracked from now on. Before the counts of the same transaction, this
+    /// would announce a shortage that never exists.
+    async fn start_tracking(&self, tx: &mut Tx, write: &Write) -> Result<(), ShopError> {
+        let tracked: Vec<_> = write
+            .variants
+            .iter()
+            .filter(|variant| variant.starts_tracking())
+            .map(|variant| variant.fields.sku.clone())
+            .collect();
+        if !tracked.is_empty() {
+            self.stock().start_counting(&tracked, tx).await?;
+        }
+        Ok(())
     }
 
     async fn move_stock(

@@ -1,12 +1,16 @@
 //! How a variant's SKU and its `track_stock` field affect its stock.
 
+use futures_util::future::join_all;
 use serde_json::json;
+use stanchion_web::auth::Scope;
 
 use super::shop::{Shop, one_line};
-use crate::world::Pending as _;
+use crate::world::{Fetch as _, Pending as _};
 
 on_both_databases! {
     an_untracked_product_is_always_available
+    units_that_were_sold_untracked_are_not_sold_again
+    an_import_that_turns_tracking_on_finds_all_orders
     two_encodings_of_a_sku_are_the_same_sku
 }
 
@@ -37,6 +41,70 @@ async fn an_untracked_product_is_always_available(shop: Shop) {
     let sold = shop.settle(&held, "confirm").ok().await;
     assert_eq!(sold["lines"][0]["counted"], false);
     assert_eq!(shop.world.stock.audit(10).await.unwrap(), []);
+}
+
+async fn units_that_were_sold_untracked_are_not_sold_again(shop: Shop) {
+    shop.edit_product("LAMP", json!({"track_stock": false, "slug": "lamp"}))
+        .ok()
+        .await;
+    let order = shop.create_order("LAMP", 5).await;
+    let first_cart = shop.create_reservation("LAMP", 1).await;
+    let second_cart = shop.create_reservation("LAMP", 1).await;
+
+    let stale = json!({"track_stock": true, "stock": {"on_hand": 6, "expected": 1}});
+    shop.edit_product("LAMP", stale)
+        .refused(409, "stock-changed")
+        .await;
+    assert_eq!(shop.get(&order).ok().await["lines"][0]["counted"], false);
+
+    let reader = shop
+        .world
+        .key(&[Scope::ChangesRead, Scope::StockRead])
+        .await;
+    let now = shop
+        .world
+        .get_as(&reader, "/v1/changes?after=now")
+        .fetch()
+        .ok()
+        .await;
+    let counted = json!({"track_stock": true, "stock": {"on_hand": 6}});
+    shop.edit_product("LAMP", counted).ok().await;
+    assert_eq!(shop.quantities("LAMP").await, (6, 5, 1));
+    let after = now["next_cursor"].as_str().unwrap();
+    let shortages = format!("/v1/changes?topic=shortage&after={after}");
+    let shortages = shop.world.get_as(&reader, &shortages).fetch().ok().await;
+    assert_eq!(shortages["items"], json!([]));
+    shop.settle(&first_cart, "confirm").ok().await;
+    shop.settle(&second_cart, "confirm")
+        .refused(409, "insufficient-stock")
+        .await;
+    shop.assert_availability("LAMP", "sold_out").await;
+
+    for track_stock in [false, true] {
+        shop.edit_product("LAMP", json!({"track_stock": track_stock}))
+            .ok()
+            .await;
+    }
+    shop.settle(&order, "fulfill").ok().await;
+    assert_eq!(shop.quantities("LAMP").await, (1, 1, 0));
+    shop.assert_sound().await;
+}
+
+async fn an_import_that_turns_tracking_on_finds_all_orders(shop: Shop) {
+    shop.edit_product("LAMP", json!({"track_stock": false}))
+        .ok()
+        .await;
+    // More than the stock reads at once.
+    for _ in 0..21 {
+        join_all((0..10).map(|_| shop.create_order("LAMP", 1))).await;
+    }
+    shop.edit_product("LAMP", json!({"sku": "LIGHT"}))
+        .ok()
+        .await;
+    let line = json!({"sku": "LIGHT", "track_stock": true});
+    shop.post_ndjson("/v1/catalog/import", &[line]).await;
+    assert_eq!(shop.quantities("LIGHT").await, (0, 210, -210));
+    shop.assert_sound().await;
 }
 
 async fn two_encodings_of_a_sku_are_the_same_sku(shop: Shop) {

@@ -12,6 +12,7 @@ use crate::world::Pending as _;
 on_both_databases! {
     the_default_threshold_reaches_existing_and_new_skus_in_both_directions
     a_sku_keeps_its_own_threshold_until_it_is_reset
+    a_sku_that_starts_with_untracked_orders_gets_the_default_threshold
 }
 
 const SETTINGS: &str = "/v1/stock-settings";
@@ -87,4 +88,13 @@ async fn a_sku_keeps_its_own_threshold_until_it_is_reset(shop: Shop) {
     assert_eq!(shop.delete_product("VASE").await.status(), 204);
     shop.world.product(&shop.key, "VASE", "active").await;
     assert_eq!(threshold(&shop, "VASE").await, json!([5, false]));
+}
+
+async fn a_sku_that_starts_with_untracked_orders_gets_the_default_threshold(shop: Shop) {
+    set_default(&shop, 5).await;
+    let track = |is_on: bool| shop.edit_product("LAMP", json!({"track_stock": is_on}));
+    track(false).ok().await;
+    shop.create_order("LAMP", 1).await;
+    track(true).ok().await;
+    assert_eq!(threshold(&shop, "LAMP").await, json!([5, false]));
 }

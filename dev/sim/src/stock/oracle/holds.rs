@@ -13,6 +13,7 @@ use super::require_equal;
 pub(super) type Placed<'a> = BTreeMap<(&'a str, &'a str), i64>;
 
 /// A new or changed cart, and the state in which it is decided.
+#[derive(Clone)]
 pub(super) struct Cart<'a> {
     pub(super) old: &'a [HeldLine],
     pub(super) wanted: &'a Lines,
@@ -21,6 +22,8 @@ pub(super) struct Cart<'a> {
     pub(super) may_backorder: bool,
     pub(super) rows: &'a BTreeMap<String, StockRow>,
     pub(super) uncounted: &'a BTreeSet<String>,
+    /// Whether it is being paid for, so that it needs the units of all SKUs that are counted by now.
+    pub(super) is_paid: bool,
 }
 
 /// The contents of one unit of a line: each SKU with its quantity, and whether it is counted.
@@ -34,6 +37,30 @@ fn recipe(line: &HeldLine) -> Recipe<'_> {
 }
 
 impl Cart<'_> {
+    pub(super) fn at_payment(&self) -> Self {
+        Self {
+            is_paid: true,
+            ..self.clone()
+        }
+    }
+
+    /// Whether the cart has an uncounted part with a SKU that is counted by now.
+    pub(super) fn is_newly_counted(&self, sku: &str) -> bool {
+        let mut parts = self.old.iter().flat_map(HeldLine::parts);
+        parts.any(|part| part.sku == sku && !part.counted)
+            && !self.uncounted.contains(sku)
+            && self
+                .rows
+                .get(sku)
+                .is_none_or(|row| row.components.is_empty())
+    }
+
+    /// Whether the cart needs more units of a SKU than it holds or can reserve.
+    pub(super) fn lacks(&self, sku: &str) -> bool {
+        self.needs(sku) - HeldLine::units(self.old, sku)
+            > self.in_stock(sku, &self.locations) + self.backorderable(sku)
+    }
+
     /// Checks that the lines are the wanted ones, with the right contents.
     pub(super) fn check_contents(&self, new: &[HeldLine]) -> Result<(), String> {
         let found = new
@@ -151,6 +178,10 @@ impl Cart<'_> {
         let kept = |old: &&HeldLine| old.sku == sku && self.wanted.quantity_of(sku) <= old.quantity;
         let part = |sku: &'a str, quantity| (sku, quantity, !self.uncounted.contains(sku));
         match (self.old.iter().find(kept), self.rows.get(sku)) {
+            (Some(old), _) if self.is_paid => recipe(old)
+                .into_iter()
+                .map(|(sku, each, counted)| (sku, each, counted || self.is_newly_counted(sku)))
+                .collect(),
             (Some(old), _) => recipe(old),
             (None, Some(row)) if !row.components.is_empty() => row
                 .components

@@ -224,6 +224,7 @@ impl Model {
             may_backorder: before.locations.is_empty(),
             rows: &self.rows_as_read(),
             uncounted: &self.uncounted,
+            is_paid: false,
         };
         let (checked, adopted) = match self.told.clone() {
             Some(Outcome::Reserved(told) | Outcome::Updated(told)) => {

@@ -41,13 +41,18 @@ pub(super) fn adds_up(line: &HeldLine) -> Result<(), String> {
 
 /// Checks the payment of a held cart. It keeps its units as far as the shelves cover them beside the confirmed ones.
 pub(super) fn check_confirmation(cart: &Cart<'_>, told: Told<'_>) -> Result<(), String> {
+    let cart = &cart.at_payment();
     let lines = match told {
         Ok(lines) => lines,
         Err(short) => {
             return require_reason(short, |sku| {
                 let row = row(cart.rows, sku);
                 let may_backorder = cart.may_backorder && row.backorder_limit > 0;
+                // If only some of its parts were counted, the refusal does not show which units the others had taken.
+                let is_contested = cart.is_newly_counted(sku) && HeldLine::units(cart.old, sku) > 0;
                 cart.needs(sku) > row.on_hand + row.backorder_limit - row.confirmed
+                    || cart.lacks(sku)
+                    || is_contested
                     || (!may_backorder && uncovered(cart, sku) > free(&row, &cart.locations))
             });
         }
@@ -56,7 +61,7 @@ pub(super) fn check_confirmation(cart: &Cart<'_>, told: Told<'_>) -> Result<(), 
     for (sku, place) in gains(cart.old, lines) {
         let may_backorder = cart.may_backorder && row(cart.rows, sku).backorder_limit > 0;
         let is_allowed = cart.locations.contains(&place) || (place == BACKORDER && may_backorder);
-        if !is_allowed || uncovered(cart, sku) == 0 {
+        if !is_allowed || (uncovered(cart, sku) == 0 && !cart.is_newly_counted(sku)) {
             return Err(format!("units of {sku} have moved to {place:?}"));
         }
     }
@@ -157,7 +162,8 @@ impl Shipment<'_> {
         state: State,
         short: &[Short],
     ) -> Result<(), String> {
-        let is_uncovered = |part: &HeldLine| uncovered(cart, &part.sku) > 0;
+        let is_uncovered =
+            |part: &HeldLine| uncovered(cart, &part.sku) > 0 || cart.is_newly_counted(&part.sku);
         let has_limit = |sku: &str| row(cart.rows, sku).backorder_limit > 0;
         match state {
             // The refusal does not show where the new hold had its units, which matters for a named location and for backorders.

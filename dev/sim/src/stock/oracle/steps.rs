@@ -132,7 +132,7 @@ impl Model {
                     before,
                     after,
                     &shipment,
-                    &[Reserved, Reallocated, Confirmed, Fulfilled],
+                    &[Reserved, Amended, Reallocated, Confirmed, Fulfilled],
                 );
             }
             Step::Return { lines, location } => {
@@ -146,6 +146,7 @@ impl Model {
                 after.state = State::Released;
                 &[Released]
             }
+            Step::StartCounting { .. } => unreachable!("a switch needs a shared transaction"),
             Step::Expire => unreachable!("a cart expires before every step"),
         };
         Ok(self.store(before, after, physical, kinds))
@@ -191,6 +192,9 @@ impl Model {
             return Err(Refusal::MoreThanReserved { lines });
         }
         after.lines = self.adopt(before, &all_of(before), |cart, told| match told {
+            Ok(lines) if before.state == State::Held => {
+                shipment.check_lines(&cart.at_payment(), lines)
+            }
             Ok(lines) => shipment.check_lines(cart, lines),
             Err(short) => shipment.check_refusal(cart, before.state, short),
         })?;

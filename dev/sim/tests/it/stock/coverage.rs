@@ -240,7 +240,7 @@ fn race(action: &Action, outcome: &Outcome) -> Option<&'static str> {
                 Step::Fulfill { .. } => "shipment after an amendment",
                 Step::Release => "release after an amendment",
                 Step::Expire => "expiry after an amendment",
-                Step::Return { .. } => return None,
+                Step::Return { .. } | Step::StartCounting { .. } => return None,
             }
         }
         _ => return None,

@@ -12,7 +12,7 @@ const KINDS = {
   reserved: "Held",
   amended: "Reservation changed",
   reallocated: "Reservation moved",
-  imported: "Orders imported",
+  imported: "Orders taken over",
   fulfilled: "Shipped",
 };
 

@@ -1,0 +1,83 @@
+//! Reservations from before their SKU was counted.
+//!
+//! A shop sells five mugs without counting them. Then it turns counting on, and finds the five on its shelf, because they have not shipped
+//! yet. If their orders held no units, it would sell these mugs again.
+//!
+//! An order is a fact, so it gets its units with the switch, even if that causes a shortage. They are backorders, because nobody knows yet
+//! which location has them. A cart gets its units when it is paid for, and only if they exist. Changing it any earlier would invalidate
+//! the version with which its customer is paying.
+
+use super::allocate::Owner;
+use super::{Decider, Entry};
+use crate::model::{
+    Allocation, BACKORDER, DEFAULT_LOCATION, HeldLine, MovementKind, Outcome, Refusal, Reservation,
+    Units,
+};
+
+impl Decider {
+    /// Reserves the parts of a cart whose SKUs are counted by now. Returns an outcome only if the batch lacks a row.
+    pub(super) fn start_counting_cart(
+        &mut self,
+        cart: &mut Reservation,
+    ) -> Result<Option<Outcome>, Refusal> {
+        let is_switched = |part: &HeldLine| !part.counted && !self.uncounted.contains(&part.sku);
+        if !cart.parts().any(is_switched) {
+            return Ok(None);
+        }
+        let mut lines = cart.lines.clone();
+        for line in &mut lines {
+            for part in line.parts_mut().iter_mut().filter(|part| is_switched(part)) {
+                if !self.rows.contains_key(&part.sku) {
+                    return Ok(Some(Outcome::Stale));
+                }
+                part.counted = self.can_hold_units(part);
+            }
+            line.counted = line.parts().iter().any(|part| part.counted);
+        }
+        self.hold(cart.id, &cart.lines, &mut lines, &cart.locations)?;
+        cart.lines = lines;
+        Ok(None)
+    }
+
+    /// Promises an order its unshipped units of these SKUs.
+    pub(super) fn start_counting_order(&mut self, order: &mut Reservation, skus: &[String]) {
+        let owner = Owner::of(order);
+        for line in &mut order.lines {
+            for part in line.parts_mut() {
+                if part.awaits_uncounted(skus) && self.can_hold_units(part) {
+                    part.counted = true;
+                    self.record_earlier_shipments(owner, part);
+                    let unshipped = part.quantity - part.fulfilled;
+                    self.promise(owner, part, MovementKind::Imported, BACKORDER, unshipped);
+                }
+            }
+            line.counted = line.parts().iter().any(|part| part.counted);
+        }
+    }
+
+    /// A part is counted as a whole, so the ledger must also explain its units that have left already. They take nothing from the shelf.
+    fn record_earlier_shipments(&mut self, owner: Owner, part: &mut HeldLine) {
+        if part.fulfilled == 0 {
+            return;
+        }
+        part.allocations.push(Allocation {
+            location: DEFAULT_LOCATION.to_owned(),
+            quantity: part.fulfilled,
+            fulfilled: part.fulfilled,
+        });
+        let shipped = Units::promised(part.fulfilled, true);
+        for (kind, delta) in [
+            (MovementKind::Imported, shipped),
+            (MovementKind::Fulfilled, -shipped),
+        ] {
+            let entry = Entry::of_reservation(owner.id, kind, DEFAULT_LOCATION, delta);
+            self.change(&part.sku, entry);
+        }
+    }
+
+    /// Whether a part's SKU still stands for the same product, and has not become a bundle.
+    pub(super) fn can_hold_units(&self, part: &HeldLine) -> bool {
+        let row = self.row(&part.sku);
+        self.epoch(&part.sku) == part.epoch && row.is_none_or(|row| row.components.is_empty())
+    }
+}
