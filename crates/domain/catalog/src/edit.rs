@@ -7,9 +7,11 @@
 //! Fields and variants that a document omits stay as they are, and `null` clears a field. A product with one variant can have that
 //! variant's fields at the top level, so that `{"name", "sku", "regular_price"}` is a whole product.
 
+mod description;
 mod fields;
 mod price;
 
+use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
 
 use serde_json::{Map, Value};
@@ -17,7 +19,9 @@ use stanchion_kernel::{Uuid, json};
 
 use crate::model::check::MAX_ERRORS;
 use crate::model::limits::MAX_VARIANTS;
-use crate::model::{FieldError, Product, Variant, VariantFields, normalize_sku, reject};
+use crate::model::{
+    FieldError, Product, ProductFields, Variant, VariantFields, normalize_sku, reject,
+};
 use crate::{Audience, CatalogError, Precondition, ProductInput, VariantInput};
 
 /// The fields of a variant that can stand at the top level. The others would be ambiguous or pointless there.
@@ -87,6 +91,8 @@ impl EditKind {
 pub struct ProductEdit {
     kind: EditKind,
     fields: Object,
+    /// The product's `version`, if the document is a response or an export that is sent back.
+    read_version: Option<i64>,
     currency: Option<Value>,
     variants: Vec<VariantEdit>,
     is_flat: bool,
@@ -113,6 +119,7 @@ impl ProductEdit {
         let mut edit = Self::empty(kind);
         edit.fields = into_object(document)?;
         if kind.ignores_read_only() {
+            edit.read_version = edit.fields.get("version").and_then(Value::as_i64);
             let fields = &mut edit.fields;
             fields.retain(|name, _| !READ_ONLY.contains(&name.as_str()));
         }
@@ -171,6 +178,7 @@ impl ProductEdit {
         Self {
             kind,
             fields: Object::new(),
+            read_version: None,
             currency: None,
             variants: Vec::new(),
             is_flat: false,
@@ -213,8 +221,7 @@ impl ProductEdit {
             None => {}
         }
         if current.is_none() || !self.fields.is_empty() || self.kind == EditKind::CompleteLine {
-            let stored = current.map(|product| &product.fields);
-            input.fields = fields::of_product(stored, &self.fields, self.kind, &mut errors);
+            input.fields = self.product_fields(current, precondition, &mut errors);
         }
         // A public page lacks the values of disabled variants, which must keep their places.
         if let Some(product) = current.filter(|_| self.fields.contains_key("options"))
@@ -274,6 +281,30 @@ impl ProductEdit {
             errors.extend(input.check(current));
         }
         FieldError::none_in(errors).map(|()| input)
+    }
+
+    /// Returns the product's own fields after the edit. `precondition` has been checked.
+    fn product_fields(
+        &self,
+        current: Option<&Product>,
+        precondition: &Precondition,
+        errors: &mut Vec<FieldError>,
+    ) -> ProductFields {
+        let Some(product) = current else {
+            return fields::of_product(None, &self.fields, self.kind, errors);
+        };
+        let since_last_edit = product.edited.version..=product.revision.version;
+        let has_read_stored = *precondition != Precondition::Any
+            || self
+                .read_version
+                .is_some_and(|version| since_last_edit.contains(&version));
+        let mut sent = Cow::Borrowed(&self.fields);
+        match description::outdated_form(&product.fields, &sent, has_read_stored) {
+            Ok(Some(outdated)) => drop(sent.to_mut().remove(outdated)),
+            Ok(None) => {}
+            Err(error) => errors.push(error),
+        }
+        fields::of_product(Some(&product.fields), &sent, self.kind, errors)
     }
 
     /// Finds the stored variant of each edit, by its id or else by its SKU; `None` for a new one.

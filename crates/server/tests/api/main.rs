@@ -31,6 +31,7 @@ mod concurrency;
 mod conditional;
 mod console;
 mod cors;
+mod descriptions;
 mod documents;
 mod filters;
 mod grpc;

@@ -58,8 +58,8 @@ pub struct ProductFields {
     #[serde(default)]
     #[schema(max_length = 50_000)]
     pub description: String,
-    /// Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. An edit with
-    /// only `description` removes it, and an edit with only this field replaces `description`.
+    /// Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
+    /// only `description` removes it, and changing only this field replaces `description`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(
         max_length = 100_000,
