@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 pub struct ImageLimits {
     /// Bytes of the file. Default: 25 MB.
     pub bytes: u64,
-    /// Pixels. Default: 50 million.
+    /// Pixels. Default: 220 million. It only bounds the time for decoding; below it, `memory_bytes` decides.
     pub pixels: u64,
     /// Pixels of the longer side. Default: 65,535, the limit of JPEG.
     pub side: u32,
@@ -17,7 +17,7 @@ pub struct ImageLimits {
     pub scans: u32,
     /// Segments, chunks without pixels, or extensions. Default: 10,000.
     pub parts: u32,
-    /// Memory for one rendering. Default: 1.3 GB, which is enough for every image within the other defaults and the default recipe.
+    /// Memory for one rendering. Default: 1.3 GB, which is enough for any image of 50 megapixels with the default recipe.
     pub memory_bytes: u64,
 }
 
@@ -25,7 +25,7 @@ impl Default for ImageLimits {
     fn default() -> Self {
         Self {
             bytes: 25_000_000,
-            pixels: 50_000_000,
+            pixels: 220_000_000,
             side: 65_535,
             frames: 1_000,
             scans: 100,

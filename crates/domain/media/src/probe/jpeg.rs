@@ -19,8 +19,9 @@ const ADOBE: u8 = 0xee;
 
 /// Cost of visiting a block in a scan, relative to that of decoding one of its 64 coefficients.
 const BLOCK_COST: u64 = 8;
-/// Maximum cost of the scans of an image with the maximum number of pixels. The 18 scans that libjpeg writes for CMYK cost 956.
-const MAX_SCAN_COST: u64 = 1_024;
+/// Maximum cost of all scans, multiplied by the pixels. A baseline color image costs 216, which allows 237 megapixels. The 18 scans that
+/// libjpeg writes for CMYK cost 956, which allows 53.
+const MAX_SCAN_COST: u64 = 51_200_000_000;
 
 #[derive(Default)]
 struct Segments {
@@ -52,7 +53,7 @@ pub(super) fn read(cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Header, M
     }
     let Size { width, height } = frame.size;
     let cost = frame.size.pixels().saturating_mul(segments.scan_cost);
-    if cost > limits.pixels.saturating_mul(MAX_SCAN_COST) {
+    if cost > MAX_SCAN_COST {
         return Err(MediaError::TooManyScans { width, height });
     }
     if !cursor.is_prefix() && !frame.progressive && frame.least_bytes() > cursor.len() {

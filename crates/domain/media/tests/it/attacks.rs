@@ -75,7 +75,7 @@ fn a_small_file_that_declares_60000_by_60000_pixels_is_rejected_by_its_header() 
             let error = Pipeline::default().probe(&image, extent).unwrap_err();
             let width = 60_000;
             let height = 60_000;
-            let max = 50_000_000;
+            let max = 220_000_000;
             assert_eq!(error, MediaError::TooManyPixels { width, height, max });
         }
     }
@@ -90,10 +90,10 @@ fn a_side_of_zero_pixels_is_rejected() {
 }
 
 #[test]
-fn more_than_50_megapixels_are_rejected() {
+fn more_than_220_megapixels_are_rejected() {
     let width = 16_000;
     let height = 16_000;
-    let max = 50_000_000;
+    let max = 220_000_000;
     let error = rejected(&png_declaring(width, height, &[]));
     assert_eq!(error, MediaError::TooManyPixels { width, height, max });
 }

@@ -202,6 +202,20 @@ fn every_size_up_to_50_megapixels_is_accepted() {
 }
 
 #[test]
+fn the_estimate_decides_about_the_photos_of_phones() {
+    let probe = |header: &[u8]| pipeline().probe(header, Extent::Prefix);
+    for header in headers(8_160, 6_144) {
+        probe(&header).unwrap();
+    }
+    let of_200_megapixels = headers(16_320, 12_240);
+    let baseline_jpeg = &of_200_megapixels[0];
+    let transparent_png = &of_200_megapixels[3];
+    probe(baseline_jpeg).unwrap();
+    let error = probe(transparent_png).unwrap_err();
+    assert!(matches!(error, MediaError::TooMuchMemory { .. }), "{error}");
+}
+
+#[test]
 fn long_images_of_50_megapixels_are_accepted() {
     let mut pipeline = pipeline();
     pipeline.limits.memory_bytes -= 2 * pipeline.limits.bytes;

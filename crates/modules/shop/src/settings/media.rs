@@ -28,8 +28,8 @@ section! {
         directory: Option<PathBuf> = None, Path;
         /// Maximum size of an original; larger ones get 413.
         max_bytes: u64 = ImageLimits::default().bytes, Integer(1_000..=1_000_000_000);
-        /// Maximum number of pixels of an original; larger ones get 422.
-        max_pixels: u64 = ImageLimits::default().pixels, Integer(1..=200_000_000);
+        /// Maximum number of pixels of an original; larger ones get 422. So does a smaller one that needs more than 1.3 GB to render.
+        max_pixels: u64 = ImageLimits::default().pixels, Integer(1..=220_000_000);
         /// Maximum number of images per product, including those of its variants; adding another returns 409.
         max_per_product: usize = 250, Integer(1..=1_000);
         /// Timeout for an upload. The response is 408 if the server spent most of that time waiting for the client, and 503 otherwise. A

@@ -57,7 +57,7 @@ async fn every_accepted_image_is_rendered_within_the_memory_limit() {
     });
     let inks = jpeg_of(&scene(1200, 1000), 900, 1000, ColorType::Cmyk, |_| {});
     for (name, image) in [
-        ("JPEG of 50 megapixels", jpeg(8660, 5773)),
+        ("JPEG of a 50-megapixel phone", jpeg(8160, 6144)),
         ("progressive JPEG", progressive),
         ("tall JPEG", jpeg(790, 12_000)),
         ("CMYK", inks),
