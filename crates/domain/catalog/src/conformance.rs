@@ -6,6 +6,7 @@ mod images;
 mod lists;
 mod prices;
 mod reads;
+mod searches;
 mod slugs;
 mod variants;
 mod views;
@@ -107,6 +108,9 @@ macro_rules! conformance_cases {
             categories::seo_texts_and_the_menu_flag_of_a_category_are_stored,
             categories::the_latest_old_slugs_lead_to_their_category,
             categories::another_category_takes_an_old_slug_only_on_request,
+            searches::one_of_two_concurrent_edits_of_the_synonyms_succeeds,
+            searches::misses_are_bounded_and_keep_frequent_and_new_texts,
+            searches::misses_expire,
             views::the_most_viewed_products_come_first,
             views::concurrent_views_sum_up,
             views::views_are_counted_for_visible_products_only,

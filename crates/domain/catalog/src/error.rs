@@ -18,6 +18,9 @@ pub enum CatalogError {
         /// Present version of the product.
         version: i64,
     },
+    /// The caller has not read the present synonyms.
+    #[error("the synonyms have changed since you read them; read them again and repeat your edit")]
+    SynonymsChanged,
     /// Another variant has the same SKU.
     #[error("another variant has the SKU `{sku}`")]
     SkuTaken {

@@ -23,7 +23,9 @@ mod read_batcher;
 mod reads;
 mod revisions;
 mod row;
+mod search_misses;
 mod sql;
+mod synonyms;
 mod tree;
 mod unreadable;
 mod variants;
@@ -34,7 +36,9 @@ mod writer;
 pub use catalog::Catalog;
 pub use edit::{EditKind, FLAT_FIELDS, ProductEdit};
 pub use error::CatalogError;
-pub use event::{CATEGORY_TOPIC, IMAGE_TOPIC, ProductState, SAME_BREADCRUMBS, TOPIC};
+pub use event::{
+    CATEGORY_TOPIC, IMAGE_TOPIC, ProductState, SAME_BREADCRUMBS, SYNONYMS_TOPIC, TOPIC,
+};
 pub use images::LockedImages;
 pub use lists::{Position, Scanned};
 pub use migrations::MIGRATIONS;
@@ -46,6 +50,8 @@ pub use query::{
     DEFAULT_LIMIT, ListQuery, MAX_LIMIT, MAX_LIST_BYTES, MAX_PAGE_BYTES, Page, Sort, VariantQuery,
     sort_key,
 };
+pub use search_misses::{MissCount, SearchMiss};
+pub use synonyms::StoredSynonyms;
 pub use tree::{MAX_CATEGORIES, MAX_CATEGORY_DEPTH, MAX_FEATURED, slugify};
 pub use unreadable::{Unreadable, unreadable_in_file};
 pub use variants::{UNTRACKED_POSTGRES, UNTRACKED_SQLITE};

@@ -17,5 +17,5 @@ pub use model::{
     MAX_FILTERS, PriceRange, Product, Query, Results, SearchError, Sort, Variant,
 };
 pub use snapshot::Snapshot;
-pub use terms::{Analyzer, Language};
+pub use terms::{Analyzer, Language, Synonyms};
 pub use writer::Writer;

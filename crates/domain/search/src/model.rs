@@ -197,6 +197,8 @@ pub struct Results {
     pub similar: Vec<Hit>,
     /// The values of filters that no visible product has, whatever the text and the other filters.
     pub unmatched: BTreeSet<FilterValue>,
+    /// Whether no visible product matches the text, whatever the filters.
+    pub is_text_unmatched: bool,
     /// Requested facets, in order. One for an attribute that no match has is empty.
     pub facets: Vec<Facet>,
     /// Prices of all matches without the price filter; `None` without a match.

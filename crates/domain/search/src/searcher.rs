@@ -80,6 +80,7 @@ impl Snapshot {
             facets: facets(self, query, &selection, total),
             prices: self.prices(any_price.as_ref().unwrap_or(&selection.docs)),
             unmatched: selection.unmatched,
+            is_text_unmatched: matches.docs.is_clear(),
             dropped: matches.dropped_words(),
             corrected: matches.plan.corrected,
             next,

@@ -6,14 +6,14 @@ mod html;
 mod language;
 mod numbers;
 mod order;
+mod synonyms;
 mod text;
 mod units;
 mod words;
 
-use std::sync::Arc;
-
 pub use language::Language;
 pub(crate) use order::NaturalKey;
+pub use synonyms::Synonyms;
 pub(crate) use text::{Text, Wanted};
 use words::{Gap, Word, add_written_words, fold, join, split};
 
@@ -29,30 +29,16 @@ const MIN_PART: usize = 3;
 #[derive(Clone, Debug, Default)]
 pub struct Analyzer {
     language: Language,
-    /// Sets of phrases with the same meaning, each as its words.
-    synonyms: Arc<[Vec<Vec<String>>]>,
+    pub(crate) synonyms: Synonyms,
 }
 
 impl Analyzer {
-    /// Creates an analyzer. Each synonym lists words or phrases with the same meaning, as in `hoodie = hooded sweatshirt`. Synonyms apply
-    /// to queries, so that a change needs no new index.
-    ///
-    /// # Errors
-    /// The first synonym that does not have at least two phrases.
-    pub fn new(language: Language, synonyms: &[String]) -> Result<Self, String> {
-        let words = |phrase| split(phrase).into_iter().map(|word| word.text).collect();
-        let mut sets = Vec::new();
-        for synonym in synonyms {
-            let phrases: Vec<Vec<String>> = synonym.split('=').map(words).collect();
-            if phrases.len() < 2 || phrases.iter().any(Vec::is_empty) {
-                return Err(synonym.clone());
-            }
-            sets.push(phrases);
-        }
-        Ok(Self {
+    /// Creates an analyzer for a catalog's language.
+    pub fn new(language: Language) -> Self {
+        Self {
             language,
-            synonyms: sets.into(),
-        })
+            synonyms: Synonyms::default(),
+        }
     }
 
     pub(crate) fn language(&self) -> Language {

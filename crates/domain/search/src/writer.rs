@@ -16,7 +16,7 @@ use crate::directory::Location;
 use crate::model::{Product, SearchError};
 use crate::schema::{FIELDS, FORMAT, Tag, documents, hash, id_text};
 use crate::snapshot::Snapshot;
-use crate::terms::Analyzer;
+use crate::terms::{Analyzer, Synonyms};
 
 /// Memory for documents, in bytes. When it is used up, they are written as a segment.
 const BUFFER_BYTES: usize = 32 << 20;
@@ -162,7 +162,12 @@ impl Writer {
         self.snapshot.set_parents(parents)
     }
 
-    /// Returns the state of the last commit, with the present availability, popularity and categories.
+    /// Replaces the synonyms. There are none after the index is opened, and they need no commit.
+    pub fn set_synonyms(&mut self, synonyms: Synonyms) {
+        self.snapshot.analyzer.synonyms = synonyms;
+    }
+
+    /// Returns the state of the last commit, with the present availability, popularity, categories and synonyms.
     pub fn snapshot(&self) -> Snapshot {
         self.snapshot.clone()
     }

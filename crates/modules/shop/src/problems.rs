@@ -114,6 +114,11 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ShopProblem::CURRENCY_IN_USE, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
         ProblemKind::VALIDATION,
     ];
+    /// Problems of replacing the synonyms.
+    PutSynonymsProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::VALIDATION,
+    ];
     /// Problems of deleting a product.
     DeleteProblems = [
         ProblemKind::NOT_FOUND, ShopProblem::STOCK_RESERVED, ProblemKind::PRECONDITION_FAILED, ProblemKind::PRECONDITION_REQUIRED,
@@ -319,6 +324,9 @@ pub(crate) fn from_catalog(error: &CatalogError) -> Problem {
         CatalogError::Changed { version } => Problem::new(ProblemKind::PRECONDITION_FAILED)
             .detail(format!("the product's current version is {version}"))
             .with("current_version", *version),
+        CatalogError::SynonymsChanged => {
+            Problem::new(ProblemKind::PRECONDITION_FAILED).detail(error.to_string())
+        }
         CatalogError::SlugTaken { slug, id } => Problem::new(ShopProblem::SLUG_TAKEN)
             .detail(error.to_string())
             .with("slug", slug.clone())

@@ -38,6 +38,7 @@ const SELL: Access = Key(StockWrite);
 pub(crate) fn all() -> Vec<Route<Arc<Shop>>> {
     [
         of_products(),
+        of_search_tuning(),
         of_prices(),
         of_variants(),
         of_categories(),
@@ -88,6 +89,15 @@ fn of_products() -> Vec<Route<Arc<Shop>>> {
         .compressed(),
         Route::new(routes!(changes::list_changes), Key(ChangesRead), Reads)
             .kind(RouteKind::LongPoll),
+    ]
+}
+
+fn of_search_tuning() -> Vec<Route<Arc<Shop>>> {
+    vec![
+        Route::new(routes!(search::misses::list_search_misses), EDIT, Lists),
+        Route::new(routes!(search::misses::delete_search_miss), EDIT, Writes),
+        Route::new(routes!(search::synonyms::get_synonyms), EDIT, Reads),
+        Route::new(routes!(search::synonyms::replace_synonyms), EDIT, Writes),
     ]
 }
 

@@ -4,14 +4,15 @@ mod bundles;
 mod categories;
 mod documents;
 mod indexer;
+mod misses;
 mod peers;
+mod synonyms;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use anyhow::anyhow;
 use serde_json::value::RawValue;
 use stanchion_catalog::CatalogError;
 use stanchion_guard::Class;
@@ -24,6 +25,7 @@ use tokio::sync::watch;
 
 use self::categories::Categories;
 pub(crate) use self::documents::{DISABLED, SearchItem};
+use self::misses::Misses;
 use crate::error::ShopError;
 use crate::products::Products;
 use crate::settings::{SearchSection, ShopSettings};
@@ -75,6 +77,7 @@ struct Inner {
     cursors: Cursors,
     state: watch::Sender<State>,
     follower: Follower,
+    misses: Misses,
 }
 
 #[derive(Debug, Default)]
@@ -120,15 +123,14 @@ impl Search {
     /// Creates a search without an index.
     ///
     /// # Errors
-    /// If a synonym or `media.public_url` is invalid.
+    /// If `media.public_url` is invalid.
     pub(crate) fn new(products: &Products, settings: &ShopSettings) -> anyhow::Result<Self> {
-        let analyzer = Analyzer::new(settings.catalog.language, &settings.search.synonyms);
         let format = [&settings.format, settings.media.base_url()?].concat();
         let store = &products.host().store;
         Ok(Self(Arc::new(Inner {
             products: products.clone(),
             settings: settings.search.clone(),
-            analyzer: analyzer.map_err(|wrong| anyhow!("invalid synonym: {wrong}"))?,
+            analyzer: Analyzer::new(settings.catalog.language),
             format: format!(
                 "{:x}",
                 stanchion_web::conditional::body_hash(format.as_bytes())
@@ -139,13 +141,16 @@ impl Search {
                 ..State::default()
             }),
             follower: Follower::with_interval(FEED_INTERVAL),
+            misses: Misses::default(),
         })))
     }
 
     /// Starts the task that opens or builds the index and keeps it up to date. Returns when the index is ready, or after three seconds.
     pub async fn start(&self) {
+        let background = &self.0.products.host().background;
+        // Stored texts must also expire after the search was disabled.
+        background.run("search-misses", Arc::clone(&self.0), misses::save);
         if self.0.settings.enabled {
-            let background = &self.0.products.host().background;
             background.run("search-index", Arc::clone(&self.0), indexer::run);
             background.run("search-lag", Arc::clone(&self.0), indexer::measure_lag);
             background.run("search-peers", Arc::clone(&self.0), peers::watch);

@@ -117,7 +117,6 @@ impl Draft {
             conflicts::of_auth(&config.auth),
             conflicts::of_database(&config.database),
             config.limiter.conflict(),
-            config.search.conflict(),
             conflicts::of_cache(&config.cache, &config.database),
         ];
         for (name, message) in found.into_iter().flatten() {

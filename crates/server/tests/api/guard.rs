@@ -100,6 +100,7 @@ fn valid_body(route: &str) -> (&'static str, serde_json::Value) {
             "application/json",
             json!({"from": "a", "to": "b", "quantity": 1}),
         ),
+        "PUT /v1/search/synonyms" => ("application/json", json!({"groups": []})),
         "PUT /v1/shop" => ("application/json", json!({"currency": "EUR"})),
         "PUT /v1/stock-settings" => ("application/json", json!({"low_stock": 1})),
         "PUT /v1/locations/{code}" => ("application/json", json!({"name": "A"})),
@@ -121,14 +122,16 @@ async fn read_only_rejects_every_write_of_the_shop() {
     let writes: Vec<_> = writes
         .filter(|route| route.access.scope().is_some_and(is_of_shop))
         .collect();
-    assert_eq!(writes.len(), 29);
+    assert_eq!(writes.len(), 31);
     for (route, has_key) in writes
         .iter()
         .flat_map(|route| [(route, false), (route, true)])
     {
         let (media_type, body) = valid_body(&route.name());
         let path = route.path.replace("{sku}", "A").replace("{key}", "lamps");
-        let path = path.replace("{code}", "a");
+        let path = path
+            .replace("{code}", "a")
+            .replace("/misses", "/misses?q=a");
         // A view of an unknown product would get 404 if it reached the database.
         let path = path.replace(
             "{product}/views",

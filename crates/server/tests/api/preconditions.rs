@@ -131,6 +131,7 @@ async fn no_route_ignores_a_precondition(shop: Shop) {
         let body = match (&*method, &*route) {
             ("PUT", "/v1/products/{product}") => product("a", "active"),
             ("PUT", "/v1/limits/{name}") => limit(),
+            ("PUT", "/v1/search/synonyms") => json!({"groups": []}),
             (_, "/v1/stock/{sku}/adjustments") => json!({"delta": 1}),
             (_, "/v1/stock/{sku}/transfers") => {
                 json!({"from": "default", "to": "a", "quantity": 1})

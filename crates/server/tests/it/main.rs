@@ -35,6 +35,7 @@ mod revocation;
 mod runbook;
 mod sale_dates;
 mod search;
+mod search_tuning;
 mod secret;
 mod server;
 mod shared_limits;

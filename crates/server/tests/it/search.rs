@@ -7,7 +7,7 @@ use serde_json::json;
 use sqlx::{Connection as _, PgConnection};
 use stanchion_testkit::{Postgres, PostgresOptions, Process, TempDir, assert_contains, eventually};
 
-use crate::process::{Arguments as _, DEADLINE, fail, import, stanchion, succeed};
+use crate::process::{Arguments as _, DEADLINE, import, stanchion, succeed};
 use crate::server::{Fetch as _, Server, product, serve};
 
 fn lines(name: &str, count: usize) -> Vec<u8> {
@@ -102,8 +102,7 @@ async fn a_server_without_a_usable_directory_keeps_its_index_in_memory() {
     let path = directory.path();
     import(stanchion(path), &lines("Sofa", 3)).await;
     let first = start(serve(path), ("sofa", 3), Some("missing")).await;
-    let second = serve(path).env("STANCHION_SEARCH__SYNONYMS", "sofa = couch");
-    let second = start(second, ("couch", 3), Some("missing")).await;
+    let second = start(serve(path), ("sofa", 3), Some("missing")).await;
     // Not even root can create this directory.
     let third = serve(path).env("STANCHION_SEARCH__DIRECTORY", "shop.db/search");
     let third = start(third, ("sofa", 3), Some("missing")).await;
@@ -118,10 +117,8 @@ async fn a_server_without_a_usable_directory_keeps_its_index_in_memory() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_disabled_search_and_wrong_synonyms_name_their_settings() {
+async fn a_disabled_search_gets_501_and_the_rest_works() {
     let directory = TempDir::new().expect("a directory");
-    let wrong = serve(directory.path()).env("STANCHION_SEARCH__SYNONYMS", "sofa");
-    assert_contains(&fail(wrong.arg("--check")).await, "sofa = couch");
     import(stanchion(directory.path()), &lines("Sofa", 1)).await;
     let server =
         Server::start(serve(directory.path()).env("STANCHION_SEARCH__ENABLED", "false")).await;
@@ -214,6 +211,10 @@ async fn shoppers_can_search_while_postgres_is_stopped() {
         is_stale
     };
     eventually("the results are marked as stale", DEADLINE, is_marked).await;
+    assert_eq!(server.json("/v1/search?q=kayak").await["total"], 0);
+    server
+        .logs("cannot save the counts of missed searches")
+        .await;
     assert_eq!(
         server.call(Method::GET, "/v1/search", &json!(null)).await.0,
         503
@@ -228,4 +229,12 @@ async fn shoppers_can_search_while_postgres_is_stopped() {
     eventually("the database is back", DEADLINE, is_created).await;
     let is_found = async || server.json("/v1/search?q=mug").await["total"] == 2;
     eventually("the index follows again", DEADLINE, is_found).await;
+    let is_counted = async || {
+        server.json("/v1/search?q=canoe").await;
+        let (_, misses) = server
+            .call(Method::GET, "/v1/search/misses", &json!(null))
+            .await;
+        misses["items"][0]["q"] == "canoe"
+    };
+    eventually("misses are counted again", DEADLINE, is_counted).await;
 }

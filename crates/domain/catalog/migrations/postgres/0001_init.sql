@@ -205,3 +205,19 @@ CREATE TABLE stanchion_catalog.views (
     count bigint NOT NULL CHECK (count > 0),
     PRIMARY KEY (product_id, day)
 );
+
+-- All synonyms of the search, as a JSON array of arrays of phrases. It has no row until they are first saved.
+CREATE TABLE stanchion_catalog.synonyms (
+    id bigint PRIMARY KEY CHECK (id = 1),
+    version bigint NOT NULL CHECK (version > 0),
+    phrases text NOT NULL
+);
+
+-- Searches that found nothing or lost a word. It is pruned to 2,000 rows, so sorting it needs no index.
+CREATE TABLE stanchion_catalog.search_misses (
+    q text COLLATE "C" PRIMARY KEY,
+    -- A JSON array, which is empty if the search found nothing.
+    dropped_words text NOT NULL,
+    count bigint NOT NULL CHECK (count > 0),
+    last_counted_at timestamptz NOT NULL
+);

@@ -197,3 +197,19 @@ CREATE TABLE stanchion_catalog_views (
     count INTEGER NOT NULL CHECK (count > 0),
     PRIMARY KEY (product_id, day)
 ) STRICT, WITHOUT ROWID;
+
+-- All synonyms of the search, as a JSON array of arrays of phrases. It has no row until they are first saved.
+CREATE TABLE stanchion_catalog_synonyms (
+    id INTEGER PRIMARY KEY CHECK (id = 1),
+    version INTEGER NOT NULL CHECK (version > 0),
+    phrases TEXT NOT NULL
+) STRICT;
+
+-- Searches that found nothing or lost a word. It is pruned to 2,000 rows, so sorting it needs no index.
+CREATE TABLE stanchion_catalog_search_misses (
+    q TEXT PRIMARY KEY,
+    -- A JSON array, which is empty if the search found nothing.
+    dropped_words TEXT NOT NULL,
+    count INTEGER NOT NULL CHECK (count > 0),
+    last_counted_at_us INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;

@@ -104,22 +104,7 @@ impl Analyzer {
         } else {
             words[near.clone()].iter().map(stems).collect()
         };
-        let at = at - near.start;
-        let occurs = |phrase: &Vec<String>| {
-            let around =
-                &forms[(at + 1).saturating_sub(phrase.len())..forms.len().min(at + phrase.len())];
-            let is_phrase = |text: &[Vec<String>]| {
-                text.iter()
-                    .zip(phrase)
-                    .all(|(forms, word)| forms.contains(word))
-            };
-            around.windows(phrase.len()).any(is_phrase)
-        };
-        let phrases = self
-            .synonyms
-            .iter()
-            .filter(|set| set.iter().any(occurs))
-            .flatten();
+        let phrases = self.synonyms.around(&forms, at - near.start).into_iter();
         let terms = |word: &String| with_derived(self.language.forms(word));
         phrases
             .map(|phrase| phrase.iter().map(terms).collect())

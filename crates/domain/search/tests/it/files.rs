@@ -30,7 +30,7 @@ fn an_index_is_opened_with_its_last_commit_by_one_process() {
     writer.add(&product(2, "B", "Teapot", "")).unwrap();
     drop(writer);
 
-    let french = Analyzer::new(Language::new("fr").unwrap(), &[]).unwrap();
+    let french = Analyzer::new(Language::new("fr").unwrap());
     assert!(Writer::open(&location, french).unwrap().is_none());
     let (writer, note) = Writer::open(&location, Analyzer::default())
         .unwrap()

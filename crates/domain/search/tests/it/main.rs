@@ -8,4 +8,5 @@ mod files;
 mod index;
 mod model;
 mod relevance;
+mod synonyms;
 mod words;

@@ -30,10 +30,7 @@ async fn relevance_does_not_fall() {
     for (shop, (at_1, at_10)) in relevance::own_shops().into_iter().zip(REACHED) {
         assert_eq!((shop.products.len(), shop.queries.len()), (40, 20));
         let language = serde_json::from_value(shop.language.into()).unwrap();
-        let index = index_with(
-            Analyzer::new(language, &[]).unwrap(),
-            &convert(&shop.products),
-        );
+        let index = index_with(Analyzer::new(language), &convert(&shop.products));
         let search = async |text: &str| {
             let results = index.search(&query(text)).unwrap();
             Ok::<_, Infallible>([items(&results), similar(&results)].concat())

@@ -361,7 +361,7 @@ fn compounds_and_word_forms_follow_the_language() {
         ("ar", "الحقيبة الجلدية", "حقيبة", ""),
         ("hi", "सूती साड़ी", "साड़ियाँ", ""),
     ] {
-        let analyzer = Analyzer::new(Language::new(language).unwrap(), &[]).unwrap();
+        let analyzer = Analyzer::new(Language::new(language).unwrap());
         let index = index_with(
             analyzer,
             &[product(1, "X", name, ""), product(2, "Y", "-", name)],
@@ -399,38 +399,6 @@ fn a_cursor_keeps_its_corrections_when_the_catalog_changes() {
         all_items(&index(&products), Query { after, ..first }),
         ["B"]
     );
-}
-
-#[test]
-fn synonyms_match_in_both_directions() {
-    let synonyms = [
-        "sofa = couch".to_owned(),
-        "hoodie = Hooded sweatshirt".to_owned(),
-    ];
-    let analyzer = Analyzer::new(Language::ENGLISH, &synonyms).unwrap();
-    let names = [
-        "Sofa",
-        "Couch",
-        "Red hoodie",
-        "Red hooded sweatshirts",
-        "Red sweatshirt",
-    ];
-    let products = names
-        .iter()
-        .enumerate()
-        .map(|(id, name)| product(id, &format!("S{id}"), name, ""));
-    let index = index_with(analyzer, &products.collect::<Vec<_>>());
-    assert_eq!(found(&index, "couches"), ["S0", "S1"]);
-    assert_eq!(found(&index, "sofa"), ["S0", "S1"]);
-    assert_eq!(found(&index, "red hoodie"), ["S2", "S3"]);
-    assert_eq!(found(&index, "hooded sweatshirts red"), ["S3", "S2"]);
-    assert_eq!(found(&index, "sweatshirt"), ["S4", "S3"]);
-    for wrong in ["sofa, couch", "sofa = "] {
-        assert_eq!(
-            Analyzer::new(Language::ENGLISH, &[wrong.to_owned()]).unwrap_err(),
-            wrong
-        );
-    }
 }
 
 proptest::proptest! {

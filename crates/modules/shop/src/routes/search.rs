@@ -1,4 +1,6 @@
+pub(super) mod misses;
 mod parameters;
+pub(super) mod synonyms;
 mod unmatched;
 
 use std::collections::BTreeSet;
@@ -169,8 +171,13 @@ pub(crate) async fn search_products(
     let search = &shop.search;
     let latest = need_for_latest(&caller, &request);
     let categories = query.categories.clone();
+    let is_first_page = cursor.is_none() && query.offset == 0;
+    let shoppers_text = (is_first_page && !can_read_inactive(&caller)).then(|| query.text.clone());
     let found = search.search(&caller, latest, query, cursor.as_deref());
     let found = found.await?;
+    if let Some(text) = shoppers_text {
+        search.count_miss(&text, &found.results);
+    }
     let page = page(&found, &categories, &filters);
     let response = request.respond_uncached(&shop, json(&page).map_err(to_problem)?);
     Ok(match found.lag {

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use metrics::{counter, gauge};
-use stanchion_catalog::{CATEGORY_TOPIC, Product, TOPIC};
+use stanchion_catalog::{CATEGORY_TOPIC, Product, SYNONYMS_TOPIC, TOPIC};
 use stanchion_kernel::Uuid;
 use stanchion_search::{Location, SearchError, Writer};
 use stanchion_stock::Level;
@@ -19,7 +19,7 @@ use tokio::time::sleep;
 
 use super::bundles::Bundles;
 use super::documents::{self, LEVELS};
-use super::{Categories, Index, Inner};
+use super::{Categories, Index, Inner, synonyms};
 use crate::catalog_cache::{ALL, PURGE};
 use crate::error::ShopError;
 
@@ -265,6 +265,7 @@ impl<'a> Indexer<'a> {
         let mut levels = Vec::new();
         let mut has_categories = false;
         let mut has_popularity = false;
+        let mut has_synonyms = false;
         for change in page.entries.iter().map(|entry| &entry.change) {
             let key = &change.key;
             match (&*change.topic, key.parse::<Uuid>()) {
@@ -272,6 +273,7 @@ impl<'a> Indexer<'a> {
                 (PURGE, Ok(id)) if id.is_nil() => has_popularity = true,
                 (TOPIC | PURGE, Ok(id)) => _ = ids.insert(id),
                 (CATEGORY_TOPIC, _) => has_categories = true,
+                (SYNONYMS_TOPIC, _) => has_synonyms = true,
                 (stanchion_stock::TOPIC, _) => {
                     levels.push((key.clone(), Level::of_change(change)));
                 }
@@ -285,6 +287,9 @@ impl<'a> Indexer<'a> {
         }
         if has_popularity {
             self.load_popularity().await?;
+        }
+        if has_synonyms {
+            self.load_synonyms().await?;
         }
         self.set_availability(levels).await?;
         if !ids.is_empty() || self.now() > self.saved_at + SAVE_INTERVAL {
@@ -333,6 +338,7 @@ impl<'a> Indexer<'a> {
         }
         self.load_categories().await?;
         self.load_popularity().await?;
+        self.load_synonyms().await?;
         let stock = self.search.products.stock().backend();
         let mut after = String::new();
         loop {
@@ -358,6 +364,15 @@ impl<'a> Indexer<'a> {
         let popular = self.search.products.catalog().popularity().await?;
         self.write(move |writer| {
             writer.set_popularity(&popular);
+            Ok(())
+        })
+        .await
+    }
+
+    async fn load_synonyms(&self) -> Result<(), Failure> {
+        let synonyms = synonyms::load(self.search.products.catalog()).await?;
+        self.write(move |writer| {
+            writer.set_synonyms(synonyms);
             Ok(())
         })
         .await

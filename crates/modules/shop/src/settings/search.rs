@@ -1,7 +1,5 @@
 use std::path::PathBuf;
 
-use stanchion_search::{Analyzer, Language};
-
 stanchion_kernel::section! {
     /// `[search]`: the search index of each server.
     [search] SearchSection {
@@ -10,18 +8,5 @@ stanchion_kernel::section! {
         /// Directory where the index is stored, so that it need not be rebuilt at each start. It can be deleted while the server is
         /// stopped. If it is read-only or another process uses it, the index is kept in memory.
         directory: PathBuf = PathBuf::from("stanchion-data/search"), Path;
-        /// Words or phrases with the same meaning, as in `["sofa = couch", "hoodie = hooded sweatshirt"]`.
-        synonyms: Vec<String> = Vec::new(), Strings;
-    }
-}
-
-impl SearchSection {
-    /// Returns the key with a wrong value, and the reason.
-    pub fn conflict(&self) -> Option<(&'static str, String)> {
-        let wrong = Analyzer::new(Language::NONE, &self.synonyms).err()?;
-        Some((
-            "search.synonyms",
-            format!("contains \"{wrong}\", which does not have the form \"sofa = couch\""),
-        ))
     }
 }

@@ -1,0 +1,56 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use serde::{Deserialize, Serialize};
+use stanchion_catalog::{MAX_LIMIT, SearchMiss};
+use stanchion_web::extract::{Query, QueryParameters};
+use stanchion_web::problem::Problem;
+use utoipa::{IntoParams, ToSchema};
+
+use crate::Shop;
+use crate::problems::to_problem;
+
+/// List of missed searches.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct SearchMissList {
+    /// The 200 most frequent texts, by descending count.
+    items: Vec<SearchMiss>,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct MissQuery {
+    /// The search text
+    q: String,
+}
+
+impl QueryParameters for MissQuery {}
+
+/// List the searches that found nothing or lost a word
+///
+/// Searches by callers without `catalog:write` appear within about five seconds. Nothing about the caller is stored, and a text is deleted
+/// 30 days after its last miss.
+#[utoipa::path(get, path = "/v1/search/misses", tag = "catalog",
+    responses((status = 200, description = "The most frequent misses", body = SearchMissList)))]
+pub(crate) async fn list_search_misses(
+    State(shop): State<Arc<Shop>>,
+) -> Result<Json<SearchMissList>, Problem> {
+    let misses = shop.products.catalog().search_misses(MAX_LIMIT).await;
+    let items = misses.map_err(to_problem)?;
+    Ok(Json(SearchMissList { items }))
+}
+
+/// Dismiss a missed search
+///
+/// The text is listed again if another search for it misses.
+#[utoipa::path(delete, path = "/v1/search/misses", tag = "catalog", params(MissQuery),
+    responses((status = 204, description = "The text was deleted, or was not stored")))]
+pub(crate) async fn delete_search_miss(
+    State(shop): State<Arc<Shop>>,
+    Query(query): Query<MissQuery>,
+) -> Result<StatusCode, Problem> {
+    shop.search.delete_miss(&query.q).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
