@@ -51,6 +51,12 @@ const SCREENS = [
     load: () => import("./screens/categories.js"),
   },
   {
+    name: "search",
+    title: "Search",
+    scopes: ["catalog:write"],
+    load: () => import("./screens/search.js"),
+  },
+  {
     name: "inventory",
     title: "Inventory",
     scopes: ["stock:read"],

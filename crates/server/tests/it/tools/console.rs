@@ -120,6 +120,8 @@ journeys! {
     a_selection_is_previewed_changed_once_exported_and_deleted: on_empty_server("bulk"),
     the_catalog_is_edited_in_a_spreadsheet_with_a_preview: on_empty_server("spreadsheet"),
     a_category_is_ordered_and_a_product_moved: on_empty_server("categories"),
+    a_missed_search_is_fixed_with_a_synonym: on_empty_server("synonyms"),
+    an_image_in_another_format_is_converted: on_empty_server("conversion"),
     stock_is_adjusted_and_orders_are_shipped_and_returned_once: on_empty_server("inventory"),
     what_runs_out_is_found_by_name: on_empty_server("runningOut"),
     a_delivery_is_scanned_and_received_once: on_empty_server("delivery"),

@@ -11,7 +11,7 @@ import { toLocal, unlessEnded } from "../sale.js";
  * @property {string} [id]
  * @property {string} alt
  * @property {Schemas["Image"]} [image] The stored image that this one is, or that it is copied from.
- * @property {File} [file]
+ * @property {{ name: string, content: Promise<Blob> }} [file] Its content may still be being converted.
  * @property {string} [url] Shows the file.
  */
 /**

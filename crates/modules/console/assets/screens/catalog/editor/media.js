@@ -3,10 +3,11 @@ import { api, can, send } from "../../../lib/api.js";
 import { fill, h } from "../../../lib/dom.js";
 import { field, formDialog, input, select } from "../../../lib/forms.js";
 import { framed, thumbnail } from "../../../lib/thumbnail.js";
-import { button, card, explain, toast } from "../../../lib/ui.js";
+import { button, card, explain, toastError } from "../../../lib/ui.js";
 import { acceptFiles, filePicker } from "../files.js";
 import { loadProduct, someOf, unlessMissing } from "../product.js";
 import { follow } from "./controls.js";
+import { toAcceptedFormat } from "./convert.js";
 import { imageIds } from "./draft.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
@@ -102,16 +103,32 @@ export function mediaCard(view, draft) {
   // A failed poll needs no message: the next one follows, and the banner reports a lost connection.
   view.poll(POLL_MS, () => showProcessed().catch(() => {}));
 
+  /** @param {Photo} photo @param {Blob} blob */
+  function showFile(photo, blob) {
+    if (view.signal.aborted) return;
+    const url = URL.createObjectURL(blob);
+    view.signal.addEventListener("abort", () => URL.revokeObjectURL(url));
+    photo.url = url;
+    frames.get(photo)?.replaceChildren(preview(photo));
+  }
+
+  /** Files are converted one at a time, because a decoded photo can take hundreds of megabytes. */
+  let lastConversion = Promise.resolve();
   /** @param {File[]} files */
   function receive(files) {
     for (const file of files) {
-      if (!/^image\/(jpeg|png|webp|gif)$/.test(file.type)) {
-        toast(`${file.name} is not a JPEG, PNG, WebP or GIF image.`, "bad");
-        continue;
-      }
-      const url = URL.createObjectURL(file);
-      view.signal.addEventListener("abort", () => URL.revokeObjectURL(url));
-      draft.photos.push({ file, url, alt: "" });
+      // The photo joins the draft at once, so that saving during its conversion does not leave it out.
+      const content = lastConversion.then(() => toAcceptedFormat(file));
+      /** @type {Photo} */
+      const photo = { file: { name: file.name, content }, alt: "" };
+      draft.photos.push(photo);
+      lastConversion = content.then(
+        (blob) => showFile(photo, blob),
+        (error) => {
+          draft.removePhoto(photo);
+          toastError(error);
+        },
+      );
     }
     draft.changed("rows");
   }
@@ -241,7 +258,7 @@ export async function savePhotos(draft, saved) {
 async function upload(photo, product) {
   const key = photo.image?.url?.split("/").at(-1) ?? "";
   const file =
-    photo.file ??
+    (await photo.file?.content) ??
     (await (await send("get", "/media/{key}", { path: { key } })).blob());
   const { image_id } = await api.post("/v1/products/{product}/images", {
     path: { product },

@@ -1,0 +1,178 @@
+// The searches that fail, and the synonyms that fix them.
+import { api, etagOf, hasStatus, Problem } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { number } from "../lib/format.js";
+import { field, formDialog } from "../lib/forms.js";
+import { href } from "../lib/router.js";
+import {
+  badge,
+  button,
+  card,
+  empty,
+  page,
+  table,
+  tabs,
+  time,
+  toast,
+  toastError,
+} from "../lib/ui.js";
+
+/** @typedef {Schemas["SearchMiss"]} Miss */
+
+/** @param {View} view */
+export async function render(view) {
+  const showsSynonyms = view.path[0] === "synonyms";
+  return page(
+    {
+      title: "Search",
+      subtitle:
+        "See what shoppers do not find, and teach the search their words.",
+    },
+    tabs([
+      ["Missed searches", href(["search"]), !showsSynonyms],
+      ["Synonyms", href(["search", "synonyms"]), showsSynonyms],
+    ]),
+    await (showsSynonyms ? synonymList(view) : missList(view)),
+  );
+}
+
+/** Creates a button that reloads the view unless its action resolves to `false`.
+ * @param {View} view @param {string} label @param {() => Promise<unknown>} action */
+const actionButton = (view, label, action) =>
+  button(label, async () => (await action()) !== false && view.reload(), {
+    small: true,
+  });
+
+/** @param {View} view */
+async function missList(view) {
+  const { items } = await api.get("/v1/search/misses", { signal: view.signal });
+  /** @type {Columns<Miss>} */
+  const columns = [
+    { title: "Search", kind: "wide", cell: ({ q }) => q },
+    {
+      title: "Result",
+      cell: ({ dropped_words }) =>
+        dropped_words.length > 0
+          ? `Ignored: ${dropped_words.join(", ")}`
+          : badge("Nothing found", "warn"),
+    },
+    { title: "Times", kind: "number", cell: ({ count }) => number(count) },
+    { title: "Last", cell: ({ last_counted_at }) => time(last_counted_at) },
+    {
+      title: "Actions",
+      kind: "actions",
+      cell: (miss) => [
+        actionButton(view, "Dismiss", () => dismiss(miss)),
+        actionButton(view, "Add synonyms", () => fix(miss)),
+      ],
+    },
+  ];
+  const none = empty({
+    icon: "search",
+    title: "No missed searches",
+    text: "Searches appear here if they find nothing, or find products only by ignoring a word.",
+  });
+  return card({}, h("div", { class: "region" }, table(columns, items, none)));
+}
+
+/** @param {Miss} miss */
+const dismiss = ({ q }) => api.delete("/v1/search/misses", { query: { q } });
+
+/** @param {Miss} miss */
+async function fix(miss) {
+  const isSaved = await edit([miss.dropped_words.join(" ") || miss.q]);
+  if (isSaved) await dismiss(miss).catch(toastError);
+  return isSaved;
+}
+
+/** @param {View} view */
+async function synonymList(view) {
+  const { groups } = await api.get("/v1/search/synonyms", {
+    signal: view.signal,
+  });
+  /** @type {Columns<string[]>} */
+  const columns = [
+    { title: "Words", kind: "wide", cell: (group) => group.join(" = ") },
+    {
+      title: "Actions",
+      kind: "actions",
+      cell: (group) => [
+        actionButton(view, "Delete", () => remove(group)),
+        actionButton(view, "Edit", () => edit(group, group)),
+      ],
+    },
+  ];
+  groups.sort((a, b) => a[0].localeCompare(b[0]));
+  const none = empty({ icon: "search", title: "No synonyms yet" });
+  return card(
+    {
+      title: "Words that mean the same",
+      subtitle: "A search for one of them also finds the others.",
+      actions: actionButton(view, "Add synonyms", () => edit([])),
+    },
+    h("div", { class: "region" }, table(columns, groups, none)),
+  );
+}
+
+/** Asks for a group of synonyms, and saves it. @param {string[]} phrases @param {string[]} [replaced] */
+function edit(phrases, replaced) {
+  /** @param {Values} values */
+  async function submit(values) {
+    const lines = values.groups.split("\n").map((line) => line.trim());
+    await save(replaced, lines.filter(Boolean));
+    toast("Synonyms saved");
+  }
+  const area = h("textarea", {
+    name: "groups",
+    rows: 5,
+    required: true,
+    placeholder: "sofa\ncouch",
+  });
+  area.value = phrases.map((phrase) => `${phrase}\n`).join("");
+  return formDialog(
+    {
+      title: replaced ? "Edit synonyms" : "Add synonyms",
+      action: "Save",
+      submit,
+    },
+    field(
+      "Words or phrases",
+      area,
+      "One on each line, in the singular. Include the word that your products use.",
+    ),
+  );
+}
+
+/** @param {string[]} group */
+const remove = (group) =>
+  formDialog(
+    {
+      title: "Delete these synonyms?",
+      action: "Delete",
+      danger: true,
+      submit: () => save(group),
+    },
+    h("p", {}, group.join(" = ")),
+  );
+
+/** Changes one group in the latest list, so that a colleague's edits stay and a retry adds no second copy.
+ * @param {string[]} [removed] @param {string[]} [added] */
+async function save(removed, added) {
+  const stored = await api.get("/v1/search/synonyms");
+  const outdated = [removed, added].map((group) => JSON.stringify(group));
+  const groups = stored.groups.filter(
+    (group) => !outdated.includes(JSON.stringify(group)),
+  );
+  if (added) groups.push(added);
+  try {
+    await api.put("/v1/search/synonyms", {
+      body: { groups },
+      ifMatch: etagOf(stored),
+    });
+  } catch (error) {
+    if (!hasStatus(error, 412)) throw error;
+    throw new Problem(412, {
+      detail: "Someone else was saving synonyms at the same moment. Try again.",
+    });
+  }
+}
