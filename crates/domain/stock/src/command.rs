@@ -258,12 +258,16 @@ impl Batch {
         skus.into_iter().map(str::to_owned).collect()
     }
 
-    /// Whether a command may reserve units, so that the uncounted SKUs have to be read.
+    /// Whether a command may reserve units or ship backorders, so that the uncounted SKUs have to be read.
     #[must_use]
-    pub fn reserves(&self) -> bool {
+    pub fn needs_uncounted(&self) -> bool {
         let mut actions = self.commands.iter().map(|command| &command.action);
         actions.any(|action| match action {
-            Action::Reserve { .. } => true,
+            Action::Reserve { .. }
+            | Action::Update {
+                step: Step::Fulfill { .. },
+                ..
+            } => true,
             Action::Update { seen, step, .. } => {
                 seen.confirmed_at.is_none()
                     && (step.confirms() || matches!(step, Step::Amend { .. }))

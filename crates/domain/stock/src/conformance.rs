@@ -87,6 +87,7 @@ macro_rules! conformance_cases {
             settlements::an_expired_reservation_is_ended_once,
             carts::a_line_follows_its_record_when_the_switch_changes,
             carts::orders_get_their_units_when_counting_starts,
+            carts::backorders_ship_without_stock_when_counting_stops,
             carts::an_amendment_moves_only_the_difference_or_nothing,
             carts::only_one_of_the_changes_that_require_a_version_succeeds,
             carts::concurrent_amendments_and_ends_keep_the_ledger_exact,

@@ -105,7 +105,7 @@ impl Database {
         let at = self.time.now();
         let position = self.recorder.position();
         let tables = lock(&self.tables);
-        let is_read = |sku: &String| batch.reserves() && tables.uncounted.contains(sku);
+        let is_read = |sku: &String| batch.needs_uncounted() && tables.uncounted.contains(sku);
         let rows = tables.rows_of(&batch.skus());
         let locations = LOCATIONS.into_iter().chain([DAMAGED]).zip(0..);
         let locations = locations.map(|(code, priority)| Location {

@@ -88,6 +88,33 @@ pub(super) async fn orders_get_their_units_when_counting_starts(subject: Subject
     assert_eq!(subject.counts("B").await, (0, 0));
 }
 
+pub(super) async fn backorders_ship_without_stock_when_counting_stops(subject: Subject) {
+    subject.receive("A", 2).await;
+    let allocated = subject.order(&[("A", 1)]).await;
+    subject.receive("~A", 1).await;
+    let waiting = subject.order(&[("A", 4)]).await;
+    subject.receive("~A", -1).await;
+    let mut tx = subject.store.begin().await.expect("a transaction");
+    subject
+        .stock
+        .start_counting(&["A".to_owned()], &mut tx)
+        .await
+        .expect("counted");
+    tx.commit().await.expect("committed");
+    let ship_two = || subject.fulfill(waiting, parcel(&[("A", 2)]));
+    assert!(is_short(&ship_two().await));
+
+    subject.receive("~A", 1).await;
+    ship_two().await.expect("shipped");
+    // The parcel took the free unit, but not that of the other order.
+    assert_eq!(subject.counts("A").await, (1, 3));
+    for order in [waiting, allocated] {
+        assert_eq!(subject.ship(order).await.state, State::Fulfilled);
+    }
+    assert_eq!(subject.counts("A").await, (0, 0));
+    assert_eq!(subject.stock.audit(10).await.expect("an audit"), []);
+}
+
 pub(super) async fn an_amendment_moves_only_the_difference_or_nothing(subject: Subject) {
     let stock = &subject.stock;
     subject.receive("A", 3).await;

@@ -12,7 +12,9 @@ use super::allocate::{Owner, owned};
 use super::levels::check_bounds;
 use super::update::{check_none_short, exceeding, short_line};
 use super::{Decider, Entry};
-use crate::model::{BACKORDER, HeldLine, Lines, MovementKind, Refusal, Reservation, Units};
+use crate::model::{
+    BACKORDER, DEFAULT_LOCATION, HeldLine, Lines, MovementKind, Refusal, Reservation, Units,
+};
 
 /// The source of a shipment.
 struct Shipment<'a> {
@@ -63,7 +65,8 @@ impl Decider {
             let counted = line.parts().iter().filter(|part| part.counted);
             let possible = counted.map(|part| {
                 let each = part.quantity / quantity;
-                (self.shippable(part, &shipment) / each, &part.sku)
+                let exempt = self.uncounted_backorders(part);
+                (self.shippable(part, &shipment, exempt) / each, &part.sku)
             });
             let scarcest = possible.min().filter(|(lines, _)| *lines < wanted);
             short.extend(scarcest.map(|(available, sku)| short_line(line, wanted, available, sku)));
@@ -90,8 +93,8 @@ impl Decider {
         check_none_short(short)
     }
 
-    /// Returns the number of units of a part that can ship.
-    fn shippable(&self, part: &HeldLine, shipment: &Shipment<'_>) -> i64 {
+    /// Returns the number of units of a part that can ship, if `exempt` of its backorders need no stock.
+    fn shippable(&self, part: &HeldLine, shipment: &Shipment<'_>, exempt: i64) -> i64 {
         let mut ready = 0;
         let mut movable = 0;
         for (place, units) in part.unshipped() {
@@ -103,14 +106,28 @@ impl Decider {
                 ready += units.min(self.units(&part.sku, place).on_hand);
             }
         }
-        ready + movable.min(self.unallocated(&part.sku, &shipment.suppliers))
+        ready + movable.min(exempt + self.unallocated(&part.sku, &shipment.suppliers))
     }
 
     /// Ships units of a part that are [shippable](Self::shippable), starting with its own. Returns the number of those that are reported
     /// but not on their shelf, which are left to [`Self::ship_unshelved`].
     fn ship(&mut self, part: &mut HeldLine, quantity: i64, shipment: &Shipment<'_>) -> i64 {
         part.fulfilled += quantity;
-        let left = quantity - self.ship_allocated(part, quantity, shipment, false);
+        let lacking = quantity - self.shippable(part, shipment, 0);
+        let exempt = lacking.clamp(0, self.uncounted_backorders(part));
+        if exempt > 0 {
+            let location = shipment.location.map_or(DEFAULT_LOCATION, String::as_str);
+            self.promise(
+                shipment.owner,
+                part,
+                MovementKind::Amended,
+                BACKORDER,
+                -exempt,
+            );
+            self.record_uncounted_shipment(shipment.owner, part, location, exempt);
+        }
+        let mut left = quantity - exempt;
+        left -= self.ship_allocated(part, left, shipment, false);
         let reported = part
             .unshipped()
             .filter(|(place, _)| shipment.is_reported && shipment.ships_from(place));

@@ -1,4 +1,4 @@
-//! Reservations from before their SKU was counted.
+//! Reservations that are open while counting is turned on or off for their SKU.
 //!
 //! A shop sells five mugs without counting them. Then it turns counting on, and finds the five on its shelf, because they have not shipped
 //! yet. If their orders held no units, it would sell these mugs again.
@@ -6,12 +6,14 @@
 //! An order is a fact, so it gets its units with the switch, even if that causes a shortage. They are backorders, because nobody knows yet
 //! which location has them. A cart gets its units when it is paid for, and only if they exist. Changing it any earlier would invalidate
 //! the version with which its customer is paying.
+//!
+//! If counting is turned off, no delivery will ever be booked for the backorders. So they take the free units that are left, and the rest
+//! ship without stock, as the line of a new order would.
 
 use super::allocate::Owner;
 use super::{Decider, Entry};
 use crate::model::{
-    Allocation, BACKORDER, DEFAULT_LOCATION, HeldLine, MovementKind, Outcome, Refusal, Reservation,
-    Units,
+    BACKORDER, DEFAULT_LOCATION, HeldLine, MovementKind, Outcome, Refusal, Reservation, Units,
 };
 
 impl Decider {
@@ -46,7 +48,14 @@ impl Decider {
             for part in line.parts_mut() {
                 if part.awaits_uncounted(skus) && self.can_hold_units(part) {
                     part.counted = true;
-                    self.record_earlier_shipments(owner, part);
+                    if part.fulfilled > 0 {
+                        self.record_uncounted_shipment(
+                            owner,
+                            part,
+                            DEFAULT_LOCATION,
+                            part.fulfilled,
+                        );
+                    }
                     let unshipped = part.quantity - part.fulfilled;
                     self.promise(owner, part, MovementKind::Imported, BACKORDER, unshipped);
                 }
@@ -55,24 +64,33 @@ impl Decider {
         }
     }
 
-    /// A part is counted as a whole, so the ledger must also explain its units that have left already. They take nothing from the shelf.
-    fn record_earlier_shipments(&mut self, owner: Owner, part: &mut HeldLine) {
-        if part.fulfilled == 0 {
-            return;
+    /// Returns the number of a part's backorders that can ship without stock, because its SKU is not counted any more.
+    pub(super) fn uncounted_backorders(&self, part: &HeldLine) -> i64 {
+        if self.uncounted.contains(&part.sku) {
+            part.backordered
+        } else {
+            0
         }
-        part.allocations.push(Allocation {
-            location: DEFAULT_LOCATION.to_owned(),
-            quantity: part.fulfilled,
-            fulfilled: part.fulfilled,
-        });
-        let shipped = Units::promised(part.fulfilled, true);
-        for (kind, delta) in [
-            (MovementKind::Imported, shipped),
-            (MovementKind::Fulfilled, -shipped),
-        ] {
-            let entry = Entry::of_reservation(owner.id, kind, DEFAULT_LOCATION, delta);
-            self.change(&part.sku, entry);
+    }
+
+    /// A part is counted as a whole, so the ledger must also explain the units that ship while its SKU is not counted. They take nothing
+    /// from the shelf.
+    pub(super) fn record_uncounted_shipment(
+        &mut self,
+        owner: Owner,
+        part: &mut HeldLine,
+        location: &str,
+        quantity: i64,
+    ) {
+        self.promise(owner, part, MovementKind::Imported, location, quantity);
+        for allocation in &mut part.allocations {
+            if allocation.location == location {
+                allocation.fulfilled += quantity;
+            }
         }
+        let delta = -Units::promised(quantity, true);
+        let entry = Entry::of_reservation(owner.id, MovementKind::Fulfilled, location, delta);
+        self.change(&part.sku, entry);
     }
 
     /// Whether a part's SKU still stands for the same product, and has not become a bundle.

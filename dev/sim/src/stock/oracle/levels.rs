@@ -256,7 +256,7 @@ impl Model {
         let is_in_transit = movement.kind == MovementKind::Reallocated && delta.reserved < 0;
         if !is_short(row) && !is_in_transit {
             row.shortage_version = 0;
-        } else if movement.reservation.is_none() {
+        } else if movement.reservation.is_none() || movement.kind == MovementKind::Imported {
             row.shortage_version = row.version;
         }
         movement.version = row.version;

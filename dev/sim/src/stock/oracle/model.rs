@@ -266,6 +266,29 @@ impl Model {
         rows
     }
 
+    /// The units that the present shipment books at a SKU's location without taking them from the shelf. [`Self::book`] allows that
+    /// only for uncounted SKUs.
+    pub(super) fn shipped_without_stock(
+        &self,
+        before: &Reservation,
+        after: &Reservation,
+        shelf: (&str, &str),
+    ) -> i64 {
+        let mut unshipped = shipped_units(after) - shipped_units(before);
+        let mut units = 0;
+        for movement in &self.unexplained {
+            match movement.kind {
+                _ if unshipped <= 0 => break,
+                MovementKind::Fulfilled => unshipped += movement.confirmed_delta,
+                MovementKind::Imported if (&*movement.sku, &*movement.location) == shelf => {
+                    units += movement.confirmed_delta;
+                }
+                _ => {}
+            }
+        }
+        units
+    }
+
     /// Applies the ledger's movements for the change of a reservation. They must add up to the difference of its promises and the
     /// `physical` changes, and each of them must keep the guarantees.
     pub(super) fn book(
@@ -304,8 +327,13 @@ impl Model {
                 .entry((movement.sku.clone(), movement.location.clone()))
                 .or_default();
             *delta = *delta + -delta_of(&movement);
+            let is_uncounted = self.uncounted.contains(&movement.sku);
             let row = self.apply(movement.clone());
-            if !keeps_guarantees(&movement, row) {
+            let is_allowed = match movement.kind {
+                MovementKind::Imported => is_uncounted,
+                _ => keeps_guarantees(&movement, row),
+            };
+            if !is_allowed {
                 let objection = format!("{movement:?} breaks a guarantee in {row:?}");
                 return self.object(Err(objection));
             }

@@ -71,7 +71,7 @@ impl Model {
 
     fn take_step(&mut self, before: &Reservation, step: &Step) -> Decided<Reservation> {
         use MovementKind::{
-            Amended, Confirmed, Fulfilled, Reallocated, Released, Reserved, Returned,
+            Amended, Confirmed, Fulfilled, Imported, Reallocated, Released, Reserved, Returned,
         };
         let mut after = before.clone();
         let mut physical = Deltas::new();
@@ -132,7 +132,14 @@ impl Model {
                     before,
                     after,
                     &shipment,
-                    &[Reserved, Amended, Reallocated, Confirmed, Fulfilled],
+                    &[
+                        Reserved,
+                        Amended,
+                        Reallocated,
+                        Confirmed,
+                        Imported,
+                        Fulfilled,
+                    ],
                 );
             }
             Step::Return { lines, location } => {
@@ -202,9 +209,10 @@ impl Model {
         let mut physical = Deltas::new();
         let mut unshelved = Vec::new();
         for (shelf @ (sku, location), units) in shipped(&after.lines) {
-            let units = units - earlier.get(&shelf).unwrap_or(&0);
+            let exempt = self.shipped_without_stock(before, &after, shelf);
+            let units = units - earlier.get(&shelf).unwrap_or(&0) - exempt;
             let taken = self.take_from_shelf(sku, location, units);
-            if taken < units {
+            if taken < units || exempt > 0 {
                 unshelved.push(sku.to_owned());
             }
             if taken < units && shipment.named.is_none() {

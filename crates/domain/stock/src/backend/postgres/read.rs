@@ -73,7 +73,7 @@ pub(super) async fn view(
     uncounted: Option<&str>,
 ) -> Result<View, StoreError> {
     let timeout = lock_timeout_ms(batch);
-    let uncounted = uncounted.filter(|_| batch.reserves());
+    let uncounted = uncounted.filter(|_| batch.needs_uncounted());
     let mut view = rows(&mut *connection, &batch.skus(), lock, timeout, uncounted).await?;
     if batch.needs_locations(&view.rows) {
         let stored = sqlx::query(locations::LIST)

@@ -75,7 +75,7 @@ pub(super) fn view(
 ) -> Result<View, StoreError> {
     let skus = batch.skus();
     let mut uncounted = BTreeSet::new();
-    if let Some(query) = query.filter(|_| batch.reserves()) {
+    if let Some(query) = query.filter(|_| batch.needs_uncounted()) {
         let mut statement = connection.prepare_cached(&UNCOUNTED.replace("{uncounted}", query))?;
         for sku in &skus {
             uncounted.extend(statement.exists([sku])?.then(|| sku.clone()));
