@@ -3,7 +3,11 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use serde_json::json;
+use proptest::collection::vec;
+use proptest::prelude::{Strategy, any, prop_oneof};
+use proptest::strategy::ValueTree as _;
+use proptest::test_runner::TestRunner;
+use serde_json::{Value, json};
 use stanchion_catalog::Audience;
 use stanchion_importer::shop_file::SheetColumns;
 
@@ -103,4 +107,71 @@ async fn an_export_changes_nothing_in_its_shop_and_recreates_it_in_an_empty_one(
     let (empty, _other_file) = Subject::sqlite().await;
     assert_eq!(counts(&empty, &file).await, [3, 0, 0, 0]);
     assert_eq!(empty.export(false).await, subject.export(false).await);
+}
+
+/// Texts made of the pieces that mean something in our CSV or to a spreadsheet.
+fn text() -> impl Strategy<Value = String> {
+    r#"([|"',;=:/\\ -]| \| |""|38|1\.5|007|true|null|a|é|\PC){0,4}"#
+}
+
+fn attribute() -> impl Strategy<Value = Value> {
+    let scalar = || {
+        prop_oneof![
+        6 => text().prop_map(Value::from),
+        1 => any::<bool>().prop_map(Value::from),
+        1 => any::<i64>().prop_map(Value::from),
+        1 => any::<i32>().prop_map(|cents| json!(f64::from(cents) / 100.0)),
+        ]
+    };
+    prop_oneof![scalar(), vec(scalar(), 0..3).prop_map(Value::from)]
+}
+
+#[tokio::test]
+async fn any_value_survives_an_export_and_an_import() {
+    let mut runner = TestRunner::deterministic();
+    let mut lines = String::new();
+    for n in 0..80 {
+        let values = (text(), attribute(), "[\n\t ]?")
+            .new_tree(&mut runner)
+            .unwrap();
+        let (text, attribute, space) = values.current();
+        let long = format!("{space}{text}\n{text}{space}");
+        // The catalog refuses some of these, so each has a product of its own.
+        let places = [
+            ("/name", json!(text)),
+            ("/seo_title", json!(text)),
+            ("/description", json!(long)),
+            ("/categories", json!([text, "Sale"])),
+            (
+                "/attributes",
+                json!({"a": attribute, "b": text, "c": [text]}),
+            ),
+            ("/attributes", json!({&text: "x"})),
+            ("/variants/0/sku", json!(text)),
+            ("/variants/0/options", json!({"Size": text})),
+            ("/variants/0/options", json!({&text: "x"})),
+            ("/variants/0/description", json!(long)),
+            ("/variants/0/private_attributes", json!({"a": attribute})),
+        ];
+        for (at, (pointer, value)) in places.into_iter().enumerate() {
+            let slug = format!("p{n}-{at}");
+            let mut product = json!({"name": "Pipe", "slug": slug, "currency": "EUR", "variants": [{"sku": slug, "regular_price": 5}]});
+            let (parent, field) = pointer.rsplit_once('/').unwrap();
+            product.pointer_mut(parent).unwrap()[field] = value;
+            lines += &format!("{product}\n");
+        }
+    }
+    let (subject, _file) = Subject::sqlite().await;
+    let created = subject.import(lines).await.0.created;
+    assert!(created > 600, "{created}");
+    let file = export(&subject).await;
+    let (empty, _other_file) = Subject::sqlite().await;
+    assert_eq!(empty.import_sheet(&file).await.1, []);
+    let copy = empty.export(false).await;
+    let original = subject.export(false).await;
+    let pairs = original.lines().zip(copy.lines());
+    let changed: Vec<_> = pairs.filter(|(original, copy)| original != copy).collect();
+    assert_eq!(changed, []);
+    assert_eq!(copy.len(), original.len());
+    assert_eq!(counts(&subject, &file).await, [0, 0, created, 0]);
 }

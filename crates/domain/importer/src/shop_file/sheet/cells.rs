@@ -2,15 +2,17 @@
 //!
 //! A spreadsheet runs `=1+1` as a formula, and saves `00123` as `123` and `1/2` as a date. An apostrophe in front keeps such a cell a text.
 //! This is also the defense against CSV injection that OWASP recommends.
+//!
+//! Our own reader trims cells, and takes the attribute `38` for a number. Double quotes around a text keep it from doing that.
 
 use encoding_rs::WINDOWS_1252;
-use serde_json::Value;
-use stanchion_catalog::currency;
+use serde_json::{Value, json};
+use stanchion_catalog::{Scalar, currency};
 
 /// Separator of the items of a list. Keys of categories often contain a comma.
-pub(super) const SEPARATOR: &str = " | ";
+const SEPARATOR: &str = " | ";
 /// End of an attribute that is a list of one item, which would otherwise look like a text.
-pub(super) const LIST_END: &str = " |";
+const LIST_END: &str = " |";
 /// Largest number of digits of an integer that Excel does not save as `1.2E+11`.
 const MAX_DIGITS: usize = 11;
 /// Number of characters after which Excel cuts a cell, less a margin.
@@ -51,6 +53,83 @@ pub(super) fn items(cell: &str) -> Vec<String> {
     }
     items.retain(|item| !item.is_empty());
     items
+}
+
+fn within_quotes(text: &str) -> Option<&str> {
+    text.strip_prefix('"')?.strip_suffix('"')
+}
+
+/// Removes all pairs of quotes around a text. One that only looks quoted thus gets a further pair.
+fn innermost(text: &str) -> &str {
+    std::iter::successors(Some(text), |text| within_quotes(text))
+        .last()
+        .unwrap_or(text)
+}
+
+pub(super) fn quote(text: &str, needs_quotes: fn(&str) -> bool) -> String {
+    if needs_quotes(innermost(text)) {
+        format!("\"{text}\"")
+    } else {
+        text.to_owned()
+    }
+}
+
+/// Reverses [`quote`].
+pub(super) fn unquote(cell: &str, needs_quotes: fn(&str) -> bool) -> &str {
+    within_quotes(cell)
+        .filter(|text| needs_quotes(innermost(text)))
+        .unwrap_or(cell)
+}
+
+pub(super) fn is_padded(text: &str) -> bool {
+    text.trim().len() < text.len()
+}
+
+/// Reads a number or a boolean that is spelled as an export would, so `007` and `1.50` are none.
+fn literal(text: &str) -> Option<Value> {
+    let value = json!(serde_json::from_str::<Scalar>(text).ok()?);
+    (!value.is_string() && self::text(&value) == text).then_some(value)
+}
+
+/// Whether the text of an attribute would be read back as something else.
+fn is_ambiguous(text: &str) -> bool {
+    text.is_empty() || is_padded(text) || literal(text).is_some()
+}
+
+/// Writes the value of an attribute.
+pub(super) fn attribute(value: &Value) -> String {
+    let quoted = |item: &Value| match item {
+        Value::String(text) => quote(text, is_ambiguous).into(),
+        other => other.clone(),
+    };
+    match value.as_array().map(Vec::as_slice) {
+        None => list(&quoted(value)),
+        Some([]) => LIST_END.trim().to_owned(),
+        Some([only]) => list(&quoted(only)) + LIST_END,
+        Some(items) => list(&items.iter().map(quoted).collect()),
+    }
+}
+
+/// Reverses [`attribute`]. An edited value keeps the type of the `stored` one if it can.
+pub(super) fn read_attribute(cell: &str, stored: &Value) -> Value {
+    let like = |stored: &Value, item: &str| {
+        let typed = match (stored, item.to_lowercase().parse()) {
+            (Value::Number(_), Ok(new @ Value::Number(_)))
+            | (Value::Bool(_), Ok(new @ Value::Bool(_))) => Some(new),
+            (Value::String(_), _) => None,
+            _ => literal(item),
+        };
+        typed.unwrap_or_else(|| unquote(item, is_ambiguous).into())
+    };
+    let is_list = cell.contains(SEPARATOR) || cell.ends_with(LIST_END) || cell == LIST_END.trim();
+    if stored.is_array() || is_list {
+        items(cell)
+            .iter()
+            .map(|item| like(&stored[0], item))
+            .collect()
+    } else {
+        like(stored, &cell.replace("||", "|"))
+    }
 }
 
 /// Whether a spreadsheet would take a cell for something else than a text, without the apostrophes at its start.
@@ -169,7 +248,7 @@ mod tests {
     #[test]
     fn an_item_can_contain_the_separator() {
         let values = ["Medium | 500mm", "|", "a||b", "c"];
-        assert_eq!(items(&list(&serde_json::json!(values))), values);
+        assert_eq!(items(&list(&json!(values))), values);
         assert_eq!(items("a|b | | c"), ["a", "b", "c"]);
     }
 

@@ -120,12 +120,9 @@ impl<'a> Field<'a> {
                 let names = options.iter().map(|option| option["name"].clone());
                 cells::list(&names.collect())
             }
-            ("attributes" | "private_attributes", value @ Value::Array(items))
-                if items.len() == 1 && items[0] != "" =>
-            {
-                cells::list(value) + cells::LIST_END
-            }
-            ("categories" | "attributes" | "private_attributes", value) => cells::list(value),
+            ("attributes" | "private_attributes", value) => cells::attribute(value),
+            ("categories", value) => cells::list(value),
+            (_, Value::String(text)) => cells::quote(text, cells::is_padded),
             (_, value) => cells::text(value),
         }
     }

@@ -350,15 +350,8 @@ fn new_value(
             "no" | "false" | "0" => false.into(),
             _ => return Err("must be `yes` or `no`"),
         },
-        ("attributes" | "private_attributes", _) => {
-            let is_list = cell.contains(cells::SEPARATOR) || cell.ends_with(cells::LIST_END);
-            if stored.is_array() || is_list {
-                items().map(|item| like(&stored[0], &item)).collect()
-            } else {
-                like(stored, &cell.replace("||", "|"))
-            }
-        }
-        _ => cell.into(),
+        ("attributes" | "private_attributes", _) => cells::read_attribute(cell, stored),
+        _ => cells::unquote(cell, cells::is_padded).into(),
     };
     Ok((new != *stored).then_some(new))
 }
@@ -368,13 +361,4 @@ fn option(stored: &Value, name: &str) -> Value {
     let mut options = stored.as_array().into_iter().flatten();
     let known = options.find(|option| option["name"] == name).cloned();
     known.unwrap_or_else(|| json!({"name": name, "values": []}))
-}
-
-/// Reads the value of an attribute. It stays a number or a boolean if it can, and is otherwise a text.
-fn like(stored: &Value, cell: &str) -> Value {
-    match (stored, cell.to_lowercase().parse()) {
-        (Value::Number(_), Ok(new @ Value::Number(_)))
-        | (Value::Bool(_), Ok(new @ Value::Bool(_))) => new,
-        _ => cell.into(),
-    }
 }
