@@ -8,6 +8,7 @@ mod bundles;
 mod job;
 mod line;
 mod lines;
+mod missing;
 mod outcome;
 mod preview;
 mod round;
@@ -38,6 +39,8 @@ use self::line::ProductLine;
 pub(crate) use self::line::explain_required;
 pub use self::line::{BadLine, EarlierLine, Reason, parse_line};
 pub use self::lines::{Line, Lines};
+use self::missing::Listed;
+pub use self::missing::{Missing, MissingItem};
 pub use self::preview::{FieldChange, Preview, ProductChange};
 use self::seen::{MAX_SKUS, SeenSkus};
 pub use self::target::{BACKORDER_LIMIT, ImportTarget, StatedQuantity, StatedStock};
@@ -61,6 +64,10 @@ pub struct ImportOptions {
     pub currency: Option<String>,
     /// Whether the import only reports, and writes nothing.
     pub dry_run: bool,
+    /// Whether a CSV file has the whole catalog, so that the report lists what is [`Missing`] from it.
+    pub complete: bool,
+    /// Whether what a complete file lacks is taken off sale.
+    pub withdraw: bool,
 }
 
 impl ImportOptions {
@@ -135,6 +142,9 @@ pub struct ImportReport {
     /// Findings about a shop file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub file: Option<Report>,
+    /// What a complete file lacks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub missing: Option<Missing>,
     /// The first variants that a dry run would change. The owner of the [`ImportTarget`] takes them from its [`Preview`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<ProductChange>,
@@ -198,6 +208,8 @@ struct Run {
     currency: OnceLock<String>,
     /// The SKUs of the file, unless duplicates are allowed.
     seen: Option<SeenSkus>,
+    /// What the file has, if it is complete.
+    listed: Option<Listed>,
     bundles: Bundles,
     /// Number of rows that fills a transaction. It shrinks while SQLite is slow.
     max_rows: AtomicUsize,
@@ -304,6 +316,7 @@ impl Importer {
             target,
             currency: currency.map_or_else(OnceLock::new, OnceLock::from),
             seen: (!options.allow_duplicates).then(seen),
+            listed: options.complete.then(|| Listed::new(self.ids.next())),
             options,
             bundles: Bundles::default(),
             max_rows: AtomicUsize::new(batch::MAX_ROWS),
@@ -311,7 +324,7 @@ impl Importer {
         // The reader works while the database writes. It ends when the channel is closed.
         let (batcher, parsed) = Batcher::new(Arc::clone(&run));
         let reading = read(batcher);
-        let mut writer = Writer::new(run, events, stock);
+        let mut writer = Writer::new(Arc::clone(&run), events, stock);
         let written = writer.write_all(parsed).await;
         let read = reading.await.map_err(io::Error::other);
         let summary = writer.summary;
@@ -321,14 +334,17 @@ impl Importer {
                 tracing::warn!(%error, "cannot update the query planner's statistics; listing products may be slow");
             }
         }
-        let file = written.and_then(|()| read?).map_err(|cause| ImportError {
+        let failed = |cause| ImportError {
             committed: summary,
             cause,
-        })?;
+        };
+        let file = written.and_then(|()| read?).map_err(failed)?;
+        let missing = missing::find(&run, &summary, file.as_ref()).await;
         Ok(ImportReport {
             summary,
             warnings: writer.warnings.to_vec(),
             file,
+            missing: missing.map_err(failed)?,
             changes: Vec::new(),
         })
     }

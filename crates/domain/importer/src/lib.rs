@@ -9,6 +9,6 @@ pub use export::{ExportOptions, export, export_pages};
 pub use import::{
     BACKORDER_LIMIT, BadLine, EarlierLine, FieldChange, ImportError, ImportEvent, ImportFailure,
     ImportOptions, ImportReport, ImportSummary, ImportTarget, ImportedStock, Importer, Line, Lines,
-    Preview, ProductChange, Reason, StatedQuantity, StatedStock, parse_line,
+    Missing, MissingItem, Preview, ProductChange, Reason, StatedQuantity, StatedStock, parse_line,
 };
 pub use plan::{Gallery, ImageColumns, ImageLink, Plan, Row};

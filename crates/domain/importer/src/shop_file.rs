@@ -5,6 +5,7 @@ mod draft;
 mod edit;
 mod index;
 mod inventory;
+mod mapping;
 mod matching;
 mod planning;
 mod prices;
@@ -17,13 +18,16 @@ mod variant;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
 use utoipa::ToSchema;
 
 pub use self::draft::ShopProduct;
+pub(crate) use self::edit::withdraw_variant;
 pub use self::inventory::{Inventory, InventoryLevel, InventoryRow, match_inventory};
+pub use self::mapping::{Column, MappedColumn, Mapping};
 pub(crate) use self::prices::has_ended;
 pub use self::reader::Reader;
 pub use self::sheet::{Sheet, SheetColumns};
@@ -55,6 +59,16 @@ pub enum Format {
     Stanchion,
 }
 
+impl FromStr for Format {
+    type Err = &'static str;
+
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
+        serde_json::from_value(name.into()).or(Err(
+            "the format must be `stanchion`, `shopify`, `shopify_inventory` or `woocommerce`",
+        ))
+    }
+}
+
 /// Reason why a whole file cannot be read.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -65,6 +79,14 @@ pub enum ShopFileError {
     /// The file is not a product export, or it is damaged. Contains the reason and the next step.
     #[error("{0}")]
     Invalid(String),
+    /// The columns cannot be read safely without another [`Mapping`].
+    #[error("{reason}")]
+    Columns {
+        /// The reason and the next step.
+        reason: String,
+        /// The file's columns, with proposals.
+        columns: Vec<Column>,
+    },
     /// The input failed.
     #[error("cannot read the file: {0}")]
     Io(#[from] io::Error),
@@ -91,6 +113,12 @@ pub struct Report {
     pub variants: u64,
     /// Number of images. An image that the variants of a product share counts once.
     pub images: u64,
+    /// Number of the first row of each file. Rows are numbered through all files of an import.
+    pub first_rows: Vec<u32>,
+    /// All columns.
+    pub columns: Vec<Column>,
+    /// Headers of the metafields that have values and were imported as private attributes. Map them to show them to shoppers.
+    pub private_columns: Vec<String>,
     /// Values that were changed or dropped, by kind.
     pub warnings: Vec<Warning>,
     /// Headers of the columns that have values and are not imported.
@@ -132,9 +160,9 @@ impl Warning {
 /// Recognizes a file by its first [`DETECT_BYTES`]. Returns `None` if it is not CSV, so that it can be read as NDJSON.
 ///
 /// # Errors
-/// [`ShopFileError::Invalid`] for a spreadsheet, an archive, or CSV that is not a product export.
-pub fn detect(start: &[u8]) -> Result<Option<Format>, ShopFileError> {
-    Ok(table::header(start)?.map(|header| header.columns.format))
+/// [`ShopFileError::Invalid`] for a spreadsheet or an archive, and [`ShopFileError::Columns`] for CSV that fits no format.
+pub fn detect(start: &[u8], mapping: &Mapping) -> Result<Option<Format>, ShopFileError> {
+    Ok(table::header(start, mapping)?.map(|header| header.columns.format))
 }
 
 /// Warnings by kind.

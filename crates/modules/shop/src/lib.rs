@@ -27,7 +27,7 @@ pub use catalog_cache::{
 pub use error::{ShopError, UnservedLine};
 pub use images::{ImageSettings, Images, job_kinds};
 pub use problems::ShopProblem;
-pub use products::import::{Import, ImportInput};
+pub use products::import::{Import, ImportFile, ImportInput};
 pub use products::shop_files::ShopFileQueue;
 pub use products::{Products, WriteOff};
 pub use sales::{KeyLookup, Sales};

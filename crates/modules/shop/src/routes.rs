@@ -7,6 +7,7 @@ mod catalog;
 mod categories;
 mod changes;
 mod extract;
+mod form;
 mod images;
 mod locations;
 mod media;

@@ -1,4 +1,4 @@
-use std::fs::File;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -6,12 +6,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::Context as _;
 use clap::Args;
+use futures_util::stream::{self, StreamExt as _};
 use stanchion_catalog::ImportedImages;
-use stanchion_importer::shop_file::{Format, Warning};
-use stanchion_importer::{ImportEvent, ImportOptions, ImportReport, ImportedStock};
-use stanchion_shop::{Import, ImportInput, Products, ShopFileQueue};
+use stanchion_importer::shop_file::{Format, MappedColumn, Mapping, ShopFileError, Warning};
+use stanchion_importer::{
+    ImportEvent, ImportFailure, ImportOptions, ImportReport, ImportedStock, Missing,
+};
+use stanchion_shop::{Import, ImportFile, ImportInput, Products, ShopFileQueue};
 use stanchion_store::StoreError;
-use tokio::io::AsyncRead;
 use tokio::sync::mpsc;
 use tokio_util::io::InspectReader;
 
@@ -28,11 +30,13 @@ use crate::database;
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: stanchion import products_export.csv --currency EUR --create\n\
+                  Read a supplier's file: stanchion import list.csv --map 'Item no=sku' --map 'Net price=cost'\n\
                   Restore an export: stanchion import --replace products.ndjson"
 )]
 pub(crate) struct Arguments {
-    /// Input file, or - for standard input
-    file: PathBuf,
+    /// Input file, or - for standard input. Several CSV files with the same columns are one import
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<PathBuf>,
     /// Create the SQLite database if it does not exist
     #[arg(long)]
     create: bool,
@@ -42,6 +46,18 @@ pub(crate) struct Arguments {
     /// Currency of the prices, such as EUR; needed only while the shop has none and the file does not state one
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
+    /// CSV: read the file as `stanchion`, `shopify`, `shopify_inventory` or `woocommerce`, instead of detecting its format
+    #[arg(long)]
+    format: Option<Format>,
+    /// CSV: read a column as a field such as `sku`, `cost` or `attribute:brand`, or `ignore` it; can be repeated
+    #[arg(long, value_name = "HEADER=FIELD")]
+    map: Vec<MappedColumn>,
+    /// CSV: the files have the whole catalog, so list the products and variants that they lack
+    #[arg(long)]
+    complete: bool,
+    /// With --complete: archive the missing products, and disable the missing variants
+    #[arg(long, requires = "complete")]
+    withdraw: bool,
     /// CSV: also apply quantities to existing SKUs. An outdated file then overwrites the sales made since it was exported
     #[arg(long)]
     set_stock: bool,
@@ -63,7 +79,11 @@ pub(crate) struct Arguments {
 const EVENTS: usize = 64;
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
-    let (stream, file) = open(&arguments.file).await?;
+    let mut files = Vec::new();
+    for path in &arguments.files {
+        files.push(open(path).await?);
+    }
+    let ImportFile { stream, file } = files.remove(0);
     let size = file
         .as_ref()
         .and_then(|file| Some(file.metadata().ok()?.len()));
@@ -84,8 +104,15 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     };
     let settings = session.config.shop();
     let input = ImportInput {
-        stream: Box::new(stream),
-        file,
+        first: ImportFile {
+            stream: Box::new(stream),
+            file,
+        },
+        further: (!files.is_empty()).then(|| stream::iter(files).map(Ok).boxed()),
+        mapping: Mapping {
+            format: arguments.format,
+            columns: arguments.map,
+        },
         directory: settings.media.directory(),
         queue: ShopFileQueue::default(),
         shop_currency,
@@ -97,10 +124,14 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             set_stock: arguments.set_stock,
             currency: arguments.currency,
             dry_run: arguments.dry_run,
+            complete: arguments.complete,
+            withdraw: arguments.withdraw,
         },
     };
     // A wrong file or option must not leave a new database.
-    let import = Import::open(input, session.clock.now()).await?;
+    let import = Import::open(input, session.clock.now())
+        .await
+        .map_err(explain)?;
     let (store, _temporary) = match existing {
         Some(store) => (store, None),
         None if arguments.dry_run => database::open_or_temporary(session).await?,
@@ -118,25 +149,52 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     if arguments.json {
         print_json(&report)?;
     } else {
-        print_report(&report, arguments.dry_run)?;
+        print_report(&report, &arguments.files, arguments.dry_run)?;
     }
-    Ok(if report.summary.failed == 0 {
+    let failure = report.missing.and_then(|missing| missing.failure);
+    Ok(if report.summary.failed == 0 && failure.is_none() {
         ExitCode::SUCCESS
     } else {
         ExitCode::FAILURE
     })
 }
 
+/// Adds the proposed mapping to an error about the columns.
+fn explain(failure: ImportFailure) -> anyhow::Error {
+    let ImportFailure::Input(error) = &failure else {
+        return failure.into();
+    };
+    let Some(ShopFileError::Columns { reason, columns }) =
+        error.get_ref().and_then(|inner| inner.downcast_ref())
+    else {
+        return failure.into();
+    };
+    let options = columns.iter().filter_map(|column| {
+        let header = column.header.replace('\'', r"'\''");
+        Some(format!(" --map '{header}={}'", column.proposal.as_ref()?))
+    });
+    let options: String = options.collect();
+    let hint = if options.is_empty() {
+        "the options are --map 'HEADER=FIELD' and --format"
+    } else {
+        "check this proposal:"
+    };
+    anyhow::Error::msg(printable(&format!("{reason}; {hint}{options}")))
+}
+
 /// Opens the input. A regular file is also returned for random access.
-async fn open(path: &Path) -> anyhow::Result<(Box<dyn AsyncRead + Send + Unpin>, Option<File>)> {
+async fn open(path: &Path) -> anyhow::Result<ImportFile> {
     if path == Path::new("-") {
-        return Ok((Box::new(tokio::io::stdin()), None));
+        return Ok(ImportFile::streamed(tokio::io::stdin()));
     }
     let input = tokio::fs::File::open(path).await;
     let input = input.with_context(|| format!("cannot open {}", path.display()))?;
     let file = input.try_clone().await?.into_std().await;
     let is_regular = file.metadata()?.is_file();
-    Ok((Box::new(input), is_regular.then_some(file)))
+    Ok(ImportFile {
+        stream: Box::new(input),
+        file: is_regular.then_some(file),
+    })
 }
 
 async fn show(
@@ -180,10 +238,12 @@ fn print_report(
         summary,
         warnings,
         file,
+        missing,
         ..
     }: &ImportReport,
+    paths: &[PathBuf],
     dry_run: bool,
-) -> std::io::Result<()> {
+) -> io::Result<()> {
     let counts = format!(
         "{} created, {} updated, {} unchanged, {} failed",
         summary.created, summary.updated, summary.unchanged, summary.failed
@@ -210,12 +270,20 @@ fn print_report(
                 format!("variants  {counts}"),
             ]),
         }
+        if paths.len() > 1 {
+            for (path, row) in paths.iter().zip(&file.first_rows) {
+                lines.push(format!("file      {} starts at row {row}", path.display()));
+            }
+        }
         lines.push(format!(
             "stock     {applied} counts applied, {skipped} skipped{existing}"
         ));
         lines.extend(summary.images.into_iter().flat_map(describe_images));
         let warnings = file.warnings.iter().chain(warnings);
         lines.extend(warnings.flat_map(|warning| describe_warning(warning, "row")));
+        if !file.private_columns.is_empty() {
+            lines.push(format!("private   {}", file.private_columns.join(", ")));
+        }
         if !file.ignored_columns.is_empty() {
             lines.push(format!("ignored   {}", file.ignored_columns.join(", ")));
         }
@@ -227,10 +295,34 @@ fn print_report(
                 .flat_map(|warning| describe_warning(warning, "line")),
         );
     }
+    lines.extend(missing.iter().flat_map(describe_missing));
     lines.extend(dry_run.then(|| "This was a dry run: nothing was written.".to_owned()));
     lines
         .iter()
         .try_for_each(|line| print(printable(line).trim_end()))
+}
+
+fn describe_missing(missing: &Missing) -> Vec<String> {
+    let counts = format!(
+        "{} products and {} further variants",
+        missing.products, missing.variants
+    );
+    let outcome = match &missing.failure {
+        Some(failure) => failure.clone(),
+        None if missing.items.is_empty() => "nothing".to_owned(),
+        None if missing.withdrawn => format!("{counts}, withdrawn"),
+        None => format!("{counts}; add --withdraw to take them off sale"),
+    };
+    let items = missing.items.iter().map(|item| {
+        format!(
+            "          {} {}",
+            item.slug,
+            item.sku.as_deref().unwrap_or_default()
+        )
+    });
+    std::iter::once(format!("missing   {outcome}"))
+        .chain(items)
+        .collect()
 }
 
 fn describe_images(images: ImportedImages) -> Vec<String> {

@@ -82,7 +82,7 @@ async fn an_unsupported_media_type_is_rejected() {
         (Method::PATCH, id, "application/json-patch+json"),
         (Method::PATCH, id, "application/x-www-form-urlencoded"),
         (Method::POST, "/v1/catalog/import", "application/json"),
-        (Method::POST, "/v1/catalog/import", "multipart/form-data"),
+        (Method::POST, "/v1/catalog/import", "multipart/mixed"),
     ] {
         let request = world.overwrite(method, path).bearer_auth(&key).body("{}");
         let request = request.header("content-type", media_type);

@@ -17,6 +17,9 @@ on_both_databases! {
     no_order_of_files_doubles_a_quantity_or_undoes_a_sale
     a_sheet_changes_only_the_cells_that_differ
     only_a_file_with_dates_changes_a_sale_with_dates
+    columns_are_read_as_stated_and_no_amount_is_dropped
+    only_complete_files_withdraw_what_they_lack
+    a_form_is_imported_whole_or_not_at_all
     every_export_preserves_sales_and_costs
     a_copy_in_another_batch_leaves_the_sku_to_the_original
     an_export_with_bundles_can_be_imported
@@ -27,6 +30,13 @@ on_both_databases! {
     the_rows_of_a_sku_apply_in_every_batch
     a_dry_run_lists_the_orders_that_it_would_replace
     a_failed_rename_writes_off_nothing
+}
+
+const FORM: &str = "multipart/form-data; boundary=border";
+const FORM_END: &str = "--border--\r\n";
+
+fn part(name: &str, content: &str) -> String {
+    format!("--border\r\ncontent-disposition: form-data; name=\"{name}\"\r\n\r\n{content}\r\n")
 }
 
 struct Shop {
@@ -42,10 +52,19 @@ impl FromWorld for Shop {
 }
 
 impl Shop {
-    /// Returns the lines of the response. The last one is the report, or a problem.
+    /// Returns the lines of the response. The last one is the report, or a problem. A line `---` separates several files.
     async fn import(&self, query: &str, file: &str) -> Vec<Value> {
         let path = format!("/v1/catalog/import?{query}");
-        let request = self.world.post_as(&self.key, &path).body(file.to_owned());
+        let request = self.world.post_as(&self.key, &path);
+        let request = if file.contains("\n---\n") {
+            let parts: String = file
+                .split("\n---\n")
+                .map(|file| part("file", file))
+                .collect();
+            request.header("content-type", FORM).body(parts + FORM_END)
+        } else {
+            request.body(file.to_owned())
+        };
         let request = request.timeout(std::time::Duration::from_secs(120));
         let text = request.read_text().await;
         let lines = text.lines().map(|line| serde_json::from_str(line).unwrap());
@@ -285,6 +304,33 @@ async fn a_sheet_changes_only_the_cells_that_differ(shop: Shop) {
 
 async fn only_a_file_with_dates_changes_a_sale_with_dates(shop: Shop) {
     run_cases(&shop, include_str!("later_imports/prices.txt")).await;
+}
+
+async fn columns_are_read_as_stated_and_no_amount_is_dropped(shop: Shop) {
+    run_cases(&shop, include_str!("later_imports/columns.txt")).await;
+}
+
+async fn only_complete_files_withdraw_what_they_lack(shop: Shop) {
+    run_cases(&shop, include_str!("later_imports/complete.txt")).await;
+}
+
+async fn a_form_is_imported_whole_or_not_at_all(shop: Shop) {
+    let file = part("file", "sku,name,price\nA,Lamp,9");
+    let cut_off = file.repeat(2);
+    let too_many = file.repeat(51) + FORM_END;
+    let misnamed = file + &part("file2", "sku,name,price\nB,Bowl,9") + FORM_END;
+    for body in [cut_off, too_many, misnamed] {
+        let request = shop
+            .world
+            .post_as(&shop.key, "/v1/catalog/import?currency=EUR");
+        request
+            .header("content-type", FORM)
+            .body(body)
+            .fetch()
+            .refused(400, "bad-request")
+            .await;
+        assert!(shop.variants().await.is_empty());
+    }
 }
 
 async fn every_export_preserves_sales_and_costs(shop: Shop) {

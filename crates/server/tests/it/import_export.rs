@@ -202,6 +202,32 @@ async fn a_dry_run_prints_the_report_of_the_import_and_leaves_no_database() {
 }
 
 #[tokio::test]
+async fn a_suppliers_files_are_imported_with_the_proposed_mapping() {
+    let directory = TempDir::new().expect("a directory");
+    for (name, row) in [
+        ("a.csv", "A;Lamp;9,50;active"),
+        ("b.csv", "B;Bowl;4;active"),
+        ("empty.csv", ""),
+    ] {
+        let file = format!("Item no;Title;Retail;Status\n{row}");
+        std::fs::write(directory.path().join(name), file).expect("a file");
+    }
+    let import = || stanchion(directory.path()).args(["import", "--create", "--currency", "EUR"]);
+    let proposal = "--map 'Item no=sku' --map 'Title=name' --map 'Retail=regular_price'";
+    assert_contains(&fail(import().arg("a.csv")).await, proposal);
+    let mapped = || import().args(proposal.split_terminator('\'').map(str::trim));
+    let report = succeed(mapped().args(["a.csv", "b.csv"])).await;
+    assert_contains(&report, "2 created");
+    assert_contains(&report, "b.csv starts at row 3");
+    fail(mapped().args(["empty.csv", "--complete", "--withdraw"])).await;
+    let report = succeed(mapped().args(["a.csv", "--complete"])).await;
+    assert_contains(
+        &report,
+        "add --withdraw to take them off sale\n          bowl\n",
+    );
+}
+
+#[tokio::test]
 async fn a_shop_export_takes_the_currency_of_the_shop() {
     let directory = TempDir::new().expect("a directory");
     let shop = || stanchion(directory.path());

@@ -33,6 +33,22 @@ pub(super) struct Item {
     pub line: Option<u64>,
 }
 
+impl Item {
+    pub(super) fn new(run: &Run, draft: impl Draft, line: Option<u64>) -> Self {
+        let keys = draft.keys();
+        let ids = keys.ids.iter().map(hash);
+        let slugs = keys.slugs.iter().map(|slug| hash(("slug", slug)));
+        let hashes = ids.chain(slugs).chain(keys.skus.iter().map(hash)).collect();
+        Self {
+            draft: Box::new(draft),
+            keys,
+            hashes,
+            id: run.importer.ids.next(),
+            line,
+        }
+    }
+}
+
 pub(super) fn hash(key: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     key.hash(&mut hasher);
@@ -80,21 +96,12 @@ impl Batcher {
     /// Adds a draft; see [`Item::line`].
     pub(crate) async fn add(&mut self, draft: impl Draft, line: Option<u64>) -> io::Result<()> {
         self.check()?;
-        let keys = draft.keys();
-        let ids = keys.ids.iter().map(hash);
-        let slugs = keys.slugs.iter().map(|slug| hash(("slug", slug)));
-        let hashes: Vec<_> = ids.chain(slugs).chain(keys.skus.iter().map(hash)).collect();
+        let item = Item::new(&self.run, draft, line);
         let batch = &mut self.batch;
-        batch.hashes.extend(&hashes);
-        batch.rows += draft.rows().max(1);
-        batch.bytes += draft.bytes();
-        batch.items.push(Item {
-            draft: Box::new(draft),
-            keys,
-            hashes,
-            id: self.run.importer.ids.next(),
-            line,
-        });
+        batch.hashes.extend(&item.hashes);
+        batch.rows += item.draft.rows().max(1);
+        batch.bytes += item.draft.bytes();
+        batch.items.push(item);
         if batch.rows >= MAX_ROWS || batch.bytes >= MAX_BYTES {
             self.flush().await?;
         }

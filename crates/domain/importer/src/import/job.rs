@@ -247,8 +247,11 @@ impl Job<'_> {
         let input = plan.input.take();
         let prepared = input.map_or(Ok(None), |input| self.prepare(at, id, input, stored));
         let write = prepared.as_ref().ok().and_then(Option::as_ref);
+        let current = id.and_then(|id| stored.with_id(id));
+        if let Some(listed) = &self.run.listed {
+            listed.add(current, write, &plan.rows);
+        }
         if let Some(write) = write {
-            let current = id.and_then(|id| stored.with_id(id));
             let found = surprises::find(current, write, &plan.rows, context.now);
             plan.warnings.extend(found);
         }

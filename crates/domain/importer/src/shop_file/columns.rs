@@ -3,18 +3,34 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::LazyLock;
 
+use super::mapping::{Column, IGNORE, Mapping, looks_like_amount, propose};
 use super::{Format, ShopFileError, sheet};
 
 /// Largest number of metafield columns. Further ones are ignored.
 const MAX_CUSTOM: usize = 500;
 /// Order of WooCommerce's columns at the start, and around the weight.
-const FIRST: &str = "id type sku barcode name published - visibility summary description sale_start sale_end - - in_stock quantity";
+const FIRST: &str = "id type sku barcode name published - visibility summary description sale_start sale_end taxable - in_stock quantity";
 const LAST: &str = "backorders - weight - - - - - sale_price price categories tags - images - - parent - - - - - position";
 /// Fields of each numbered option or attribute.
 pub(super) const OPTION: [&str; 3] = ["option_name", "option_value", "option_visible"];
 
 /// Fields that the variants of a product share, besides the name and the metafields.
-const PRODUCT: &str = "summary description seo_title seo_description brand categories type tags published status gift_card images";
+const PRODUCT: &str = "summary description seo_title seo_description brand categories type tags published visibility status gift_card images";
+/// Fields that a list of WooCommerce can change.
+const VARIANT: [&str; 9] = [
+    "price",
+    "sale_price",
+    "cost",
+    "quantity",
+    "in_stock",
+    "backorders",
+    "barcode",
+    "weight",
+    "taxable",
+];
+
+/// The fields of an export that a column can be mapped to, besides attributes and WooCommerce's two prices.
+const MAPPABLE: &str = "sku name description seo_title seo_description price cost barcode quantity";
 
 /// Meanings by section and normalized text.
 static TABLE: LazyLock<HashMap<(&str, String), &str>> = LazyLock::new(|| {
@@ -49,75 +65,194 @@ fn parenthesis(header: &str) -> Option<(&str, &str)> {
     header.strip_suffix(')')?.rsplit_once('(')
 }
 
+/// The way in which a metafield becomes an attribute.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Custom {
+    Private,
+    Public,
+    /// A public list of values from Shopify's taxonomy.
+    Taxonomy,
+}
+
 pub(super) struct Columns {
     pub format: Format,
     pub headers: Vec<String>,
+    /// The field that the user has stated for each column. In our own CSV, also the one that its header names.
+    pub stated: Vec<Option<String>>,
     /// Column of each field. The number is that of an option, and otherwise 0.
     pub fields: BTreeMap<(&'static str, u32), usize>,
-    /// Metafields: the column, the name of the attribute, and whether it is public.
-    pub custom: Vec<(usize, String, bool)>,
+    /// Metafields: the column, the name of the attribute, and its kind.
+    pub custom: Vec<(usize, String, Custom)>,
     pub milligrams_per_unit: i128,
     /// First column that was recognized only by its position.
     pub guessed: Option<usize>,
 }
 
 impl Columns {
-    pub(super) fn new(headers: &[String]) -> Result<Self, ShopFileError> {
-        let shopify = Self::named(Format::Shopify, headers);
-        let mut woo = Self::named(Format::WooCommerce, headers);
-        woo.fill_by_position();
-        // `sku` and `name` are also headers of WooCommerce, but it writes them with capital letters.
-        let is_foreign = |(at, header): (usize, &String)| {
-            !sheet::is_column(header)
-                && (woo.is_used(at) || shopify.fields.values().any(|column| *column == at))
+    pub(super) fn new(headers: &[String], mapping: &Mapping) -> Result<Self, ShopFileError> {
+        let stated = mapping.fields(headers).map_err(|reason| {
+            Self::named(Format::Stanchion, headers, &vec![None; headers.len()]).refusal(reason)
+        })?;
+        let mut columns = match mapping.format {
+            Some(format) => Self::named(format, headers, &stated),
+            None => Self::best(headers, &stated),
         };
-        let may_be_sheet = sheet::is_header(headers) && !headers.iter().enumerate().any(is_foreign);
-        let as_sheet = || Self {
-            headers: headers.to_vec(),
-            ..Self::named(Format::Stanchion, &[])
+        if columns.format == Format::WooCommerce && columns.is_list() {
+            // The name may be that of a variation, such as "Hoodie - S".
+            columns
+                .fields
+                .retain(|(field, _), _| !matches!(*field, "name" | "parent" | "position"));
+        }
+        match columns.obstacle() {
+            Some(reason) => Err(columns.refusal(reason)),
+            None => Ok(columns),
+        }
+    }
+
+    /// Chooses the format that explains the most columns, among those that the file can have.
+    fn best(headers: &[String], stated: &[Option<String>]) -> Self {
+        let [own, woo, mut shopify] = [Format::Stanchion, Format::WooCommerce, Format::Shopify]
+            .map(|format| Self::named(format, headers, stated));
+        // An export names its SKUs itself.
+        if stated.iter().flatten().any(|field| field == "sku") {
+            return own;
+        }
+        // Any supplier has headers such as `Brand` and `Type`, so they must not turn a list with our columns into a file of WooCommerce.
+        let is_only_ours = |at: usize| {
+            matches!(&*headers[at], "sku" | "id") || (own.is_used(at) && !woo.is_used(at))
         };
-        if may_be_sheet
-            && headers
-                .iter()
-                .any(|header| header == "sku" || header == "id")
-        {
-            return Ok(as_sheet());
+        let is_own_list = own.explained() > 1 && (0..headers.len()).any(is_only_ours);
+        let is_woo_export = !woo.is_list() && woo.has(&["price", "parent"]);
+        let may_be_woo = (is_woo_export || !is_own_list)
+            && woo.has(&["id", "sku", "name"])
+            && woo.explained() >= shopify.explained().max(2);
+        let may_be_shopify = !shopify.is_list()
+            || shopify
+                .fields
+                .values()
+                .any(|at| headers[*at].starts_with("Variant "));
+        if shopify.has(&["inventory"]) && !shopify.has(&["price"]) {
+            shopify.format = Format::ShopifyInventory;
         }
-        let has_handle = shopify.has(&["handle"]);
-        let has_product = has_handle || headers.iter().any(|header| header.starts_with("Variant "));
-        let is_list = woo.has(&["id", "sku"])
-            && woo.fields.len() + woo.custom.len() > 1
-            && shopify.fields.values().all(|at| woo.is_used(*at));
-        let is_woo = woo.has(&["price", "parent", "in_stock", "visibility"])
-            || (woo.has(&["sku"]) && woo.has(&["quantity", "summary"]))
-            || is_list;
-        // WooCommerce would ignore the price of `SKU,Name,Price`.
-        let is_woo = is_woo
-            && (!may_be_sheet
-                || headers
-                    .iter()
-                    .enumerate()
-                    .all(|(at, header)| woo.is_used(at) || !sheet::is_column(header)));
-        if is_woo && woo.has(&["id", "sku", "name"]) && !(has_product && shopify.has(&["price"])) {
-            return Ok(woo.with_weight_unit().with_sale_dates());
+        let mut best = own;
+        for (other, is_possible) in [(woo, may_be_woo), (shopify, may_be_shopify)] {
+            if is_possible && other.explained() >= best.explained() {
+                best = other;
+            }
         }
-        let reason = if has_product && shopify.has(&["inventory"]) && !shopify.has(&["price"]) {
-            let format = Format::ShopifyInventory;
-            return Ok(Self { format, ..shopify });
-        } else if has_product && !has_handle && shopify.has_product_fields() {
-            "the file has product-level columns, but does not say which rows belong together: add the column `Handle`".to_owned()
-        } else if has_handle || (has_product && shopify.has(&["price", "sku"])) {
-            return Ok(shopify);
-        } else if may_be_sheet {
-            return Ok(as_sheet());
+        best
+    }
+
+    /// Counts the columns that the format knows or the user has mapped.
+    fn explained(&self) -> usize {
+        let named = self
+            .fields
+            .values()
+            .filter(|at| self.stated[**at].is_none());
+        let stated = self
+            .stated
+            .iter()
+            .flatten()
+            .filter(|field| *field != IGNORE);
+        named.count() + stated.count()
+    }
+
+    /// Whether a file of a shop system does not say which rows belong together. It can then change only stored variants.
+    pub(super) fn is_list(&self) -> bool {
+        !self.has(&[if self.format == Format::WooCommerce {
+            "type"
         } else {
-            let found: String = headers.join(", ").chars().take(100).collect();
-            format!(
-                "the file is not a product export: it needs Stanchion's columns such as `sku` and `regular_price`, Shopify's `Handle` and \
-                 `Variant Price`, or WooCommerce's `SKU` and `Regular price`, but begins with {found:?}"
-            )
+            "handle"
+        }])
+    }
+
+    /// Explains why the file cannot be read in this format.
+    fn obstacle(&self) -> Option<String> {
+        let is_stated = |name: &str| self.stated.iter().flatten().any(|field| field == name);
+        let has_attributes = self.fields.keys().any(|(field, _)| OPTION.contains(field));
+        let reason = match self.format {
+            Format::Stanchion if self.explained() < 2 || !(is_stated("sku") || is_stated("id")) => {
+                "the file's columns are not known: map one to `sku`, and the others to fields such as `regular_price`"
+            }
+            Format::ShopifyInventory if self.stated.iter().any(Option::is_some) => {
+                "the columns of an inventory export cannot be mapped: leave out the mapping"
+            }
+            Format::ShopifyInventory if !self.has(&["inventory"]) => {
+                "the file is not an inventory export: it needs `Location` or `HS Code`"
+            }
+            Format::Shopify
+                if self.is_list() && (self.has_product_fields() || !self.has(&["sku"])) =>
+            {
+                "the file looks like Shopify's, but does not say which rows belong together: add the column `Handle`, or map its columns"
+            }
+            Format::WooCommerce
+                if self.is_list()
+                    && (self.has_product_fields()
+                        || has_attributes
+                        || !self.has(&["id", "sku"])
+                        || !self.has(&VARIANT)) =>
+            {
+                "the file looks like WooCommerce's, but does not tell products from variations: add the column `Type`, or map its columns"
+            }
+            Format::WooCommerce if self.has(&["summary"]) != self.has(&["description"]) => {
+                "the file has only a part of WooCommerce's description: add both `Short description` and `Description`, or neither"
+            }
+            _ => {
+                let mut unused = (0..self.headers.len()).filter(|at| !self.is_used(*at));
+                let field = unused
+                    .find_map(|at| self.stated[at].as_ref().filter(|field| *field != IGNORE))?;
+                return Some(format!(
+                    "a column of a {:?} file cannot be mapped to `{field}`: choose another field, or the format `stanchion`",
+                    self.format
+                ));
+            }
         };
-        Err(ShopFileError::Invalid(reason))
+        Some(reason.to_owned())
+    }
+
+    pub(super) fn refusal(&self, reason: String) -> ShopFileError {
+        let columns = self.described();
+        ShopFileError::Columns { reason, columns }
+    }
+
+    /// Lists the columns for the user. Those of an export get no proposals, because our CSV would give them another meaning.
+    pub(super) fn described(&self) -> Vec<Column> {
+        let mut columns = propose(&self.headers, &self.stated);
+        columns.retain(|column| !column.header.is_empty());
+        if self.format == Format::Shopify || !self.is_list() {
+            for column in &mut columns {
+                column.proposal = None;
+            }
+        }
+        columns
+    }
+
+    /// Lists the columns that look like a price or a quantity, and that neither the format nor the user has explained.
+    pub(super) fn unexplained_amounts(&self) -> Vec<usize> {
+        let is_usual = |at: usize, header: &str| match self.format {
+            // The prices of other markets, and the measures for a price per unit.
+            Format::Shopify => {
+                self.has(&["price"]) && (header.contains(" / ") || header.contains("measure"))
+            }
+            // In any language, the threshold for low stock follows the quantity.
+            Format::WooCommerce => {
+                let [before, after] =
+                    ["quantity", "backorders"].map(|field| self.fields.get(&(field, 0)));
+                header == "low stock amount"
+                    || (before.is_some_and(|before| before + 1 == at) && after == Some(&(at + 1)))
+            }
+            // A location can have any name.
+            Format::ShopifyInventory => true,
+            Format::Stanchion => false,
+        };
+        let is_unexplained = |&at: &usize| {
+            let header = self.headers[at].to_lowercase();
+            self.stated[at].is_none()
+                && !self.is_used(at)
+                && looks_like_amount(&header)
+                && !is_usual(at, &header)
+        };
+        (0..self.headers.len()).filter(is_unexplained).collect()
     }
 
     /// Lists the columns with fields that the variants of a product share, besides the name.
@@ -130,7 +265,7 @@ impl Columns {
             .chain(self.custom.iter().map(|custom| custom.0))
     }
 
-    pub(super) fn has_product_fields(&self) -> bool {
+    fn has_product_fields(&self) -> bool {
         self.product_fields().next().is_some()
     }
 
@@ -143,43 +278,82 @@ impl Columns {
 
     /// Whether the values of a column are imported.
     pub(super) fn is_used(&self, column: usize) -> bool {
+        if self.format == Format::Stanchion {
+            return self.stated[column]
+                .as_ref()
+                .is_some_and(|field| field != IGNORE);
+        }
         let mut fields = self.fields.iter();
         fields.any(|(key, at)| *at == column && key.0 != "inventory")
             || self.custom.iter().any(|custom| custom.0 == column)
     }
 
-    fn named(format: Format, headers: &[String]) -> Self {
-        let is_shopify = format == Format::Shopify;
-        let section = if is_shopify { "shopify" } else { "woocommerce" };
-        let mut fields = BTreeMap::new();
-        let mut custom = Vec::new();
-        for (at, header) in headers.iter().enumerate() {
-            let (label, detail) = parenthesis(header).unwrap_or_default();
-            let weight = || meaning(section, label).filter(|field| *field == "weight");
-            let number = number(header);
-            let fits = |field: &&str| number.is_none() || field.starts_with("option_");
-            if let Some(field) = meaning(section, header).or_else(weight).filter(fits) {
-                fields.entry((field, number.unwrap_or(0))).or_insert(at);
-            } else if let Some(key) = detail.strip_prefix("product.metafields.") {
-                // Only Shopify's own taxonomy is known to be meant for shoppers.
-                let is_public = key.starts_with("shopify.");
-                let name = if is_public { label } else { key };
-                custom.push((at, name.to_owned(), is_public));
-            } else if let Some((prefix, key)) = header.split_once(':')
-                && !prefix.contains(char::is_numeric)
-            {
-                custom.push((at, key.to_owned(), false));
-            }
-        }
-        custom.truncate(MAX_CUSTOM);
-        let headers = headers.to_vec();
-        Self {
+    /// Reads the headers as those of a format.
+    fn named(format: Format, headers: &[String], stated: &[Option<String>]) -> Self {
+        let mut columns = Self {
             format,
-            headers,
-            fields,
-            custom,
+            headers: headers.to_vec(),
+            stated: stated.to_vec(),
+            fields: BTreeMap::new(),
+            custom: Vec::new(),
             milligrams_per_unit: 1_000,
             guessed: None,
+        };
+        for (at, header) in headers.iter().enumerate() {
+            match (format, &stated[at]) {
+                (Format::Stanchion, Some(_)) => {}
+                (Format::Stanchion, None) => columns.stated[at] = sheet::column(header),
+                (_, Some(field)) => columns.add_mapped(at, field),
+                (Format::WooCommerce, None) => columns.add_named(at, "woocommerce", header),
+                (_, None) => columns.add_named(at, "shopify", header),
+            }
+        }
+        columns.custom.truncate(MAX_CUSTOM);
+        if format == Format::WooCommerce {
+            columns.fill_by_position();
+            return columns.with_weight_unit().with_sale_dates();
+        }
+        columns
+    }
+
+    fn add_named(&mut self, at: usize, section: &'static str, header: &str) {
+        let (label, detail) = parenthesis(header).unwrap_or_default();
+        let weight = || meaning(section, label).filter(|field| *field == "weight");
+        let number = number(header);
+        let fits = |field: &&str| number.is_none() || field.starts_with("option_");
+        if let Some(field) = meaning(section, header).or_else(weight).filter(fits) {
+            self.fields
+                .entry((field, number.unwrap_or(0)))
+                .or_insert(at);
+        } else if detail.starts_with("product.metafields.shopify.") {
+            // Only Shopify's own taxonomy is known to be meant for shoppers.
+            self.custom.push((at, label.to_owned(), Custom::Taxonomy));
+        } else if let Some(key) = detail.strip_prefix("product.metafields.") {
+            self.custom.push((at, key.to_owned(), Custom::Private));
+        } else if let Some((prefix, key)) = header.split_once(':')
+            && !prefix.contains(char::is_numeric)
+        {
+            if let Some(field) = meaning("meta", key).filter(|field| !self.has(&[field])) {
+                self.fields.insert((field, 0), at);
+            } else {
+                self.custom.push((at, key.to_owned(), Custom::Private));
+            }
+        }
+    }
+
+    /// Gives a column one of our fields, in place of the column that the format has for it.
+    fn add_mapped(&mut self, at: usize, field: &str) {
+        let known = match (self.format, field) {
+            (Format::WooCommerce, "regular_price") => Some("price"),
+            (Format::WooCommerce, "sale_price") => Some("sale_price"),
+            _ => MAPPABLE.split(' ').find(|known| *known == field),
+        };
+        if let Some(field) = known {
+            self.fields.insert((field, 0), at);
+        } else if let Some(name) = field.strip_prefix("attribute:") {
+            self.custom.push((at, name.to_owned(), Custom::Public));
+        } else if let Some(name) = field.strip_prefix("private:") {
+            self.custom.push((at, name.to_owned(), Custom::Private));
         }
     }
 
@@ -211,9 +385,13 @@ impl Columns {
         }
         for (field, at) in found {
             let key = (field, numbers[at].unwrap_or(0));
-            if field != "-" && !self.fields.contains_key(&key) && !self.is_used(at) {
+            let is_free = self.stated[at].is_none() && !self.is_used(at);
+            if field != "-" && is_free && !self.fields.contains_key(&key) {
                 self.fields.insert(key, at);
-                self.guessed.get_or_insert(at);
+                // The values of the tax status are the same in all languages, so it cannot be misread.
+                if field != "taxable" {
+                    self.guessed.get_or_insert(at);
+                }
             }
         }
     }

@@ -53,22 +53,19 @@ pub(super) enum Shape {
     Parent,
     /// Variants without the product's row.
     Orphans,
-    /// A row that stands alone: a simple product of WooCommerce, or a row of a list without `Handle` or `Type`.
+    /// A simple product of WooCommerce.
     Single,
+    /// A row of a file without `Handle` or `Type`, such as a price list. It changes only its stored variant.
+    List,
 }
 
 /// The columns whose absence limits what a file can do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
 pub(super) struct KnownColumns {
     pub has_sku: bool,
     pub has_name: bool,
-    /// Whether the row of WooCommerce says if it is a product or a variation.
-    pub has_type: bool,
     /// Whether the file gives the order of the variants.
     pub has_order: bool,
-    /// Whether it has any field of the product.
-    pub has_product_fields: bool,
 }
 
 /// The product's own fields.
@@ -91,10 +88,6 @@ pub(super) type Vetoes = BTreeMap<&'static str, bool>;
 pub(super) struct Description {
     pub text: String,
     pub html: Option<String>,
-    /// The columns that have a value.
-    pub parts: Vec<&'static str>,
-    /// The column that the file lacks.
-    pub missing: Option<&'static str>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -150,7 +143,9 @@ pub(super) struct VariantRow {
     pub weight_grams: Cell<i64>,
     pub barcode: Cell<String>,
     pub stock: StockCells,
-    /// Present if the row is a variation of WooCommerce, or may be one.
+    pub is_taxable: Option<bool>,
+    pub requires_shipping: Option<bool>,
+    /// Present if the row is a variation of WooCommerce.
     pub variation: Option<VariationCells>,
     /// The images that show this variant; `None` if the file has no column for them.
     pub images: Option<Vec<ImageLink>>,

@@ -11,27 +11,20 @@ use stanchion_catalog::{
     AttributeValue, Attributes, Origin, Private, ProductFields, Scalar, Status, VariantFields,
 };
 
-use super::draft::{
-    AttributeCell, Categories, Description, ProductCells, VariantRow, VariationCells, Vetoes,
-};
+use super::draft::{AttributeCell, Categories, ProductCells, VariantRow, Vetoes};
 use super::prices::{Cell, Pricing};
 
 /// Note with the columns that keep a product from being active, or a variant from being enabled.
 pub(super) const HIDDEN_BY: &str = "hidden_by";
-/// Note with the columns that a description came from, if one of them is the short description of WooCommerce.
-const DESCRIPTION_PARTS: &str = "description_parts";
-const NEEDS_BOTH_DESCRIPTIONS: &str = "a part of its description is from a column that the file lacks: add both \
-    `Short description` and `Description`";
+/// The cause in that note if a complete file lacked the variant.
+const MISSING: &str = "missing";
 
 impl ProductCells {
-    /// Applies everything but the attributes, which depend on the options. Fails if that would lose a part of the description.
-    pub(super) fn apply(
-        &self,
-        is_shopify: bool,
-        fields: &mut ProductFields,
-    ) -> Result<(), &'static str> {
+    /// Applies everything but the attributes, which depend on the options.
+    pub(super) fn apply(&self, is_shopify: bool, fields: &mut ProductFields) {
         if let Some(description) = &self.description {
-            description.apply(fields)?;
+            fields.description.clone_from(&description.text);
+            fields.description_html.clone_from(&description.html);
         }
         fields.seo_title = self.seo_title.clone().or(fields.seo_title.take());
         fields.seo_description = self
@@ -42,7 +35,6 @@ impl ProductCells {
         if !self.hidden.is_empty() {
             self.apply_status(if is_shopify { "status" } else { "published" }, fields);
         }
-        Ok(())
     }
 
     fn apply_status(&self, main_column: &'static str, fields: &mut ProductFields) {
@@ -64,27 +56,6 @@ impl ProductCells {
         } else {
             Status::Draft
         };
-    }
-}
-
-impl Description {
-    fn apply(&self, fields: &mut ProductFields) -> Result<(), &'static str> {
-        let stored_parts = match fields.origin.get(DESCRIPTION_PARTS) {
-            Some(parts) => parts.as_str(),
-            None if fields.description.is_empty() => "",
-            None => "description",
-        };
-        if self.missing.is_some_and(|part| stored_parts.contains(part)) {
-            return Err(NEEDS_BOTH_DESCRIPTIONS);
-        }
-        let parts = self
-            .parts
-            .contains(&"summary")
-            .then(|| self.parts.join(" "));
-        set_note(&mut fields.origin, DESCRIPTION_PARTS, parts);
-        fields.description.clone_from(&self.text);
-        fields.description_html.clone_from(&self.html);
-        Ok(())
     }
 }
 
@@ -140,10 +111,10 @@ impl AttributeCell {
 
 /// The way in which a row relates to its variant.
 #[derive(Clone, Copy)]
-pub(super) struct Reading<'a> {
+pub(super) struct Reading {
     pub is_new: bool,
-    /// The row's cells as a variation, if it is one.
-    pub variation: Option<&'a VariationCells>,
+    /// Whether the row is from a list, which does not show that the old shop still sells the variant.
+    pub is_list: bool,
     /// Whether it is a variation whose parent is not in the file. An empty cell then means "as the parent", which is unknown.
     pub lacks_parent: bool,
 }
@@ -152,7 +123,7 @@ impl VariantRow {
     /// Applies the cells that need no other variant. Returns the kind of a warning if shoppers will not pay what the row says.
     pub(super) fn apply(
         &self,
-        reading: Reading<'_>,
+        reading: Reading,
         fields: &mut VariantFields,
     ) -> Option<&'static str> {
         let repriced = self.prices.apply(Pricing::of(fields));
@@ -169,8 +140,18 @@ impl VariantRow {
             Some(is_tracked) if is_tracked || reading.is_new || !reading.lacks_parent => is_tracked,
             _ => fields.track_stock,
         };
+        // Nearly every variant has both flags, so only the exceptions are stored.
+        for (name, flag) in [
+            ("taxable", self.is_taxable),
+            ("requires_shipping", self.requires_shipping),
+        ] {
+            if let Some(flag) = flag {
+                let value = AttributeValue::One(Scalar::Bool(false));
+                fields.attributes.set(name, (!flag).then_some(value));
+            }
+        }
         let mut vetoes = Vetoes::new();
-        if let Some(variation) = reading.variation {
+        if let Some(variation) = &self.variation {
             vetoes.clone_from(&variation.hidden);
             if let Some(description) = &variation.description {
                 fields.description.clone_from(description);
@@ -179,12 +160,21 @@ impl VariantRow {
                 cell.apply(name, &mut fields.attributes, &mut fields.private_attributes);
             }
         }
+        if !reading.is_list {
+            vetoes.insert(MISSING, false);
+        }
         if repriced.is_priced || reading.is_new {
             vetoes.insert("price", !repriced.is_priced);
         }
         fields.enabled = !is_hidden(!fields.enabled, &vetoes, "published", &mut fields.origin);
         repriced.warning
     }
+}
+
+/// Disables a variant until an export has it again.
+pub(crate) fn withdraw_variant(fields: &mut VariantFields) {
+    fields.enabled = false;
+    set_note(&mut fields.origin, HIDDEN_BY, Some(MISSING.to_owned()));
 }
 
 /// Tells whether any column hides a product or a variant. The note answers for the columns that the file lacks, and is updated.

@@ -62,11 +62,6 @@ pub(super) fn handle(row: &Row) -> String {
     }
 }
 
-/// Whether a file of Shopify says which rows belong together. Otherwise each row stands alone.
-pub(super) fn has_handles(row: &Row) -> bool {
-    row.columns.has(&["handle"])
-}
-
 /// Whether a row of Shopify has a cell that only the first row of a product has.
 fn is_first_row(row: &Row) -> bool {
     let images = row.columns.fields.get(&("images", 0));
@@ -116,7 +111,7 @@ impl Index {
         let mut seen = HashSet::new();
         // Shopify omits empty cells at the end of a row, so only a last row that is shorter than all others points to damage.
         let mut fewest_cells = index.filled.len();
-        let mut short_row = None;
+        let mut short_row: Option<Row> = None;
         while let Some(row) = table.next_row()? {
             index.rows += 1;
             if table.row > MAX_ROWS {
@@ -126,8 +121,12 @@ impl Index {
             if row.cells.as_slice().trim().is_empty() {
                 continue;
             }
-            short_row = None;
-            if let Some(reason) = damage(&row, table.delimiter) {
+            if let Some(last) = short_row.take()
+                && !last.place.is_in_same_file(row.place)
+            {
+                warnings.add(&last, "short_row", last.text("name"));
+            }
+            if let Some(reason) = damage(&row, table.delimiter()) {
                 index.damaged.push_back((table.row, reason));
                 continue;
             }
@@ -138,7 +137,7 @@ impl Index {
                 .collect::<Vec<_>>()
                 .join("\0");
             // A row without a handle and a name continues the product above it, so it can equal a row of another product.
-            let continues = row.is_shopify() && has_handles(&row) && handle(&row).is_empty();
+            let continues = row.is_shopify() && !row.columns.is_list() && handle(&row).is_empty();
             if !continues && !seen.insert(hash(cells)) {
                 warnings.add(&row, "repeated_row", row.text("name"));
                 continue;
@@ -219,7 +218,7 @@ impl Index {
         // The prefix keeps these keys apart from slugs.
         let key = |name: &str| hash(format!("/{}", normalize_sku(one_line(name))));
         if row.is_shopify() {
-            if has_handles(row) {
+            if !row.columns.is_list() {
                 self.place_in_shopify(row, &sku, &mut entry);
             }
         } else if row.is("variation") || (row.text("type").is_empty() && !parent.is_empty()) {

@@ -16,7 +16,7 @@ use super::matching::HANDLE;
 use super::product::{option_name, possible_slugs};
 use super::table::{Row, Table};
 use super::values::{ONE, clip, number, one_line};
-use super::{Format, ShopFileError};
+use super::{Format, Mapping, Report, ShopFileError};
 use crate::BadLine;
 
 /// Largest number of locations in a file, which is more than a shop can have.
@@ -145,10 +145,10 @@ pub struct Inventory<R> {
 }
 
 impl<R: Read + Seek> Inventory<R> {
-    /// Reads the whole input once from its start, so an unreadable file fails before its first row.
-    pub fn open(input: R) -> Result<Self, ShopFileError> {
+    /// Reads all files once from their start, so an unreadable file fails before its first row.
+    pub fn open(files: Vec<R>, mapping: &Mapping) -> Result<Self, ShopFileError> {
         let invalid = |reason: &str| Err(ShopFileError::Invalid(reason.to_owned()));
-        let mut table = Table::open(input)?;
+        let mut table = Table::open(files, mapping)?;
         let headers: Vec<_> = table
             .columns
             .headers
@@ -201,6 +201,11 @@ impl<R: Read + Seek> Inventory<R> {
             layout,
             locations,
         })
+    }
+
+    /// Reports on the files and their columns.
+    pub fn report(&self) -> Report {
+        self.table.report()
     }
 
     /// The names of the file's locations.

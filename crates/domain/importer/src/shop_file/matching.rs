@@ -30,7 +30,6 @@ const NEEDS_ATTRIBUTES: &str = "the file does not tell the product's variations 
     attribute columns, and include the parent's row";
 const NEEDS_PRICE: &str =
     "it is not a known variant, and a new one needs a price: add the price column";
-const NEEDS_TYPE: &str = "it has a new SKU and no price, so it may be the parent of variations: add the columns `Type` and `Parent`";
 const NEEDS_SKU: &str =
     "it has no SKU of its own: add the columns `ID` and `SKU`, or give it a unique SKU";
 const OPTIONS_TAKEN: &str =
@@ -61,7 +60,7 @@ impl ProductRows {
         let mut by_sku = skus.filter_map(|sku| stored.with_sku(sku));
         let is_source = |product: &&Product| self.is_source_of(product);
         match (self.is_shopify, self.shape) {
-            (true, Shape::Single) => {
+            (true, Shape::List) => {
                 let has_title = |product: &&Product| {
                     self.name
                         .as_ref()
@@ -195,14 +194,11 @@ impl ProductRows {
 
     /// Explains why a row without a stored variant cannot become a new one.
     fn obstacle_to_new(&self, row: &VariantRow) -> Option<&'static str> {
-        let is_priced = row.prices.has_price();
         if !self.is_shopify && !self.columns.has_sku {
             // The stored variant may have a SKU that this file cannot know.
             Some(NEEDS_SKU)
-        } else if !is_priced && !row.prices.has_column {
-            Some(NEEDS_PRICE)
         } else {
-            (!is_priced && !self.is_shopify && !self.columns.has_type).then_some(NEEDS_TYPE)
+            (!row.prices.has_price() && !row.prices.has_column).then_some(NEEDS_PRICE)
         }
     }
 }

@@ -26,6 +26,8 @@ const NEEDS_HANDLE: &str =
 const NEEDS_TITLE: &str =
     "no product has its handle: add the column `Title`, and include the product's first row";
 const NEEDS_NAME: &str = "no product has its SKU: to create one, add the column `Name`";
+const NEEDS_TYPE: &str = "no variant has its SKU: to create products, add WooCommerce's column `Type`, or map the columns";
+const NOT_SIMPLE: &str = "it is a simple product, but its SKU belongs to a variation: correct `Type` and `Parent`, or change one SKU";
 const NEEDS_ID: &str = "the file has none of its variations: add their rows, or the column `ID`";
 const NEEDS_PARENT: &str =
     "it is a new variation, and the file lacks its parent: include the parent's row";
@@ -71,8 +73,12 @@ impl ProductRows {
     /// Returns the fields that a new product starts from, or the reason why these rows cannot create one.
     fn new_fields(&self, stored: &Stored) -> Result<ProductFields, &'static str> {
         let is_parent = self.shape == Shape::Parent;
-        if self.is_shopify && self.shape == Shape::Single {
-            return Err(NEEDS_HANDLE);
+        if self.shape == Shape::List {
+            return Err(if self.is_shopify {
+                NEEDS_HANDLE
+            } else {
+                NEEDS_TYPE
+            });
         } else if !self.is_shopify && self.shape == Shape::Orphans {
             return Err(NEEDS_PARENT);
         } else if !self.columns.has_name || (is_parent && self.cells.is_none()) {
@@ -126,8 +132,6 @@ struct Planner<'a> {
     rows: &'a ProductRows,
     stored: &'a Stored,
     current: Option<&'a Product>,
-    /// Whether a row of WooCommerce that stands alone has turned out to be a variation. Its cells then describe only the variant.
-    is_lone_variation: bool,
     input: ProductInput,
     plan: Plan,
 }
@@ -139,6 +143,13 @@ impl<'a> Planner<'a> {
         current: Option<&'a Product>,
     ) -> Result<Self, &'static str> {
         let mut input = match current {
+            Some(product)
+                if rows.shape == Shape::Single
+                    && !rows.is_source_of(product)
+                    && !is_simple(product) =>
+            {
+                return Err(NOT_SIMPLE);
+            }
             Some(product) => product.to_input(),
             None => ProductInput {
                 fields: rows.new_fields(stored)?,
@@ -146,25 +157,16 @@ impl<'a> Planner<'a> {
             },
         };
         input.currency = Some(rows.currency.clone());
-        let is_lone = !rows.is_shopify && rows.shape == Shape::Single;
         Ok(Self {
             rows,
             stored,
             current,
-            is_lone_variation: is_lone
-                && current
-                    .is_some_and(|product| !rows.is_source_of(product) && !is_simple(product)),
             input,
             plan: Plan {
                 product: current.map(|product| product.id),
                 ..Plan::default()
             },
         })
-    }
-
-    /// Returns the cells that change the product's own fields.
-    fn cells(&self) -> Option<&'a ProductCells> {
-        self.rows.cells.as_ref().filter(|_| !self.is_lone_variation)
     }
 
     fn finish(mut self) -> Result<Plan, &'static str> {
@@ -195,14 +197,10 @@ impl<'a> Planner<'a> {
             let example = format!("{} may now be {}", twin.fields.slug, fields.slug);
             self.plan.warnings.push((line, "changed_handle", example));
         }
-        if let Some(cells) = self.cells() {
+        if let Some(cells) = &rows.cells {
             self.apply_identity();
-            cells.apply(rows.is_shopify, &mut self.input.fields)?;
+            cells.apply(rows.is_shopify, &mut self.input.fields);
             self.apply_attributes(cells, &matched);
-        } else if self.is_lone_variation && rows.columns.has_product_fields {
-            self.plan
-                .warnings
-                .push((line, "unknown_parent", rows.variants[0].sku.clone()));
         }
         self.plan.gallery = self.gallery(&matched, is_whole);
         self.plan.input = Some(self.input);
@@ -215,7 +213,7 @@ impl<'a> Planner<'a> {
         let fields = &mut self.input.fields;
         if let Some(name) = rows.name.as_ref().filter(|name| **name != fields.name) {
             fields.name.clone_from(name);
-            if rows.columns.has_type
+            if !rows.is_shopify
                 && !rows.slugs.contains(&fields.slug)
                 && let Some(slug) = rows.free_slug(self.stored)
             {
@@ -236,7 +234,6 @@ impl<'a> Planner<'a> {
             variants = &[];
             self.input.variants.clear();
         }
-        let is_list = self.is_lone_variation || (rows.is_shopify && rows.shape == Shape::Single);
         let mut options = &self.input.fields.options[..];
         if rows.is_shopify && rows.variants.len() >= variants.len() {
             // Variants can disagree on the names. A file that has them all needs only as many columns as one variant has options.
@@ -244,7 +241,8 @@ impl<'a> Planner<'a> {
             options = options.get(..counts.max().unwrap_or(0)).unwrap_or(options);
         }
         let covers_options = rows.variants.iter().all(|row| row.covers(options));
-        let have_all_options = self.current.is_none() || (covers_options && !is_list);
+        let have_all_options =
+            self.current.is_none() || (covers_options && rows.shape != Shape::List);
         let mut skus = Skus::new(self.stored, self.current);
         let mut matched = rows.match_rows(variants, have_all_options, &mut skus, &mut self.plan);
         let known = matched
@@ -316,11 +314,12 @@ impl<'a> Planner<'a> {
     /// Applies a row to its variant, which is added if it is new. Returns the variant's index.
     fn apply_row(&mut self, Matched { row, at, sku }: &Matched<'_>) -> usize {
         let rows = self.rows;
-        let is_variation = rows.shape != Shape::Single || self.is_lone_variation;
         let reading = Reading {
             is_new: at.is_none(),
-            variation: row.variation.as_ref().filter(|_| is_variation),
-            lacks_parent: !rows.is_shopify && self.cells().is_none(),
+            is_list: rows.shape == Shape::List,
+            lacks_parent: !rows.is_shopify
+                && rows.cells.is_none()
+                && !self.current.is_some_and(is_simple),
         };
         let at = at.unwrap_or_else(|| self.add_variant(VariantFields::new(sku.clone(), 0)));
         let variant = &mut self.input.variants[at];
@@ -485,18 +484,10 @@ impl<'a> Planner<'a> {
     /// Lists the product's images, and then those that only its variants have. Without any, the stored images stay.
     fn gallery(&self, matched: &[Matched<'_>], is_whole: bool) -> Option<Gallery> {
         let rows = self.rows;
-        let mut images = if self.is_lone_variation {
-            Vec::new()
-        } else {
-            rows.images.clone()
-        };
+        let mut images = rows.images.clone();
         let mut stated_skus = Vec::new();
         for Matched { row, sku, .. } in matched {
-            let own = if self.is_lone_variation {
-                Some(&rows.images)
-            } else {
-                row.images.as_ref()
-            };
+            let own = row.images.as_ref();
             stated_skus.extend(own.map(|_| sku.clone()));
             for link in own.into_iter().flatten() {
                 if images.len() < MAX_GALLERY && images.iter().all(|image| image.url != link.url) {
@@ -509,7 +500,7 @@ impl<'a> Planner<'a> {
         }
         // Shopify spreads the images over the rows of the variants, so a file with only some of these has only some images.
         let has_gallery = rows.image_columns.has_gallery
-            && self.cells().is_some()
+            && rows.cells.is_some()
             && (is_whole || !rows.is_shopify);
         let columns = ImageColumns {
             has_gallery,

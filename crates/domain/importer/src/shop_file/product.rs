@@ -9,6 +9,7 @@ use stanchion_catalog::limits::{
 use stanchion_catalog::{AttributeValue, Scalar, html, is_slug, slugify};
 use stanchion_kernel::Timestamp;
 
+use super::columns::Custom;
 use super::draft::{AttributeCell, AttributeCells, Categories, Description, ProductCells, Vetoes};
 use super::index::{Index, handle, hash, sku};
 use super::prices::Cell;
@@ -72,15 +73,6 @@ pub(super) fn attribute_name(text: &str) -> String {
     option_name(&text.to_lowercase())
 }
 
-/// Converts a description to its text, and to sanitized HTML if it has a tag.
-pub(super) fn description_part(row: &Row, cell: &str) -> (String, Option<String>) {
-    if row.is_shopify() {
-        return values::description(cell, false);
-    }
-    let parts = cell.split("\\\\n").map(|part| part.replace("\\n", "\n"));
-    values::description(&join(parts, "\\n"), true)
-}
-
 /// Reads the columns that can hide a product or a variation.
 pub(super) fn vetoes(row: &Row) -> Vetoes {
     let vetoes = [
@@ -124,13 +116,24 @@ impl Mapper {
         }
     }
 
+    /// Converts a description to its text, and to sanitized HTML if it has a tag.
+    pub(super) fn description_part(&mut self, row: &Row, cell: &str) -> (String, Option<String>) {
+        for kind in values::losses(cell) {
+            self.warnings.add(row, kind, row.text("name"));
+        }
+        if row.is_shopify() {
+            return values::description(cell, false);
+        }
+        let parts = cell.split("\\\\n").map(|part| part.replace("\\n", "\n"));
+        values::description(&join(parts, "\\n"), true)
+    }
+
     /// Reads the description, which in WooCommerce starts with the short one.
     fn description(&mut self, head: &Row) -> Option<Description> {
-        if !head.columns.has(&["summary", "description"]) {
-            return None;
-        }
+        head.get("description")?;
         let columns = ["summary", "description"];
-        let mut parts = Vec::from(columns.map(|column| description_part(head, head.text(column))));
+        let mut parts =
+            Vec::from(columns.map(|column| self.description_part(head, head.text(column))));
         if !parts[0].0.is_empty() && parts[0].0 == parts[1].0 {
             parts.remove(0);
         }
@@ -154,17 +157,7 @@ impl Mapper {
                 self.warnings.add(head, "shortened", head.text("name"));
             }
         }
-        Some(Description {
-            text,
-            html,
-            parts: columns
-                .into_iter()
-                .filter(|column| !head.text(column).is_empty())
-                .collect(),
-            missing: columns
-                .into_iter()
-                .find(|column| !head.is_shopify() && head.get(column).is_none()),
-        })
+        Some(Description { text, html })
     }
 
     pub(super) fn image(&mut self, row: &Row, url: &str, alt: &str) -> Option<ImageLink> {
@@ -245,8 +238,8 @@ impl Mapper {
         self.warn_if_hidden(head);
         ProductCells {
             description: self.description(head),
-            seo_title: self.optional_line(head, "seo_title", MAX_NAME),
-            seo_description: self.optional_line(head, "seo_description", MAX_SEO_DESCRIPTION),
+            seo_title: self.seo_text(head, "seo_title", MAX_NAME),
+            seo_description: self.seo_text(head, "seo_description", MAX_SEO_DESCRIPTION),
             categories: self.categories(head),
             hidden: vetoes(head),
             is_archived: head.text("status").eq_ignore_ascii_case("archived"),
@@ -254,10 +247,14 @@ impl Mapper {
         }
     }
 
-    fn optional_line(&mut self, row: &Row, field: &'static str, max_length: usize) -> Cell<String> {
+    fn seo_text(&mut self, row: &Row, field: &'static str, max_length: usize) -> Cell<String> {
         match row.get(field).map(|text| self.line(row, text, max_length)) {
             None => Cell::Unknown,
             Some(line) if line.is_empty() => Cell::Empty,
+            Some(line) if !row.is_shopify() && values::has_placeholder(&line) => {
+                self.warnings.add(row, "seo_template", &line);
+                Cell::Unknown
+            }
             Some(line) => Cell::Filled(line),
         }
     }
@@ -358,12 +355,12 @@ impl Mapper {
     }
 
     pub(super) fn metafields(&mut self, row: &Row, cells: &mut AttributeCells) {
-        for (column, name, is_public) in &row.columns.custom {
+        for (column, name, kind) in &row.columns.custom {
             let value = match row.cell(*column) {
-                text if *is_public => self.value(row, &text.replace(';', ","), true),
+                text if *kind == Custom::Taxonomy => self.value(row, &text.replace(';', ","), true),
                 text => self.value(row, text, false),
             };
-            self.put(row, cells, name, value, Some(*is_public));
+            self.put(row, cells, name, value, Some(*kind != Custom::Private));
         }
     }
 

@@ -7,13 +7,14 @@ use std::sync::Arc;
 use stanchion_catalog::currency;
 use stanchion_catalog::limits::{MAX_NAME, MAX_PRODUCT_BYTES, MAX_VARIANTS};
 
+use super::columns::Custom;
 use super::draft::{KnownColumns, ProductRows, Shape, ShopProduct};
-use super::index::{Entry, Index, bad_row, handle, has_handles};
+use super::index::{Entry, Index, bad_row, handle};
 use super::product::Mapper;
 use super::table::{Row, Table};
 use super::values::{clip, one_line};
 use super::variant::{Family, source_id};
-use super::{Format, MAX_GALLERY, Options, Report, ShopFileError, Warnings};
+use super::{Format, MAX_GALLERY, Mapping, Options, Report, ShopFileError, Warnings};
 use crate::BadLine;
 use crate::plan::{ImageColumns, ImageLink};
 
@@ -32,13 +33,17 @@ pub struct Reader<R> {
 }
 
 impl<R: Read + Seek> Reader<R> {
-    /// Reads the whole input once from its start, so an unreadable file fails before its first product. The input needs no buffer.
-    pub fn open(input: R, options: &Options) -> Result<Self, ShopFileError> {
+    /// Reads all files once from their start, so an unreadable file fails before its first product. The input needs no buffer.
+    pub fn open(
+        files: Vec<R>,
+        mapping: &Mapping,
+        options: &Options,
+    ) -> Result<Self, ShopFileError> {
         let currency = options.currency.to_uppercase();
         if !currency::is_known(&currency) {
             return Err(ShopFileError::Currency(options.currency.clone()));
         }
-        let mut table = Table::open(input)?;
+        let mut table = Table::open(files, mapping)?;
         let mut warnings = Warnings::default();
         let other = match table.columns.format {
             Format::Shopify | Format::WooCommerce => None,
@@ -63,13 +68,16 @@ impl<R: Read + Seek> Reader<R> {
         }
         let ignored =
             (0..index.filled.len()).filter(|at| index.filled[*at] && !columns.is_used(*at));
+        let private = columns
+            .custom
+            .iter()
+            .filter(|(at, _, kind)| *kind == Custom::Private && index.filled[*at]);
         let report = Report {
-            format: columns.format,
-            products: 0,
-            variants: 0,
-            images: 0,
-            warnings: Vec::new(),
+            private_columns: private
+                .map(|(at, ..)| one_line(&columns.headers[*at]))
+                .collect(),
             ignored_columns: ignored.map(|at| one_line(&columns.headers[at])).collect(),
+            ..table.report()
         };
         let file_skus = Arc::new(index.skus.keys().copied().collect());
         let mapper = Mapper {
@@ -172,8 +180,7 @@ impl<R: Read + Seek> Reader<R> {
             head_entry.is_head,
             entries.iter().any(|entry| entry.is_variant),
         );
-        let is_shopify_list = is_shopify && shape == Shape::Single;
-        let has_cells = head_entry.is_head && !is_shopify_list;
+        let has_cells = head_entry.is_head && shape != Shape::List;
         self.mapper.has_invalid_image = false;
         let images = if is_shopify {
             self.shopify_gallery(entries)?
@@ -184,12 +191,7 @@ impl<R: Read + Seek> Reader<R> {
         };
         let mapper = &mut self.mapper;
         let has_name = head.get("name").is_some();
-        let has_slug = if is_shopify {
-            !is_shopify_list
-        } else {
-            has_name
-        };
-        let slugs = if has_slug {
+        let slugs = if shape != Shape::List && (is_shopify || has_name) {
             mapper.slugs(&head)
         } else {
             Vec::new()
@@ -213,9 +215,7 @@ impl<R: Read + Seek> Reader<R> {
             columns: KnownColumns {
                 has_sku: head.get("sku").is_some(),
                 has_name,
-                has_type: !is_shopify && !head.text("type").is_empty(),
                 has_order,
-                has_product_fields: has_name || head.columns.has_product_fields(),
             },
             currency: mapper.currency.clone(),
             source_id: if is_shopify {
@@ -301,12 +301,9 @@ impl<R: Read + Seek> Reader<R> {
 
 /// Tells what the rows of a product are. Its `first` row `is_head` if it has the fields of the product.
 fn shape(first: &Row, is_head: bool, has_variants: bool) -> Shape {
-    let stands_alone = if first.is_shopify() {
-        !has_handles(first)
-    } else {
-        is_head && !first.is("variable")
-    };
-    if stands_alone {
+    if first.columns.is_list() {
+        Shape::List
+    } else if !first.is_shopify() && is_head && !first.is("variable") {
         Shape::Single
     } else if !has_variants {
         Shape::Parent

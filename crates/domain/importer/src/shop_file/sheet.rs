@@ -19,14 +19,15 @@ use std::sync::Arc;
 use stanchion_catalog::{Catalog, CatalogError, FieldError, check_sku, is_slug};
 use stanchion_kernel::Uuid;
 
-use self::columns::{PRICE, column};
-pub(super) use self::columns::{is_column, is_header};
+use self::columns::PRICE;
+pub(super) use self::columns::column;
 pub use self::export::SheetColumns;
 use self::product::SheetProduct;
 use self::row::SheetRow;
 use super::index::MAX_ROWS;
+use super::mapping::IGNORE;
 use super::table::{Place, Row, Table};
-use super::{Format, Report, ShopFileError};
+use super::{Mapping, Report, ShopFileError};
 use crate::import::batch::Batcher;
 use crate::import::seen::SeenSkus;
 use crate::{BadLine, ImportFailure, Reason};
@@ -96,14 +97,12 @@ pub struct Sheet<R> {
 }
 
 impl<R: Read + Seek> Sheet<R> {
-    /// Reads the whole input once from its start, so an unreadable file fails before its first row.
-    pub fn open(input: R) -> Result<Self, ShopFileError> {
-        let mut table = Table::open(input)?;
-        let columns: Vec<_> = table
-            .columns
-            .headers
-            .iter()
-            .map(|header| column(header))
+    /// Reads all files once from their start, so an unreadable file fails before its first row.
+    pub fn open(files: Vec<R>, mapping: &Mapping) -> Result<Self, ShopFileError> {
+        let mut table = Table::open(files, mapping)?;
+        let stated = table.columns.stated.iter().cloned();
+        let columns: Vec<_> = stated
+            .map(|field| field.filter(|field| field != IGNORE))
             .collect();
         let mut seen = HashSet::new();
         if let Some(twice) = columns
@@ -111,20 +110,20 @@ impl<R: Read + Seek> Sheet<R> {
             .flatten()
             .find(|column| !seen.insert(*column))
         {
-            return Err(ShopFileError::Invalid(format!(
-                "the file has the column `{twice}` twice: remove one"
+            return Err(table.columns.refusal(format!(
+                "the file has the column `{twice}` twice: remove one, or map it to `ignore`"
             )));
         }
         let has = |name: &str| seen.iter().any(|column| *column == name);
         if has(PRICE) && has("regular_price") {
             let reason =
                 "the columns `price` and `regular_price` both set the regular price: remove one";
-            return Err(ShopFileError::Invalid(reason.to_owned()));
+            return Err(table.columns.refusal(reason.to_owned()));
         }
         // The export starts with a byte order mark, which becomes letters in front of the first header if it is read in another encoding.
         let first = table.columns.headers.first().map_or("", String::as_str);
-        if columns.first() == Some(&None)
-            && is_column(first.trim_start_matches(|c: char| !c.is_ascii() || c == '?'))
+        if table.columns.stated.first() == Some(&None)
+            && column(first.trim_start_matches(|c: char| !c.is_ascii() || c == '?')).is_some()
         {
             let reason = "the spreadsheet has garbled the letters of this file: open the export again, and choose UTF-8";
             return Err(ShopFileError::Invalid(reason.to_owned()));
@@ -171,17 +170,16 @@ impl<R: Read + Seek> Sheet<R> {
             batcher.add(product, None).await?;
         }
         batcher.flush().await?;
-        let headers = self.table.columns.headers.iter();
-        let ignored = headers.filter(|header| !header.is_empty() && !is_column(header));
+        let columns = &self.table.columns;
+        let headers = columns.headers.iter().enumerate();
+        let ignored = headers.filter(|(at, header)| !header.is_empty() && !columns.is_used(*at));
         Ok(Report {
-            format: Format::Stanchion,
             products,
             variants: entries.len() as u64,
-            images: 0,
-            warnings: Vec::new(),
             ignored_columns: ignored
-                .map(|header| super::values::one_line(header))
+                .map(|(_, header)| super::values::one_line(header))
                 .collect(),
+            ..self.table.report()
         })
     }
 

@@ -1,4 +1,4 @@
-//! Rows of a CSV file in any usual encoding and with any usual delimiter.
+//! Rows of CSV files in any usual encoding and with any usual delimiter. Several files with the same header form one table.
 
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
 use std::sync::Arc;
@@ -7,13 +7,14 @@ use csv::{ByteRecord, Position, ReaderBuilder, StringRecord};
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 
 use super::columns::{Columns, OPTION, meaning};
-use super::{DETECT_BYTES, Format, ShopFileError};
+use super::values::{clip, join, number};
+use super::{DETECT_BYTES, Format, Mapping, Report, ShopFileError};
 
 /// Largest size of a row. Descriptions can contain whole images.
 const MAX_ROW_BYTES: usize = 16 << 20;
 /// Largest number of delimiters in a row. The parser needs eight bytes for each cell, even an empty one.
 const MAX_DELIMITERS: usize = 1_000_000;
-/// Largest size of a file in UTF-16, which is converted in memory.
+/// Largest size of all files in UTF-16, which are converted in memory.
 const MAX_UTF16_BYTES: u64 = 64 << 20;
 
 pub(super) struct Header {
@@ -39,7 +40,7 @@ fn utf16(bytes: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Finds the header, which can follow Excel's `sep=;` or the name of a table. Returns `None` if the input is not CSV.
-pub(super) fn header(start: &[u8]) -> Result<Option<Header>, ShopFileError> {
+pub(super) fn header(start: &[u8], mapping: &Mapping) -> Result<Option<Header>, ShopFileError> {
     if start.starts_with(b"PK\x03\x04") || start.starts_with(b"\xD0\xCF\x11\xE0") {
         let reason = "the file is a ZIP archive or a spreadsheet: unpack it, or save it as CSV";
         return Err(ShopFileError::Invalid(reason.to_owned()));
@@ -63,7 +64,7 @@ pub(super) fn header(start: &[u8]) -> Result<Option<Header>, ShopFileError> {
         .iter()
         .map(|header| decode(header.trim_ascii()))
         .collect();
-    match Columns::new(&headers) {
+    match Columns::new(&headers, mapping) {
         // NDJSON whose first line is damaged.
         Err(_) if text.contains('\0') || text.lines().take(3).any(is_json) => Ok(None),
         columns => Ok(Some(Header {
@@ -117,90 +118,198 @@ impl<R: Seek> Seek for Source<R> {
     }
 }
 
-/// Number and offset of a row.
+/// Number of a row, its offset, and the index of its file.
 #[derive(Clone, Copy)]
-pub(super) struct Place(pub u32, u64);
+pub(super) struct Place(pub u32, u64, u32);
 
-pub(super) struct Table<R> {
-    parser: csv::Reader<Source<R>>,
-    pub columns: Arc<Columns>,
-    pub delimiter: u8,
-    /// Number of the last row that was read.
-    pub row: u32,
+impl Place {
+    pub(super) fn is_in_same_file(self, other: Self) -> bool {
+        self.2 == other.2
+    }
 }
 
-impl<R: Read + Seek> Table<R> {
-    pub(super) fn open(mut file: R) -> Result<Self, ShopFileError> {
+/// One file of a table.
+struct Part<R> {
+    parser: csv::Reader<Source<R>>,
+    /// Number of rows up to the header, and the offset after it.
+    header_rows: u32,
+    header_end: u64,
+    /// Number of its first row in the table, once it has been reached.
+    first_row: u32,
+}
+
+impl<R: Read + Seek> Part<R> {
+    /// Reads the header. A file in UTF-16 takes its size from `utf16_room`.
+    fn open(
+        mut file: R,
+        mapping: &Mapping,
+        utf16_room: &mut u64,
+    ) -> Result<(Self, Columns), ShopFileError> {
         let invalid = |reason: &str| ShopFileError::Invalid(reason.to_owned());
         let mut bytes = Vec::new();
         file.rewind()?;
         (&mut file)
             .take(DETECT_BYTES as u64)
             .read_to_end(&mut bytes)?;
-        let header = header(&bytes)?.ok_or_else(|| invalid("the file is not CSV"))?;
+        let header = header(&bytes, mapping)?.ok_or_else(|| invalid("the file is not CSV"))?;
         if utf16(&bytes).is_some() {
-            (&mut file).take(MAX_UTF16_BYTES).read_to_end(&mut bytes)?;
-            if bytes.len() as u64 > MAX_UTF16_BYTES {
-                return Err(invalid(
-                    "the file is UTF-16 and larger than 64 MiB: save it as UTF-8",
-                ));
-            }
+            (&mut file).take(*utf16_room).read_to_end(&mut bytes)?;
+            let rest = utf16_room.checked_sub(bytes.len() as u64);
+            *utf16_room = rest.ok_or_else(|| {
+                invalid("the input is UTF-16 and larger than 64 MiB: save it as UTF-8")
+            })?;
         }
         file.rewind()?;
-        let converted = utf16(&bytes).map(Cursor::new);
         let source = Source {
             file,
-            converted,
+            converted: utf16(&bytes).map(Cursor::new),
             delimiter: header.delimiter,
             row_bytes: 0,
             row_delimiters: 0,
         };
-        let mut table = Self {
+        let mut part = Self {
             parser: parser(source, header.delimiter),
-            columns: Arc::new(header.columns),
-            delimiter: header.delimiter,
-            row: 0,
+            header_rows: header.row,
+            header_end: 0,
+            first_row: 1,
         };
-        for _ in 0..header.row {
-            table.next_row()?;
+        for row in 1..=header.row {
+            part.read(row, &mut ByteRecord::new())?;
         }
-        Ok(table)
+        part.header_end = part.parser.position().byte();
+        Ok((part, header.columns))
     }
 
-    pub(super) fn next_row(&mut self) -> Result<Option<Row>, ShopFileError> {
-        self.row += 1;
+    /// Reads the next record, and returns whether there was one.
+    fn read(&mut self, row: u32, record: &mut ByteRecord) -> Result<bool, ShopFileError> {
         let source = self.parser.get_mut();
         source.row_bytes = 0;
         source.row_delimiters = 0;
-        let place = Place(self.row, self.parser.position().byte());
-        let mut record = ByteRecord::with_capacity(512, self.columns.headers.len());
-        let found = self.parser.read_byte_record(&mut record);
+        let found = self.parser.read_byte_record(record);
         if let (Err(_), Some(excess)) = (&found, self.parser.get_ref().excess()) {
-            let reason = format!(
-                "row {} {excess}: check that its quotes are closed",
-                self.row
-            );
+            let reason = format!("row {row} {excess}: check that its quotes are closed");
             return Err(ShopFileError::Invalid(reason));
         }
+        Ok(found.map_err(io::Error::from)?)
+    }
+}
+
+pub(super) struct Table<R> {
+    parts: Vec<Part<R>>,
+    /// Index of the file that is being read.
+    part: u32,
+    pub columns: Arc<Columns>,
+    /// See [`Columns::unexplained_amounts`].
+    unexplained: Vec<usize>,
+    /// Number of the last row that was read.
+    pub row: u32,
+}
+
+impl<R: Read + Seek> Table<R> {
+    pub(super) fn open(files: Vec<R>, mapping: &Mapping) -> Result<Self, ShopFileError> {
+        let mut utf16_room = MAX_UTF16_BYTES;
+        let mut opened = files
+            .into_iter()
+            .map(|file| Part::open(file, mapping, &mut utf16_room));
+        let (first, columns) = opened
+            .next()
+            .ok_or_else(|| ShopFileError::Invalid("there is no file".to_owned()))??;
+        let row = first.header_rows;
+        let mut parts = vec![first];
+        for (further, number) in opened.zip(2..) {
+            let invalid = |reason: &str| ShopFileError::Invalid(format!("file {number}: {reason}"));
+            match further {
+                Ok((part, own)) if own.headers == columns.headers => parts.push(part),
+                Ok(_) | Err(ShopFileError::Columns { .. }) => {
+                    return Err(invalid(
+                        "its columns differ from those of the first file: import it separately",
+                    ));
+                }
+                Err(ShopFileError::Invalid(reason)) => return Err(invalid(&reason)),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(Self {
+            parts,
+            part: 0,
+            unexplained: columns.unexplained_amounts(),
+            columns: Arc::new(columns),
+            row,
+        })
+    }
+
+    /// Starts the report of a table that has been read once.
+    pub(super) fn report(&self) -> Report {
+        Report {
+            format: self.columns.format,
+            products: 0,
+            variants: 0,
+            images: 0,
+            first_rows: self.parts.iter().map(|part| part.first_row).collect(),
+            columns: self.columns.described(),
+            private_columns: Vec::new(),
+            warnings: Vec::new(),
+            ignored_columns: Vec::new(),
+        }
+    }
+
+    pub(super) fn delimiter(&self) -> u8 {
+        self.parts[self.part as usize].parser.get_ref().delimiter
+    }
+
+    pub(super) fn next_row(&mut self) -> Result<Option<Row>, ShopFileError> {
+        let mut place = self.next_place();
+        let mut record = ByteRecord::with_capacity(512, self.columns.headers.len());
+        while !self.parts[self.part as usize].read(place.0, &mut record)? {
+            let Some(next) = self.parts.get_mut(self.part as usize + 1) else {
+                return Ok(None);
+            };
+            next.first_row = place.0;
+            place = Place(place.0 + next.header_rows, next.header_end, self.part + 1);
+            self.seek(place)?;
+        }
+        self.row = place.0;
         let cells = StringRecord::from_byte_record(record);
-        Ok(found.map_err(io::Error::from)?.then(|| Row {
+        let row = Row {
             place,
             is_utf8: cells.is_ok(),
             cells: cells
                 .unwrap_or_else(|error| error.into_byte_record().iter().map(decode).collect()),
             columns: Arc::clone(&self.columns),
-        }))
+        };
+        self.check_amounts(&row)?;
+        Ok(Some(row))
+    }
+
+    /// Refuses to drop a price or a quantity. Every reader passes all rows once before it imports the first.
+    fn check_amounts(&self, row: &Row) -> Result<(), ShopFileError> {
+        let present = self
+            .unexplained
+            .iter()
+            .take_while(|at| **at < row.cells.len());
+        let dropped = present.filter(|at| number(row.cell(**at), ".,").is_some());
+        let headers = join(dropped.map(|at| &self.columns.headers[*at]), "`, `");
+        if headers.is_empty() {
+            return Ok(());
+        }
+        Err(self.columns.refusal(format!(
+"prices or quantities in `{}` would be dropped: map each such column to a field, or to `ignore`", clip(&headers, 500))))
     }
 
     /// Returns the place of the row that will be read next.
     pub(super) fn next_place(&self) -> Place {
-        Place(self.row + 1, self.parser.position().byte())
+        let offset = self.parts[self.part as usize].parser.position().byte();
+        Place(self.row + 1, offset, self.part)
     }
 
-    pub(super) fn seek(&mut self, Place(row, offset): Place) -> Result<(), ShopFileError> {
+    pub(super) fn seek(&mut self, Place(row, offset, part): Place) -> Result<(), ShopFileError> {
         let mut position = Position::new();
         position.set_byte(offset);
-        self.parser.seek(position).map_err(io::Error::from)?;
+        self.parts[part as usize]
+            .parser
+            .seek(position)
+            .map_err(io::Error::from)?;
+        self.part = part;
         self.row = row - 1;
         Ok(())
     }

@@ -104,6 +104,43 @@ pub(super) fn description(cell: &str, is_wordpress: bool) -> (String, Option<Str
     (text, formatted.map(without_empty_lines))
 }
 
+/// Lists the kinds of warnings for the content that [`description`] removes, or whose meaning it changes.
+pub(super) fn losses(cell: &str) -> impl Iterator<Item = &'static str> + use<> {
+    const MEDIA: &str =
+        "<iframe <video <audio <embed <object <form [video [audio [embed [gallery [vc_video";
+    let cell = cell.to_ascii_lowercase();
+    let has_media = MEDIA.split(' ').any(|start| cell.contains(start));
+    let has_rule = |property: &str, value: &str| {
+        let mut rests = cell.split(property).skip(1);
+        rests.any(|rest| rest.trim_start().starts_with(value))
+    };
+    let mut tags = cell
+        .split('<')
+        .skip(1)
+        .filter_map(|rest| rest.split_once('>'));
+    let has_style = cell.contains("line-through")
+        || has_rule("display:", "none")
+        || has_rule("visibility:", "hidden")
+        || tags.any(|(tag, _)| tag.split([' ', '=']).any(|word| word == "hidden"));
+    let kinds = [
+        has_media.then_some("removed_media"),
+        has_style.then_some("removed_style"),
+    ];
+    kinds.into_iter().flatten()
+}
+
+/// Whether an SEO text has a variable of a WordPress plugin, such as `%%title%%`, `%sep%` or `#post_title`.
+pub(super) fn has_placeholder(text: &str) -> bool {
+    let is_name =
+        |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_lowercase() || c == '_');
+    let mut enclosed = text
+        .split_inclusive('%')
+        .skip(1)
+        .filter_map(|part| part.strip_suffix('%'));
+    let mut tagged = text.split(' ').filter_map(|word| word.strip_prefix('#'));
+    enclosed.any(is_name) || tagged.any(|name| is_name(name) && name.contains('_'))
+}
+
 /// Marks up the paragraphs and line breaks between the blocks of a text, as WordPress does when it shows it.
 pub(super) fn paragraphs(text: &str) -> String {
     let text = text.replace('\r', "");

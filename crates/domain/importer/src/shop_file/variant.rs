@@ -14,7 +14,7 @@ use super::draft::{
 };
 use super::index::{bad_row, hash, sku};
 use super::prices::{Cell, Prices, SaleCells};
-use super::product::{Mapper, description_part, option_name, vetoes};
+use super::product::{Mapper, option_name, vetoes};
 use super::table::Row;
 use super::values::{ONE, clip, last_mark, number, one_line, round};
 use crate::{BACKORDER_LIMIT, BadLine};
@@ -64,6 +64,23 @@ fn backorders(row: &Row) -> Option<bool> {
         .or(row.flag("backorders"))
 }
 
+fn is_taxable(row: &Row) -> Option<bool> {
+    match row.text("taxable") {
+        _ if row.is_shopify() => row.flag("taxable"),
+        "taxable" => Some(true),
+        "none" | "shipping" => Some(false),
+        _ => None,
+    }
+}
+
+fn requires_shipping(row: &Row) -> Option<bool> {
+    if row.is_shopify() {
+        row.flag("requires_shipping")
+    } else {
+        (!row.text("type").is_empty()).then(|| !row.is("virtual"))
+    }
+}
+
 /// Whether a variation has a valid quantity of its own, or neither it nor its parent has one.
 fn has_own_stock(row: &Row, parent: Option<&Row>, quantity: Option<i64>) -> bool {
     match row.get("quantity") {
@@ -82,13 +99,7 @@ impl Mapper {
         let prices = self.prices(row)?;
         let is_orphan = family.shape == Shape::Orphans;
         let is_variation = !row.is_shopify() && (is_orphan || row.place.0 != family.head.place.0);
-        // Only the stored product can tell whether a row without a type is a variation.
-        let is_untyped = !row.is_shopify() && row.text("type").is_empty();
-        let slots = if is_untyped && !is_variation {
-            Vec::new()
-        } else {
-            self.slots(family, row, row.is_shopify() || is_variation)
-        };
+        let slots = self.slots(family, row, row.is_shopify() || is_variation);
         let filled = slots.iter().filter(|slot| !slot.value.is_empty());
         let mut options: OptionValues = filled
             .map(|slot| (slot.name.clone(), slot.value.clone()))
@@ -130,7 +141,9 @@ impl Mapper {
             weight_grams: self.weight(row, source("weight").get("weight")),
             barcode: self.barcode(row),
             stock,
-            variation: (is_variation || is_untyped).then(|| self.variation(row)),
+            is_taxable: is_taxable(source("taxable")),
+            requires_shipping: requires_shipping(row),
+            variation: is_variation.then(|| self.variation(row)),
             images,
         })
     }
@@ -138,7 +151,7 @@ impl Mapper {
     fn variation(&mut self, row: &Row) -> VariationCells {
         let text = row
             .get("description")
-            .map(|cell| description_part(row, cell).0);
+            .map(|cell| self.description_part(row, cell).0);
         let mut attributes = AttributeCells::new();
         self.metafields(row, &mut attributes);
         VariationCells {

@@ -8,7 +8,7 @@ use std::iter::repeat;
 
 use serde_json::{Value, json};
 use stanchion_catalog::Product;
-use stanchion_importer::shop_file::{Inventory, ShopProduct, detect};
+use stanchion_importer::shop_file::{Inventory, Mapping, ShopProduct, detect};
 use stanchion_importer::{Plan, StatedQuantity};
 
 use self::checked::{read, save};
@@ -91,7 +91,8 @@ fn each_file_has_the_expected_result() {
             continue;
         };
         let file = fs::read(&path).unwrap();
-        let mut lines = vec![format!("{:?}", detect(&file))];
+        let format = detect(&file, &Mapping::default()).map_err(|error| error.to_string());
+        let mut lines = vec![format!("{format:?}")];
         if let Ok((products, mut report)) = read(&file, &stem[stem.len() - 3..]) {
             let mut catalog = Vec::new();
             for (plan, product) in import(&mut catalog, &products) {
@@ -110,6 +111,7 @@ fn each_file_has_the_expected_result() {
                     .drain(..)
                     .map(|warning| json!(warning).to_string()),
             );
+            report.columns.retain(|column| column.proposal.is_some());
             lines.push(json!(report).to_string());
         }
         let result = lines.join("\n") + "\n";
@@ -128,6 +130,27 @@ fn each_file_has_the_expected_result() {
     for line in include_str!("../../src/import/warnings.txt").lines() {
         let (kind, _) = line.split_once(": ").unwrap();
         assert!(GUIDE.contains(&format!("`{kind}`")), "{kind}");
+    }
+}
+
+#[test]
+fn the_format_that_explains_the_most_columns_wins() {
+    use stanchion_importer::shop_file::Format::{Shopify, Stanchion, WooCommerce};
+    for (header, expected) in [
+        ("sku,price,stock", Some(Stanchion)),
+        ("sku,price,brand", Some(Stanchion)),
+        ("SKU,Price,Brand,Type,Tags", Some(Stanchion)),
+        ("sku,price,Variant notes", Some(Stanchion)),
+        ("sku,name,regular_price,quantity,handle", Some(Stanchion)),
+        ("SKU,Name,Regular price", Some(WooCommerce)),
+        ("Type,SKU,Name,Regular price,Status", Some(WooCommerce)),
+        ("Handle,SKU,Price", Some(Shopify)),
+        ("Variant SKU,Variant Price", Some(Shopify)),
+        ("SKU,Name,Categories", None),
+        ("Title,SKU,Type,Tags", None),
+    ] {
+        let found = detect(header.as_bytes(), &Mapping::default());
+        assert_eq!(found.ok(), expected.map(Some), "{header}");
     }
 }
 
@@ -160,7 +183,8 @@ fn each_layout_of_an_inventory_export_states_only_what_it_knows() {
         ),
     ] {
         let file = format!("Handle,Title,SKU,HS Code,COO,{columns}\nmug,Mug,,,,{cells}");
-        let mut rows = Inventory::open(std::io::Cursor::new(file)).unwrap();
+        let mut rows =
+            Inventory::open(vec![std::io::Cursor::new(file)], &Mapping::default()).unwrap();
         let row = rows.next().unwrap().unwrap().unwrap();
         let level = row.levels[0].1.unwrap();
         let found = (

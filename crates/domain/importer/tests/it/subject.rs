@@ -9,7 +9,7 @@ use serde_json::Value;
 use stanchion_catalog::{
     Audience, Catalog, CatalogError, EditKind, Precondition, Product, ProductEdit, Write,
 };
-use stanchion_importer::shop_file::Sheet;
+use stanchion_importer::shop_file::{Mapping, Sheet};
 use stanchion_importer::{
     ExportOptions, Gallery, ImportEvent, ImportOptions, ImportSummary, ImportTarget, Importer,
     Preview, Reason, StatedStock,
@@ -87,7 +87,7 @@ impl Subject {
 
     pub(crate) async fn import_sheet(&self, text: &str) -> Imported {
         let (events, received) = mpsc::channel(16);
-        let sheet = Sheet::open(Cursor::new(text.to_owned())).unwrap();
+        let sheet = Sheet::open(vec![Cursor::new(text.to_owned())], &Mapping::default()).unwrap();
         let import =
             self.importer
                 .import_sheet(sheet, self.target(), ImportOptions::default(), events);

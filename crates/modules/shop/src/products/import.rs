@@ -22,7 +22,7 @@ use tokio::sync::mpsc;
 use tokio_util::io::{ReaderStream, StreamReader};
 
 use self::input::Source;
-pub use self::input::{Import, ImportInput};
+pub use self::input::{Import, ImportFile, ImportInput};
 use self::inventory::InventoryImport;
 pub(super) use self::stock::applied;
 use self::target::Target;

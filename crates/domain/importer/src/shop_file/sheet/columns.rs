@@ -53,7 +53,10 @@ pub(super) const PREFIXED: [(&str, Part, &str); 5] = [
 pub(super) const PRICE: &str = "price";
 
 /// Returns the usual spelling of a header; `None` if it is not one of ours. The name of an option or an attribute keeps its case.
-pub(super) fn column(header: &str) -> Option<String> {
+pub(in crate::shop_file) fn column(header: &str) -> Option<String> {
+    if header.eq_ignore_ascii_case("stock") {
+        return Some("quantity".to_owned());
+    }
     let Some((prefix, name)) = header.split_once(':') else {
         let is_fixed = |name: &String| FIXED.iter().any(|(fixed, _)| fixed == name);
         return Some(header.to_lowercase()).filter(|name| name == PRICE || is_fixed(name));
@@ -61,17 +64,6 @@ pub(super) fn column(header: &str) -> Option<String> {
     let prefix = format!("{}:", prefix.to_lowercase());
     let is_known = PREFIXED.iter().any(|(known, ..)| *known == prefix);
     is_known.then(|| prefix + name.trim())
-}
-
-pub(in crate::shop_file) fn is_column(header: &str) -> bool {
-    column(header).is_some()
-}
-
-/// Whether the headers identify a variant and have a further column of ours.
-pub(in crate::shop_file) fn is_header(headers: &[String]) -> bool {
-    let columns: Vec<_> = headers.iter().filter_map(|header| column(header)).collect();
-    let identifies = |column: &String| column == "sku" || column == "id";
-    columns.len() > 1 && columns.iter().any(identifies)
 }
 
 /// The place of a column's value in the JSON of a product or a variant.

@@ -4,7 +4,7 @@ use std::io::Cursor;
 
 use stanchion_catalog::{Product, ProductInput, Saved, prepare};
 use stanchion_importer::shop_file::{
-    Inventory, Options, Reader, Report, ShopFileError, ShopProduct,
+    Inventory, Mapping, Options, Reader, Report, ShopFileError, ShopProduct,
 };
 use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
 
@@ -29,7 +29,7 @@ pub(crate) fn read(
     file: &[u8],
     currency: &str,
 ) -> Result<(Vec<ShopProduct>, Report), ShopFileError> {
-    if let Ok(inventory) = Inventory::open(Cursor::new(file)) {
+    if let Ok(inventory) = Inventory::open(vec![Cursor::new(file)], &Mapping::default()) {
         let names = inventory.locations().clone();
         for row in inventory.flat_map(|rows| rows.expect("an open file can be read")) {
             assert!(
@@ -40,7 +40,11 @@ pub(crate) fn read(
         }
     }
     let currency = currency.to_owned();
-    let mut reader = Reader::open(Cursor::new(file), &Options { currency, now: NOW })?;
+    let mut reader = Reader::open(
+        vec![Cursor::new(file)],
+        &Mapping::default(),
+        &Options { currency, now: NOW },
+    )?;
     let products: Vec<_> = reader
         .by_ref()
         .map(|product| product.expect("an open file can be read"))

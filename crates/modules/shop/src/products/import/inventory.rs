@@ -17,8 +17,7 @@ use std::io;
 use std::iter::Peekable;
 
 use stanchion_importer::shop_file::{
-    Format, Inventory, InventoryLevel, InventoryRow, Report, ShopFileError, Warning,
-    match_inventory,
+    Inventory, InventoryLevel, InventoryRow, Report, ShopFileError, Warning, match_inventory,
 };
 use stanchion_importer::{
     BadLine, ImportError, ImportEvent, ImportFailure, ImportReport, ImportSummary,
@@ -78,6 +77,7 @@ impl<'a> InventoryImport<'a> {
             stated: HashSet::new(),
             summary: ImportSummary::default(),
         };
+        let report = file.report();
         let result = import.write_all(file, events).await;
         let summary = import.summary;
         result.map_err(|cause| ImportError {
@@ -85,17 +85,14 @@ impl<'a> InventoryImport<'a> {
             cause,
         })?;
         let file = Some(Report {
-            format: Format::ShopifyInventory,
-            products: 0,
-            variants: 0,
-            images: 0,
             warnings: target.warnings().clone(),
-            ignored_columns: Vec::new(),
+            ..report
         });
         Ok(ImportReport {
             summary,
             warnings: Vec::new(),
             file,
+            missing: None,
             changes: Vec::new(),
         })
     }

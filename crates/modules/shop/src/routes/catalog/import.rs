@@ -1,41 +1,46 @@
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{Request, State};
+use axum::http::HeaderMap;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
-use futures_util::stream::{self, StreamExt as _};
+use futures_util::stream::{self, BoxStream, StreamExt as _, TryStreamExt as _};
 use serde::Serialize;
-use stanchion_importer::shop_file::{Report, Warning};
+use stanchion_importer::shop_file::{Mapping, Report, ShopFileError, Warning};
 use stanchion_importer::{
     BadLine, ImportError, ImportEvent, ImportFailure, ImportOptions, ImportReport, ImportSummary,
-    ProductChange,
+    Missing, ProductChange,
 };
 use stanchion_web::auth::{Caller, Scope, forbidden};
-use stanchion_web::body::{self, BodyError};
+use stanchion_web::body::{BodyError, Drainable};
 use stanchion_web::extract::{Parameters, boolean, media_type, once, require_media_type, unknown};
 use stanchion_web::guard::SwitchedOff;
 use stanchion_web::problem::{NestedProblem, Problem, ProblemKind, ProblemSchema};
 use tokio::sync::mpsc;
+use tokio::time::timeout;
 use tokio_util::io::StreamReader;
 use tokio_util::task::AbortOnDropHandle;
 use utoipa::ToSchema;
 
 use crate::problems::{ImportProblems, from_catalog, from_file};
-use crate::{Import, ImportInput, Shop, ShopError};
+use crate::routes::form::{FileBytes, Form};
+use crate::{Import, ImportFile, ImportInput, Shop, ShopError};
 
 /// Number of events that wait for a slow client. Each can quote a whole line.
 const EVENTS: usize = 4;
+const FORM: &str = "multipart/form-data";
 /// Accepted media types. The content decides on the format, because browsers label CSV by the software that opens it.
-const MEDIA_TYPES: [&str; 6] = [
+const MEDIA_TYPES: [&str; 7] = [
     "application/x-ndjson",
     "application/ndjson",
     "application/jsonl",
     "text/csv",
     "application/vnd.ms-excel",
     "application/octet-stream",
+    FORM,
 ];
 
 /// A line of the response to an import.
@@ -53,7 +58,10 @@ pub(crate) enum ImportLine {
         warnings: Option<Vec<Warning>>,
         /// Findings about a CSV file.
         #[serde(skip_serializing_if = "Option::is_none")]
-        file: Option<Report>,
+        file: Option<Box<Report>>,
+        /// With `complete`: the products and variants that the files lack.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        missing: Option<Missing>,
         /// In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU.
         #[serde(skip_serializing_if = "Option::is_none")]
         changes: Option<Vec<ProductChange>>,
@@ -70,6 +78,15 @@ pub(crate) enum ImportLine {
 #[expect(dead_code, reason = "the type exists only for the OpenAPI document")]
 pub(crate) struct JsonLines(Vec<u8>);
 
+/// Form with the parts of an export.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "it describes a form in the OpenAPI document")]
+pub(crate) struct ImportForm {
+    /// Up to 50 CSV files with the same columns.
+    file: Vec<JsonLines>,
+}
+
+type FurtherFiles = BoxStream<'static, io::Result<ImportFile>>;
 type Outcome = Result<ImportReport, ImportError>;
 
 /// Import products
@@ -77,6 +94,9 @@ type Outcome = Result<ImportReport, ImportError>;
 /// The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The format is
 /// detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without
 /// that scope, a row fails if it would change the units or the backorder limit of an existing variant.
+///
+/// Send the parts of a split export as the `file` parts of one form. If the columns of a file are not understood, or if a price or a
+/// quantity would be dropped, nothing is imported. The problem then lists the `columns`, with proposals for `map`.
 ///
 /// NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a product is a JSON Merge Patch (RFC 7396):
 /// it changes only the fields and variants that it contains, so `{"sku": "A", "regular_price": 900}` changes one variant. Any other line
@@ -86,7 +106,10 @@ type Outcome = Result<ImportReport, ImportError>;
 /// the `summary`, which counts variants.
 #[utoipa::path(post, path = "/v1/catalog/import", tag = "catalog",
     request_body(
-        content((JsonLines = "application/x-ndjson"), (JsonLines = "text/csv"), (JsonLines = "application/octet-stream")),
+        content(
+            (JsonLines = "application/x-ndjson"), (JsonLines = "text/csv"), (JsonLines = "application/octet-stream"),
+            (ImportForm = "multipart/form-data"),
+        ),
         description = "Fields of one `ProductInput` per line, or CSV",
     ),
     params(
@@ -96,6 +119,14 @@ type Outcome = Result<ImportReport, ImportError>;
             one wins. By default, only the first one is imported"),
         ("currency" = Option<String>, Query, description = "ISO 4217 currency code of the prices. Needed only while the shop \
             has no currency and the file does not state one. A code that differs from the shop's currency is refused"),
+        ("format" = Option<String>, Query, description = "CSV: `stanchion`, `shopify`, `shopify_inventory` or `woocommerce`. By \
+            default, it is the format that explains the most columns"),
+        ("map" = Option<Vec<String>>, Query, description = "CSV: a header and its field, as in `Net price=cost`. The field is a \
+            column of Stanchion's CSV, or `ignore`. Can be repeated"),
+        ("complete" = Option<bool>, Query, description = "CSV: whether the files have the whole catalog. The last line then lists \
+            what is `missing` from them"),
+        ("withdraw" = Option<bool>, Query, description = "With `complete`: whether to archive the missing products and disable the \
+            missing variants. Nothing is withdrawn if a row was rejected"),
         ("set_stock" = Option<bool>, Query, description = "CSV: whether to also apply quantities to existing SKUs. \
             Requires the scope `stock:write`"),
         ("default_location" = Option<String>, Query, description = "Inventory CSV: name of the location in the file that corresponds to \
@@ -113,7 +144,7 @@ pub(crate) async fn import_catalog(
     parameters: Parameters,
     request: Request,
 ) -> Result<Response, Problem> {
-    let (options, default_location) = read(parameters)?;
+    let (options, mapping, default_location) = read(parameters)?;
     if options.set_stock && !caller.scopes.allows(Scope::StockWrite) {
         return Err(forbidden(Scope::StockWrite));
     }
@@ -123,15 +154,15 @@ pub(crate) async fn import_catalog(
     shop.products.check_imports()?;
     let shop_currency = shop.products.catalog().currency().await;
     let shop_currency = shop_currency.map_err(|error| from_catalog(&error))?;
-    let input = body::chunks(
-        request.into_body(),
-        shop.host.http.body_limits().read_timeout,
-    );
-    let input = input.map(|chunk| chunk.map_err(std::io::Error::other));
+    let (parts, body) = request.into_parts();
+    let read_timeout = shop.host.http.body_limits().read_timeout;
+    let body = Drainable::new(body, read_timeout);
+    let (first, further) = files(&parts.headers, &body).await?;
     let (sender, mut events) = mpsc::channel(EVENTS);
     let input = ImportInput {
-        stream: Box::new(StreamReader::new(Box::pin(input))),
-        file: None,
+        first,
+        further,
+        mapping,
         directory: shop.settings.media.directory(),
         queue: shop.shop_files.clone(),
         shop_currency,
@@ -140,6 +171,12 @@ pub(crate) async fn import_catalog(
         options,
     };
     let import = Import::open(input, shop.host.clock.now()).await;
+    if matches!(&import, Err(ImportFailure::Input(error)) if error.kind() == ErrorKind::InvalidData)
+    {
+        // A browser sees the proposed mapping only if it can finish its request.
+        let _client_is_too_slow =
+            timeout(read_timeout, body.drain(Import::MAX_SPOOLED_BYTES)).await;
+    }
     let import = import.map_err(|error| problem(&error))?;
     if import.changes_stock() && !caller.scopes.allows(Scope::StockWrite) {
         return Err(forbidden(Scope::StockWrite));
@@ -162,11 +199,47 @@ pub(crate) async fn import_catalog(
     Ok(ndjson(body))
 }
 
-/// Reads the options and the default location.
-fn read(parameters: Parameters) -> Result<(ImportOptions, Option<String>), Problem> {
+/// Returns the body as a file, or the files of a form.
+async fn files(
+    headers: &HeaderMap,
+    body: &Drainable,
+) -> Result<(ImportFile, Option<FurtherFiles>), Problem> {
+    let to_io = |problem: Problem| io::Error::other(BodyError(problem));
+    let file =
+        move |bytes: FileBytes| ImportFile::streamed(StreamReader::new(bytes.map_err(to_io)));
+    if media_type(headers).0 != FORM {
+        return Ok((file(body.chunks().map_err(|error| error.0).boxed()), None));
+    }
+    let mut form = Form::new(headers, body, Import::MAX_SPOOLED_BYTES)?;
+    let first = form.next_file().await?.ok_or(ProblemKind::BAD_REQUEST)?;
+    let further = stream::try_unfold(form, |mut form| async move {
+        let next = form.next_file().await?;
+        // A skipped field may be an option such as `dry_run`, or a part of the export whose products would be withdrawn.
+        if form.has_other_fields() {
+            return Err(bad_request(
+                "each part of the form must be named `file`; options belong in the query",
+            ));
+        }
+        Ok(next.map(|bytes| (bytes, form)))
+    });
+    Ok((
+        file(first),
+        Some(further.map_ok(file).map_err(to_io).boxed()),
+    ))
+}
+
+fn bad_request(detail: impl Into<String>) -> Problem {
+    Problem::new(ProblemKind::BAD_REQUEST).detail(detail)
+}
+
+/// Reads the options, the mapping and the default location.
+fn read(parameters: Parameters) -> Result<(ImportOptions, Mapping, Option<String>), Problem> {
     let (mut replace, mut allow_duplicates, mut set_stock, mut dry_run, mut currency) =
         Default::default();
     let mut default_location = None;
+    let mut complete = None;
+    let mut withdraw = None;
+    let mut mapping = Mapping::default();
     for (name, value) in parameters {
         match name.as_str() {
             "replace" => once(&mut replace, &name, boolean(&name, &value)?)?,
@@ -174,6 +247,14 @@ fn read(parameters: Parameters) -> Result<(ImportOptions, Option<String>), Probl
             "set_stock" => once(&mut set_stock, &name, boolean(&name, &value)?)?,
             "dry_run" => once(&mut dry_run, &name, boolean(&name, &value)?)?,
             "default_location" => once(&mut default_location, &name, value)?,
+            "complete" => once(&mut complete, &name, boolean(&name, &value)?)?,
+            "withdraw" => once(&mut withdraw, &name, boolean(&name, &value)?)?,
+            "format" => once(
+                &mut mapping.format,
+                &name,
+                value.parse().map_err(bad_request)?,
+            )?,
+            "map" => mapping.columns.push(value.parse().map_err(bad_request)?),
             "currency" => once(&mut currency, &name, value)?,
             _ => return Err(unknown(&name)),
         }
@@ -184,8 +265,10 @@ fn read(parameters: Parameters) -> Result<(ImportOptions, Option<String>), Probl
         set_stock: set_stock.unwrap_or_default(),
         currency,
         dry_run: dry_run.unwrap_or_default(),
+        complete: complete.unwrap_or_default(),
+        withdraw: withdraw.unwrap_or_default(),
     };
-    Ok((options, default_location))
+    Ok((options, mapping, default_location))
 }
 
 type Running = (mpsc::Receiver<ImportEvent>, AbortOnDropHandle<Outcome>);
@@ -202,7 +285,7 @@ async fn next_line(running: Option<Running>) -> Option<(Option<Bytes>, Option<Ru
 async fn finished(import: AbortOnDropHandle<Outcome>) -> Outcome {
     import.await.map_err(|_| ImportError {
         committed: ImportSummary::default(),
-        cause: ImportFailure::Input(std::io::Error::other("the import was aborted")),
+        cause: ImportFailure::Input(io::Error::other("the import was aborted")),
     })?
 }
 
@@ -211,7 +294,8 @@ fn end(outcome: Outcome) -> ImportLine {
         Ok(report) => ImportLine::End {
             summary: Box::new(report.summary),
             warnings: Some(report.warnings).filter(|warnings| !warnings.is_empty()),
-            file: report.file,
+            file: report.file.map(Box::new),
+            missing: report.missing,
             changes: Some(report.changes).filter(|changes| !changes.is_empty()),
             error: None,
         },
@@ -219,6 +303,7 @@ fn end(outcome: Outcome) -> ImportLine {
             summary: Box::new(error.committed),
             warnings: None,
             file: None,
+            missing: None,
             changes: None,
             error: Some(problem(&error.cause).into()),
         },
@@ -228,9 +313,7 @@ fn end(outcome: Outcome) -> ImportLine {
 pub(crate) fn problem(cause: &ImportFailure) -> Problem {
     let error = match cause {
         ImportFailure::Input(error) => error,
-        ImportFailure::Options(why) => {
-            return Problem::new(ProblemKind::BAD_REQUEST).detail(why.clone());
-        }
+        ImportFailure::Options(why) => return bad_request(why),
         ImportFailure::Catalog(error) => return from_catalog(error),
     };
     let inner = error.get_ref();
@@ -240,6 +323,12 @@ pub(crate) fn problem(cause: &ImportFailure) -> Problem {
         refusal.clone().into()
     } else if let Some(ShopError::File(error)) = inner.and_then(|inner| inner.downcast_ref()) {
         from_file(error)
+    } else if let Some(ShopFileError::Columns { reason, columns }) =
+        inner.and_then(|inner| inner.downcast_ref())
+    {
+        Problem::new(ProblemKind::UNSUPPORTED_MEDIA_TYPE)
+            .detail(reason)
+            .with("columns", serde_json::json!(columns))
     } else if error.kind() == ErrorKind::FileTooLarge {
         Problem::new(ProblemKind::PAYLOAD_TOO_LARGE).detail(cause.to_string())
     } else if error.kind() == ErrorKind::InvalidData {

@@ -1,4 +1,3 @@
-mod form;
 mod sender;
 
 use std::sync::Arc;
@@ -9,8 +8,7 @@ use axum::extract::{Extension, Request, State};
 use axum::http::header::LOCATION;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse as _, Response};
-use bytes::Bytes;
-use futures_util::stream::{BoxStream, StreamExt as _};
+use futures_util::StreamExt as _;
 use metrics::counter;
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{ImageEdit, ImagePatch};
@@ -27,13 +25,12 @@ use utoipa::{IntoParams, ToSchema};
 use crate::images::Upload;
 use crate::problems::{ImageProblems, ShopProblem, to_problem};
 use crate::routes::extract::ProductRef;
+use crate::routes::form::{FileBytes, Form, too_large};
 use crate::{Shop, ShopError};
-use form::{Form, too_large};
 use sender::Sender;
 
-/// Content of an image as a stream.
-type ImageBytes = BoxStream<'static, Result<Bytes, Problem>>;
-
+/// Maximum size of a form, in images of the maximum size.
+const FULL_IMAGES: u64 = 8;
 /// Maximum number of bytes that are read from a rejected body, so that the client sees the response.
 const DRAINED_BYTES: u64 = 4 << 20;
 
@@ -192,10 +189,10 @@ async fn receive(
         let mut bytes = image(headers, body, max_bytes)?;
         return Ok(vec![sender.receive(product, &mut bytes).await?]);
     }
-    let mut form = Form::new(headers, body, max_bytes)?;
+    let mut form = Form::new(headers, body, max_bytes.saturating_mul(FULL_IMAGES))?;
     let mut uploads = Vec::new();
     let mut rejected = Vec::new();
-    while let Some(mut bytes) = form.next_image().await? {
+    while let Some(mut bytes) = form.next_file().await? {
         let index = uploads.len() + rejected.len();
         let max = settings.max_per_product;
         if index == max {
@@ -229,7 +226,7 @@ async fn receive(
 }
 
 /// Returns the body as the content of an image.
-fn image(headers: &HeaderMap, body: &Drainable, max_bytes: u64) -> Result<ImageBytes, Problem> {
+fn image(headers: &HeaderMap, body: &Drainable, max_bytes: u64) -> Result<FileBytes, Problem> {
     let (kind, _) = media_type(headers);
     // Some clients do not know the type of the file and send a general one. Other types are a mistake of the client.
     if !(kind.starts_with("image/") || kind == "application/octet-stream" || kind.is_empty()) {

@@ -5,9 +5,9 @@ use stanchion_kernel::Uuid;
 use stanchion_web::auth::Caller;
 use stanchion_web::problem::{Problem, ProblemKind};
 
-use super::ImageBytes;
 use crate::Shop;
 use crate::images::Upload;
+use crate::routes::form::FileBytes;
 
 /// Client of an upload, and the time for which the server has waited for its bytes.
 pub(super) struct Sender<'a> {
@@ -31,7 +31,7 @@ impl<'a> Sender<'a> {
     pub(super) async fn receive(
         &mut self,
         product: Uuid,
-        bytes: &mut ImageBytes,
+        bytes: &mut FileBytes,
     ) -> Result<Upload, Problem> {
         let shop = self.shop;
         let key = self.key.clone();

@@ -1,4 +1,4 @@
-//! Reads the images of a form as streams.
+//! Reads the files of a form as streams.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -6,20 +6,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use axum::http::HeaderMap;
 use axum::http::header::CONTENT_TYPE;
 use bytes::Bytes;
-use futures_util::stream::{self, Stream, StreamExt as _, TryStreamExt as _};
+use futures_util::stream::{self, BoxStream, Stream, StreamExt as _, TryStreamExt as _};
 use multer::{Constraints, Multipart, SizeLimit};
 use stanchion_web::body::{BodyError, Drainable};
 use stanchion_web::problem::{Problem, ProblemKind};
 
-use super::ImageBytes;
+/// Content of a file as a stream.
+pub(super) type FileBytes = BoxStream<'static, Result<Bytes, Problem>>;
 
-/// Maximum size of all fields except the images, and of the headers of a part.
+/// Maximum size of all fields except the files, and of the headers of a part.
 const FORM_BYTES: u64 = 64 << 10;
 /// Size that each of these fields counts in addition to its content, which bounds their number.
 const FIELD_BYTES: u64 = 64;
-/// Maximum size of a form, in images of the maximum size.
-const FULL_IMAGES: u64 = 8;
-/// Name of the form fields with images.
+/// Name of the form fields with files.
 const PART: &str = "file";
 
 /// A form that is being received.
@@ -27,49 +26,53 @@ pub(super) struct Form {
     parts: Multipart<'static>,
     /// Set whenever the parser returns data.
     has_progress: Arc<AtomicBool>,
-    has_image: bool,
+    has_file: bool,
     field_bytes: u64,
     max_bytes: u64,
 }
 
 impl Form {
+    /// Starts to read a form whose files have at most `file_bytes` together.
     pub(super) fn new(
         headers: &HeaderMap,
         body: &Drainable,
-        image_bytes: u64,
+        file_bytes: u64,
     ) -> Result<Self, Problem> {
         let boundary = headers
             .get(CONTENT_TYPE)
             .and_then(|kind| multer::parse_boundary(kind.to_str().ok()?).ok())
             .ok_or_else(|| malformed("the form has no boundary"))?;
-        let max_bytes = image_bytes
-            .saturating_mul(FULL_IMAGES)
-            .saturating_add(FORM_BYTES);
+        let max_bytes = file_bytes.saturating_add(FORM_BYTES);
         let constraints = Constraints::new().size_limit(SizeLimit::new().whole_stream(max_bytes));
         let has_progress = Arc::default();
         let chunks = limited(body, Arc::clone(&has_progress));
         Ok(Self {
             parts: Multipart::with_constraints(chunks, boundary, constraints),
             has_progress,
-            has_image: false,
+            has_file: false,
             field_bytes: 0,
             max_bytes,
         })
     }
 
+    /// Whether a field that is not a file has been skipped.
+    pub(super) fn has_other_fields(&self) -> bool {
+        self.field_bytes > 0
+    }
+
     /// Returns the content of the next field `file`. The previous one must be read and dropped. A form without any is an error.
-    pub(super) async fn next_image(&mut self) -> Result<Option<ImageBytes>, Problem> {
+    pub(super) async fn next_file(&mut self) -> Result<Option<FileBytes>, Problem> {
         let max_bytes = self.max_bytes;
         let problem = move |error| form_problem(error, max_bytes);
         while let Some(part) = self.parts.next_field().await.map_err(problem)? {
             // A browser sends an empty name for an input without a chosen file.
-            let is_image = part.name() == Some(PART) && part.file_name() != Some("");
+            let is_file = part.name() == Some(PART) && part.file_name() != Some("");
             let has_progress = Arc::clone(&self.has_progress);
             has_progress.store(true, Ordering::Release);
             let bytes = part.inspect(move |_| has_progress.store(true, Ordering::Release));
             let mut bytes = bytes.map_err(problem).fuse().boxed();
-            if is_image {
-                self.has_image = true;
+            if is_file {
+                self.has_file = true;
                 return Ok(Some(bytes));
             }
             self.field_bytes += FIELD_BYTES;
@@ -82,7 +85,7 @@ impl Form {
                 return Err(too_much_text());
             }
         }
-        if self.has_image {
+        if self.has_file {
             Ok(None)
         } else {
             Err(malformed("the form has no `file` part"))
@@ -175,7 +178,7 @@ mod tests {
         });
         let body = Drainable::new(Body::from_stream(chunks), SOON);
         let mut form = Form::new(&headers, &body, MAX_BYTES).unwrap();
-        let taken = match form.next_image().await {
+        let taken = match form.next_file().await {
             Ok(image) => image.unwrap().try_collect::<Vec<Bytes>>().await,
             Err(problem) => Err(problem),
         };

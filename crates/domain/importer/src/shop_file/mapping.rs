@@ -1,0 +1,156 @@
+//! The user's word on what the columns of a file mean, and our proposals for it.
+//!
+//! A header such as `Net price` may be what shoppers pay or what the merchant pays. So a resemblance never decides how a column is read.
+//! It only makes a proposal, and keeps the import from ignoring the column.
+
+use std::collections::HashSet;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::columns::letters;
+use super::{Format, sheet};
+
+/// The field of a column that the user leaves out.
+pub(super) const IGNORE: &str = "ignore";
+/// Length from which a hint also counts as a part of a word, as in `Verkaufspreis`.
+const MIN_PART: usize = 5;
+/// Fields with the words that hint at them. The first match counts.
+const HINTS: [(&str, &str); 8] = [
+    (
+        "cost",
+        "cost costs costprice unitcost wholesale purchaseprice ek einkaufspreis",
+    ),
+    (
+        "sale_price",
+        "saleprice specialprice offerprice angebotspreis aktionspreis",
+    ),
+    (
+        "regular_price",
+        "price msrp rrp retail preis vk uvp prix tarif precio pvp prezzo preço prijs pris cena цена eur usd gbp",
+    ),
+    (
+        "sku",
+        "sku itemno itemnumber itemcode productcode partno partnumber articleno articlenumber artnr artikelnr artikelnummer ref",
+    ),
+    (
+        "quantity",
+        "quantit qty stock inventory onhand available units bestand menge anzahl cantidad estoque voorraad aantal ilość остаток",
+    ),
+    ("barcode", "barcode ean gtin upc"),
+    ("description", "description beschreibung"),
+    ("name", "name productname title bezeichnung nom nombre"),
+];
+
+/// How to read a CSV file. By default, its headers decide.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Mapping {
+    /// The file's format.
+    pub format: Option<Format>,
+    /// The columns whose meaning the user has stated.
+    pub columns: Vec<MappedColumn>,
+}
+
+/// A header with the field that it stands for, parsed from a text such as `Net price=cost`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MappedColumn {
+    header: String,
+    field: String,
+}
+
+/// A column of a CSV file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = ShopFileColumn)]
+pub struct Column {
+    /// Its header.
+    pub header: String,
+    /// The field that the header resembles. It has no effect until you map the column to it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub proposal: Option<String>,
+}
+
+impl FromStr for MappedColumn {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (header, field) = text
+            .rsplit_once('=')
+            .ok_or("a mapping needs a header and a field, as in `Net price=cost`")?;
+        let field = match field.trim() {
+            IGNORE => IGNORE.to_owned(),
+            field => sheet::column(field).filter(|field| !field.ends_with(':')).ok_or_else(|| {
+                format!("`{field}` is not a field: use `ignore`, or a column of Stanchion's CSV such as `sku` or `attribute:brand`")
+            })?,
+        };
+        let header = header.trim().to_owned();
+        Ok(Self { header, field })
+    }
+}
+
+impl Mapping {
+    /// Returns the stated field of each column, or the reason why the mapping does not fit these headers.
+    pub(super) fn fields(&self, headers: &[String]) -> Result<Vec<Option<String>>, String> {
+        let mut fields = vec![None; headers.len()];
+        let mut taken = HashSet::new();
+        for MappedColumn { header, field } in &self.columns {
+            let mut places = (0..headers.len())
+                .filter(|at| headers[*at].eq_ignore_ascii_case(header))
+                .peekable();
+            if places.peek().is_none() {
+                return Err(format!(
+                    "the mapping names the column `{header}`, which the file does not have"
+                ));
+            }
+            for at in places {
+                if field != IGNORE && !taken.insert(field) {
+                    return Err(format!("two columns are mapped to `{field}`: keep one"));
+                }
+                if fields[at]
+                    .replace(field.clone())
+                    .is_some_and(|other| other != *field)
+                {
+                    return Err(format!(
+                        "the column `{header}` is mapped to two fields: keep one"
+                    ));
+                }
+            }
+        }
+        Ok(fields)
+    }
+}
+
+fn resembled_field(header: &str) -> Option<&'static str> {
+    let joined = letters(header);
+    let lowercase = header.to_lowercase();
+    let words: Vec<_> = lowercase.split(|c: char| !c.is_alphabetic()).collect();
+    let fits =
+        |hint: &str| words.contains(&hint) || (hint.len() >= MIN_PART && joined.contains(hint));
+    let (field, _) = HINTS.iter().find(|(_, hints)| hints.split(' ').any(fits))?;
+    Some(field)
+}
+
+/// Whether a header looks like that of a price or a quantity.
+pub(super) fn looks_like_amount(header: &str) -> bool {
+    matches!(
+        resembled_field(header),
+        Some("cost" | "sale_price" | "regular_price" | "quantity")
+    )
+}
+
+/// Proposes each field for at most one column. `known` has the fields that the columns have already.
+pub(super) fn propose(headers: &[String], known: &[Option<String>]) -> Vec<Column> {
+    let mut taken: HashSet<&str> = known.iter().flatten().map(String::as_str).collect();
+    if taken.contains("price") {
+        taken.insert("regular_price");
+    }
+    let column = |(header, known): (&String, &Option<String>)| {
+        let proposal =
+            resembled_field(header).filter(|field| known.is_none() && taken.insert(field));
+        Column {
+            header: header.clone(),
+            proposal: proposal.map(str::to_owned),
+        }
+    };
+    headers.iter().zip(known).map(column).collect()
+}
