@@ -53,6 +53,7 @@ const FILES: &[(&str, &str)] = embed![
     "screens/catalog/files.js",
     "screens/catalog/frame.js",
     "screens/catalog/import.js",
+    "screens/catalog/import/columns.js",
     "screens/catalog/import/report.js",
     "screens/catalog/import/upload.js",
     "screens/catalog/list.js",

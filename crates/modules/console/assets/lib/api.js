@@ -138,7 +138,7 @@ export function queryString(query) {
  * @typedef {object} Options
  * @property {Record<string, string>} [path] Values for the `{placeholders}` of the route.
  * @property {Query} [query]
- * @property {Body | Blob} [body] Sent as JSON, unless it is a file.
+ * @property {Body | Blob | FormData} [body] Sent as JSON, unless it is a file or a form.
  * @property {string} [ifMatch] The version to change, from `etagOf`.
  * @property {object} [onceFor] Sends the `Idempotency-Key` of this form or line, so that submitting it again has no second effect.
  * @property {string} [key] Replaces the key of this tab.
@@ -157,7 +157,10 @@ export async function send(
 ) {
   // The URL is relative, so the console also works behind a proxy that adds a prefix.
   const url = `.${route.replaceAll(/{(\w+)}/g, (_, name) => encodeURIComponent(path[name]))}${queryString(query)}`;
-  const payload = body instanceof Blob ? body : JSON.stringify(body);
+  const payload =
+    body instanceof Blob || body instanceof FormData
+      ? body
+      : JSON.stringify(body);
   const credential = key ?? sessionStorage.getItem(KEY);
   if (onceFor && !idempotencyKeys.has(onceFor))
     idempotencyKeys.set(

@@ -1,5 +1,5 @@
 // The import dialog. Every file is previewed in a dry run first, and then imported with the same options.
-import { can, hasStatus } from "../../lib/api.js";
+import { Problem, can, hasStatus } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import {
   checkbox,
@@ -12,10 +12,11 @@ import {
 import { shop } from "../../lib/shop.js";
 import { button, explain, notice } from "../../lib/ui.js";
 import { acceptFiles, filePicker } from "./files.js";
+import { columnMapping } from "./import/columns.js";
 import { renderReport } from "./import/report.js";
-import { emptyReport, importFile } from "./import/upload.js";
+import { emptyReport, importFiles } from "./import/upload.js";
 
-/** @typedef {{ file: File, isCsv: boolean }} Source */
+/** @typedef {{ files: File[], name: string, isCsv: boolean, mapping: ReturnType<typeof columnMapping> }} Source */
 
 /** Opens the dialog. Closing it stops the import. @param {() => unknown} onImported Called after that, if anything may have changed. */
 export function importDialog(onImported) {
@@ -44,40 +45,67 @@ export function importDialog(onImported) {
       h(
         "p",
         {},
-        "Choose a CSV file that you have exported here, from Shopify or from WooCommerce, or a file of JSON lines. You will see what changes before anything is saved.",
+        "Choose a CSV file that you have exported here, from Shopify or from WooCommerce, a supplier’s CSV file, or a file of JSON lines. If an export has several parts, choose them all. You will see what changes before anything is saved.",
       ),
       acceptFiles(
-        filePicker("Drop a file here, or choose one", {}, choose),
+        filePicker(
+          "Drop a file here, or choose one",
+          { multiple: true },
+          choose,
+        ),
         choose,
       ),
     );
   }
 
   /** @param {File[]} files */
-  async function choose([file]) {
+  async function choose(files) {
+    const [file] = files;
+    const name = files.map((part) => part.name).join(", ");
     const isCsv =
-      !/^\s*{\s*"/m.test(await file.slice(0, 200).text()) && file.size > 0;
-    options.onchange = () => {
-      if (options.reportValidity()) return preview({ file, isCsv });
+      files.length > 1 ||
+      (!/^\s*{\s*"/m.test(await file.slice(0, 200).text()) && file.size > 0);
+    const source = { files, name, isCsv, mapping: columnMapping(refresh) };
+    /** @returns {unknown} */
+    function refresh() {
+      if (options.reportValidity()) return preview(source);
       // The last preview has other options than the form shows.
       request.abort();
       fill(result);
       fill(footer, another);
-    };
-    fill(content, status, isCsv && options, result, footer);
-    await preview({ file, isCsv });
+    }
+    options.onchange = refresh;
+    options.forgetComplete();
+    fill(
+      content,
+      status,
+      isCsv && options,
+      source.mapping.element,
+      result,
+      footer,
+    );
+    await preview(source);
   }
 
   /** @param {Source} source */
   async function preview(source) {
-    const query = source.isCsv ? options.query() : {};
-    const { name } = source.file;
+    const query = source.isCsv
+      ? { ...options.query(), ...source.mapping.query() }
+      : {};
+    const { name } = source;
     say("info", `Reading ${name}…`);
     try {
       const report = await run(source, { ...query, dry_run: true });
       if (!report) return;
-      const { created, updated, failed, stock, images } = report;
-      if (created + updated + failed === 0 && !stock?.applied && !images)
+      if (report.file) source.mapping.show(report.file.columns);
+      const { created, updated, failed, stock, images, missing } = report;
+      if (
+        created + updated + failed === 0 &&
+        !stock?.applied &&
+        !images &&
+        !missing?.items.length &&
+        !missing?.failure
+      )
         return say(
           "good",
           `${name} matches your catalog, so there is nothing to import.`,
@@ -89,13 +117,18 @@ export function importDialog(onImported) {
         button("Import now", () => apply(source, query), { kind: "primary" }),
       );
     } catch (error) {
-      // With these options, the currency is all that the server can miss.
+      if (error instanceof Problem && "columns" in error.details) {
+        const columns = /** @type {Schemas["ShopFileColumn"][]} */ (
+          error.details.columns
+        );
+        source.mapping.show(columns, { isRefused: true });
+      }
       if (
         source.isCsv &&
         hasStatus(error, 400) &&
         !shop.currency &&
         !query.currency &&
-        !query.default_location
+        String(error).includes("no currency")
       ) {
         say(
           "warn",
@@ -108,9 +141,9 @@ export function importDialog(onImported) {
 
   /** @param {Source} source @param {Query} query */
   async function apply(source, query) {
-    const { name } = source.file;
+    const { name } = source;
     hasWritten = true;
-    options.hidden = true;
+    options.hidden = source.mapping.element.hidden = true;
     // An edited form makes the console ask before it closes the dialog.
     fill(
       status,
@@ -139,6 +172,7 @@ export function importDialog(onImported) {
         `The import has stopped; you can repeat it safely. ${explain(error)}`,
       );
       options.hidden = false;
+      source.mapping.element.hidden = !source.isCsv;
       fill(
         footer,
         another,
@@ -149,19 +183,19 @@ export function importDialog(onImported) {
 
   /** Sends the file and shows its report. Returns nothing if a later request has replaced this one.
    * @param {Source} source @param {Query} query */
-  async function run({ file, isCsv }, query) {
+  async function run({ files, isCsv }, query) {
     request.abort();
     const { signal } = (request = new AbortController());
     const report = emptyReport();
     const progress = h("progress", {
-      max: file.size,
+      max: new Blob(files).size,
       "aria-label": "Progress",
     });
     fill(result, progress);
     fill(footer, query.dry_run ? another : null);
     try {
-      await importFile(
-        file,
+      await importFiles(
+        files,
         { isCsv, query, signal },
         report,
         () => (progress.value = report.bytes),
@@ -214,6 +248,15 @@ function csvOptions() {
         ),
     ),
   );
+  const complete = checkbox("This is my whole catalog: list what is missing", {
+    name: "complete",
+  });
+  const withdraw = checkbox("Take what is missing off sale", {
+    name: "withdraw",
+  });
+  complete.onchange = () => {
+    withdraw.hidden = !("complete" in valuesOf(form));
+  };
   const form = h(
     "form",
     { class: "stack" },
@@ -221,6 +264,8 @@ function csvOptions() {
       checkbox("Also overwrite my stock with the quantities in the file", {
         name: "set_stock",
       }),
+    complete,
+    withdraw,
     more,
   );
   protectInput(form);
@@ -229,7 +274,18 @@ function csvOptions() {
     /** @returns {Query} */
     query() {
       const values = valuesOf(form);
-      return { ...values, set_stock: "set_stock" in values };
+      return {
+        ...values,
+        set_stock: "set_stock" in values,
+        complete: "complete" in values,
+        withdraw: "complete" in values && "withdraw" in values,
+      };
+    },
+    /** The next file may be only a part of the catalog. */
+    forgetComplete() {
+      for (const { control } of [complete, withdraw])
+        /** @type {HTMLInputElement} */ (control).checked = false;
+      withdraw.hidden = true;
     },
     askForCurrency() {
       more.open = true;

@@ -1,13 +1,14 @@
 // The report of an import, and the preview of its changes.
 import { h } from "../../../lib/dom.js";
 import { dateTime, money, number, words } from "../../../lib/format.js";
-import { badge, facts, stat, table } from "../../../lib/ui.js";
+import { badge, facts, notice, stat, table } from "../../../lib/ui.js";
 import { MAX_SHOWN_CHANGES, MAX_SHOWN_ERRORS } from "./upload.js";
 
 /** @typedef {import("./upload.js").Report} Report */
 /** @typedef {Schemas["ShopFileWarning"]} Warning */
 
-const FORMATS = {
+export const FORMATS = {
+  stanchion: "Stanchion",
   shopify: "Shopify",
   shopify_inventory: "Shopify inventory",
   woocommerce: "WooCommerce",
@@ -65,6 +66,7 @@ export function renderReport(report) {
         { class: "muted" },
         `These are the first ${MAX_SHOWN_ERRORS} errors.`,
       ),
+    report.missing && renderMissing(report.missing),
     report.warnings.length > 0 && renderWarnings(report.warnings),
     changes.length > 0 && renderChanges(changes),
     changes.length === MAX_SHOWN_CHANGES &&
@@ -156,7 +158,7 @@ function textOf(value, field) {
 
 /** @param {Schemas["ShopFileReport"]} file @param {Report} report */
 function renderFindings(
-  { format, products, ignored_columns },
+  { format, products, ignored_columns, private_columns, first_rows },
   { stock, images },
 ) {
   return [
@@ -176,8 +178,32 @@ function renderFindings(
         IMAGE_STATES.map((state) => `${number(images[state])} ${state}`).join(
           ", ",
         ),
+      "Files start at rows":
+        first_rows.length > 1 ? first_rows.join(", ") : undefined,
+      "Hidden from shoppers": private_columns.join(", ") || undefined,
       "Ignored columns": ignored_columns.join(", ") || undefined,
     }),
+  ];
+}
+
+/** @param {Schemas["ImportMissing"]} missing */
+function renderMissing({ products, variants, items, withdrawn, failure }) {
+  if (failure) return notice("warn", `Missing products: ${failure}.`);
+  if (items.length === 0) return notice("good", "No product is missing.");
+  /** @type {Columns<Schemas["ImportMissingItem"]>} */
+  const columns = [
+    { title: "Missing product", cell: ({ slug }) => slug },
+    { title: "Variant", cell: ({ sku }) => sku ?? "All" },
+  ];
+  const outcome = withdrawn
+    ? "This import takes them off sale."
+    : "They stay on sale.";
+  return [
+    notice(
+      "warn",
+      `Missing products: ${number(products)}. Missing variants of other products: ${number(variants)}. ${outcome}`,
+    ),
+    h("div", { class: "scrolling" }, table(columns, items)),
   ];
 }
 

@@ -15,7 +15,7 @@ const COUNTS = /** @type {const} */ ([
 
 /** @typedef {Schemas["ShopFileWarning"]} Warning */
 /** @typedef {Record<(typeof COUNTS)[number], number> & { bytes: number, errors: Schemas["BadLine"][], warnings: Warning[], changes: Schemas["ProductChange"][] }} Counts */
-/** @typedef {Counts & { file?: Schemas["ShopFileReport"] | null } & Pick<Schemas["ImportSummary"], "stock" | "images">} Report */
+/** @typedef {Counts & { file?: Schemas["ShopFileReport"] | null, missing?: Schemas["ImportMissing"] | null } & Pick<Schemas["ImportSummary"], "stock" | "images">} Report */
 
 /** @returns {Report} */
 export const emptyReport = () => ({
@@ -29,14 +29,15 @@ export const emptyReport = () => ({
   changes: [],
 });
 
-/** @param {File} file @param {{ isCsv: boolean, query: Query, signal: AbortSignal }} request
+/** @param {File[]} files Several only if they are CSV. @param {{ isCsv: boolean, query: Query, signal: AbortSignal }} request
  * @param {Report} report @param {() => void} onProgress */
-export async function importFile(
-  file,
+export async function importFiles(
+  files,
   { isCsv, query, signal },
   report,
   onProgress,
 ) {
+  const file = new Blob(files);
   let linesBefore = 0;
   while (report.bytes < file.size) {
     const chunk = isCsv
@@ -45,7 +46,7 @@ export async function importFile(
     const body = new Blob([chunk ?? file]);
     // The server cannot see duplicates across chunks, so the last line of a SKU wins everywhere.
     const options = {
-      body,
+      body: files.length > 1 ? formOf(files) : body,
       query: { ...query, allow_duplicates: !isCsv },
       signal,
     };
@@ -64,6 +65,7 @@ export async function importFile(
         );
         Object.assign(report, {
           file: line.file,
+          missing: line.missing,
           stock: line.summary.stock,
           images: line.summary.images,
         });
@@ -90,6 +92,13 @@ export async function importFile(
     report.bytes += body.size;
     onProgress();
   }
+}
+
+/** @param {File[]} files */
+function formOf(files) {
+  const form = new FormData();
+  for (const file of files) form.append("file", file);
+  return form;
 }
 
 /** Reads the next chunk, which ends with a complete line. @param {Blob} rest */

@@ -180,3 +180,41 @@ exports.leaving = async (user) => {
   await user.answers("accept", back);
   await user.row("MUG-1").waitFor();
 };
+
+exports.supplier = async (user) => {
+  const { page } = user;
+  await user.api("POST", "/v1/products", {
+    sku: "OLD",
+    name: "Old vase",
+    regular_price: 100,
+    currency: "EUR",
+    status: "active",
+  });
+  await user.signIn();
+  await user.open("catalog");
+  await user.press("Import");
+  await page.locator("[type=file]").setInputFiles(
+    ["A;Lamp;9,50;Acme", "B;Bowl;4;Acme"].map((row, index) => ({
+      name: `${index}.csv`,
+      mimeType: "text/csv",
+      buffer: Buffer.from(`Item no;Title;Retail;Maker\n${row}`),
+    })),
+  );
+  await user.sees("columns are not known");
+  const column = (header) => page.getByLabel(`Column “${header}”`);
+  assert.equal(await column("Retail").inputValue(), "regular_price");
+  await user.press("Use the proposed mapping");
+  await user.row(/Lamp.*€9.50/).waitFor();
+  await column("Maker").selectOption("Public attribute");
+  await page.getByLabel("This is my whole catalog").check();
+  await user.row("old-vase").waitFor();
+  await page.getByLabel("Take what is missing off sale").check();
+  await user.sees("This import takes them off sale");
+  await user.audit();
+  const product = (slug) => user.api("GET", `/v1/products/${slug}`);
+  assert.equal((await product("old-vase")).status, "active");
+  await user.press("Import now");
+  await user.press("Done");
+  assert.equal((await product("old-vase")).status, "archived");
+  assert.deepEqual((await product("bowl")).attributes, { maker: "Acme" });
+};

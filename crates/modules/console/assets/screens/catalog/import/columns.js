@@ -1,0 +1,100 @@
+// The part of the import dialog in which the user says what each column means.
+import { fill, h } from "../../../lib/dom.js";
+import { field, select } from "../../../lib/forms.js";
+import { button } from "../../../lib/ui.js";
+import { FORMATS } from "./report.js";
+
+/** @typedef {Schemas["ShopFileColumn"]} Column */
+
+const MAX_SHOWN_COLUMNS = 600;
+const FIELDS = {
+  "": "As its header says",
+  ignore: "Do not import",
+  sku: "SKU",
+  name: "Name",
+  regular_price: "Regular price",
+  sale_price: "Sale price",
+  price: "Price in a Shopify file",
+  cost: "Cost",
+  quantity: "Quantity",
+  barcode: "Barcode",
+  weight_grams: "Weight in grams",
+  description: "Description",
+  description_html: "Formatted description",
+  categories: "Categories",
+  status: "Status",
+  slug: "URL handle",
+  seo_title: "Page title",
+  seo_description: "Meta description",
+};
+
+/** Creates the controls for one choice of files. @param {() => unknown} onChange */
+export function columnMapping(onChange) {
+  const format = select("format", { "": "Detect it", ...FORMATS });
+  const list = h("div", { class: "columns" });
+  /** @type {(Column & { control: HTMLSelectElement })[]} */
+  let columns = [];
+  const accept = button("Use the proposed mapping", () => {
+    propose();
+    onChange();
+  });
+  const element = h(
+    "details",
+    { hidden: true },
+    h("summary", { class: "muted" }, "Map columns"),
+    h(
+      "div",
+      { class: "stack" },
+      field("File format", format),
+      list,
+      h("div", { class: "row" }, accept),
+    ),
+  );
+  element.onchange = onChange;
+
+  function propose() {
+    for (const { control, proposal } of columns)
+      control.value ||= proposal ?? "";
+  }
+
+  return {
+    element,
+    /** Lists the columns from the server's first response. @param {Column[]} found @param {{ isRefused?: boolean }} [state] */
+    show(found, { isRefused = false } = {}) {
+      element.open ||= isRefused;
+      if (!element.hidden) return;
+      element.hidden = false;
+      columns = found
+        .slice(0, MAX_SHOWN_COLUMNS)
+        .map((column) => ({ ...column, control: choices(column.header) }));
+      fill(
+        list,
+        columns.map(({ header, control }) =>
+          field(`Column “${header}”`, control),
+        ),
+      );
+      accept.hidden = !columns.some(({ proposal }) => proposal);
+      // Otherwise the controls would differ from the preview beside them.
+      if (isRefused) propose();
+    },
+    /** @returns {Query} */
+    query: () => ({
+      format: format.value,
+      map: columns
+        .filter(({ control }) => control.value)
+        .map(({ header, control }) => `${header}=${control.value}`),
+    }),
+  };
+}
+
+/** @param {string} header */
+function choices(header) {
+  // Both `Meta: Care` and `Care (product.metafields.custom.care)` are named `Care`.
+  const name = header.replaceAll(/^.*:|\(product\..*|=/g, "").trim();
+  return select("map", {
+    ...FIELDS,
+    [`attribute:${name.toLowerCase()}`]: "Public attribute",
+    [`private:${name.toLowerCase()}`]: "Private attribute",
+    [`option:${name}`]: "Option",
+  });
+}
