@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use stanchion_kernel::Uuid;
-use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, UserOperation};
+use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, NoMergePolicy, UserOperation};
 use tantivy::schema::Value as _;
 use tantivy::{
     Directory as _, Index, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, TantivyDocument,
@@ -28,7 +28,7 @@ const DOCUMENT_BYTES: usize = 1_024;
 /// Size of a block of items, in bytes. Reading one item copies its whole block.
 const BLOCK_BYTES: usize = 2_048;
 
-/// The only writer of an index. Its methods block, and [`Writer::commit`] takes some milliseconds.
+/// The only writer of an index. Its methods block, and [`Writer::commit`] takes some milliseconds, or seconds after a large build.
 ///
 /// After an error it must be dropped, and the index must be built again.
 pub struct Writer {
@@ -37,6 +37,8 @@ pub struct Writer {
     snapshot: Snapshot,
     /// Size of the documents that were added since the queue was last known to be empty.
     queued_bytes: usize,
+    /// Whether the index has no commit yet.
+    is_new: bool,
 }
 
 impl std::fmt::Debug for Writer {
@@ -54,7 +56,11 @@ impl Writer {
             ..IndexSettings::default()
         };
         let index = Index::create(location.create()?, FIELDS.schema.clone(), settings)?;
-        Self::new(&index, analyzer)
+        let mut new = Self::new(&index, analyzer)?;
+        // The first commit merges all segments at once.
+        new.writer.set_merge_policy(Box::new(NoMergePolicy));
+        new.is_new = true;
+        Ok(new)
     }
 
     /// Opens the index at `location`, and returns it with the note of its last commit. Returns `None` if there is no commit with the
@@ -98,19 +104,14 @@ impl Writer {
             .num_worker_threads(1)
             .num_merge_threads(1);
         let writer = index.writer_with_options(options.build())?;
-        // Commits are small and frequent. By default, they would be merged into a segment of 10,000 documents again and again.
-        let mut policy = LogMergePolicy::default();
-        policy.set_min_layer_size(200);
-        policy.set_level_log_size(2.0);
-        policy.set_min_num_segments(4);
-        policy.set_del_docs_ratio_before_merge(0.3);
-        writer.set_merge_policy(Box::new(policy));
+        writer.set_merge_policy(Box::new(merge_policy()));
         let reader = index.reader_builder().reload_policy(ReloadPolicy::Manual);
         Ok(Self {
             writer,
             reader: reader.doc_store_cache_num_blocks(0).try_into()?,
             snapshot: Snapshot::empty(analyzer),
             queued_bytes: 0,
+            is_new: false,
         })
     }
 
@@ -143,7 +144,21 @@ impl Writer {
         commit.set_payload(&payload);
         commit.commit()?;
         self.queued_bytes = 0;
+        if std::mem::take(&mut self.is_new) {
+            self.finish_build()?;
+        }
         self.reload()
+    }
+
+    /// Merges the segments of a new index, because a search looks up each word and each typo once for every segment.
+    fn finish_build(&mut self) -> Result<(), SearchError> {
+        let segments = self.writer.index().searchable_segment_ids()?;
+        if segments.len() > 1 {
+            self.writer.merge(&segments).wait()?;
+            self.writer.garbage_collect_files().wait()?;
+        }
+        self.writer.set_merge_policy(Box::new(merge_policy()));
+        Ok(())
     }
 
     /// Sets the availability of a SKU, where 0 means sold out. It is 0 after the index is opened, and needs no commit.
@@ -176,6 +191,16 @@ impl Writer {
         self.reader.reload()?;
         self.snapshot.load(self.reader.searcher())
     }
+}
+
+/// Commits are small and frequent. By default, they would be merged into a segment of 10,000 documents again and again.
+fn merge_policy() -> LogMergePolicy {
+    let mut policy = LogMergePolicy::default();
+    policy.set_min_layer_size(200);
+    policy.set_level_log_size(2.0);
+    policy.set_min_num_segments(4);
+    policy.set_del_docs_ratio_before_merge(0.3);
+    policy
 }
 
 /// Returns the approximate memory of a document.

@@ -68,3 +68,25 @@ fn no_damaged_or_missing_file_is_used() {
     }
     assert!(open(directory.path()).unwrap().is_some());
 }
+
+#[test]
+fn a_build_that_overflows_the_queue_ends_with_one_segment() {
+    let directory = tempfile::tempdir().unwrap();
+    let location = Location::directory(directory.path()).unwrap();
+    let mut writer = Writer::create(&location, Analyzer::default()).unwrap();
+    for id in 0..70 {
+        let mut large = product(id, &format!("P{id}"), "Mug", "");
+        large.item = "x".repeat(1 << 20);
+        writer.add(&large).unwrap();
+    }
+    writer.commit("built").unwrap();
+    let files = fs::read_dir(directory.path().join("index-1")).unwrap();
+    let stores =
+        files.filter(|file| file.as_ref().unwrap().path().extension() == Some("store".as_ref()));
+    assert_eq!(stores.count(), 1);
+    drop(writer);
+    let (writer, note) = Writer::open(&location, Analyzer::default())
+        .unwrap()
+        .unwrap();
+    assert_eq!((writer.snapshot().variants(), &*note), (70, "built"));
+}
