@@ -1,18 +1,21 @@
 //! The products that match a text, and their relevance.
 //!
-//! The relevance of a hit depends only on the product and the text. BM25 would also depend on deleted documents, so it would differ between
-//! servers, and a cursor could not continue on another one.
+//! The relevance of a hit depends only on the product, the text and the [`Plan`] in the cursor. BM25 would also depend on deleted documents,
+//! so it would differ between servers, and a cursor could not continue on another one.
+
+mod types;
+mod typos;
+mod word;
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::{Plan, Query, SearchError};
+use self::word::{TIERS, Word};
+use crate::model::{Plan, Query, Scope, SearchError};
 use crate::schema::{FIELDS, Tag};
 use crate::snapshot::{Doc, Docs, Snapshot};
-use crate::terms::{Text, Wanted};
 
-/// Number of tiers of a word: written exactly in the name, in another form, or as a prefix; then in the body in any form, or as a prefix.
-const TIERS: usize = 5;
+/// Size of the result of [`Matches::quality`].
+const QUALITY_BITS: u32 = 40;
 
 /// The visible documents that match a text, before any filter.
 pub(crate) struct Matches {
@@ -23,78 +26,14 @@ pub(crate) struct Matches {
     whole: Docs,
     /// For each pair of neighbors in the text, the documents that have them as neighbors in their name.
     neighbors: Vec<Docs>,
+    /// For each stop word of the text, the documents that have it in their name.
+    stop_words: Vec<Docs>,
+    /// Indexes of the words that can name a type of product, the most likely one first.
+    possible_types: Vec<usize>,
+    /// Documents that have [`Plan::type_word`] as the head of their name.
+    heads: Docs,
     /// Whether products that lack a word are of interest.
     is_tolerant: bool,
-}
-
-/// The visible documents that contain a word. Each tier includes the better ones.
-struct Word {
-    wanted: Wanted,
-    tiers: [Docs; TIERS],
-}
-
-impl Word {
-    /// A shopper has finished typing all words but the last, so `rain jacket` should rank `rainbow` below every `rain`.
-    fn find(
-        index: &Snapshot,
-        wanted: Wanted,
-        is_last: bool,
-        visible: &Docs,
-    ) -> Result<Self, SearchError> {
-        let name = FIELDS.name;
-        let body = FIELDS.body;
-        let prefix = wanted.prefix.as_ref().filter(|_| !wanted.is_number);
-        let prefixed = |field| match prefix {
-            Some(prefix) => index.with_prefix(field, prefix),
-            None => Ok(index.none()),
-        };
-        let mut tiers = [
-            index.with_any(name, &wanted.exact)?,
-            index.with_any(name, &wanted.forms)?,
-            prefixed(name)?,
-            index.with_any(body, &[&wanted.exact[..], &wanted.forms].concat())?,
-            prefixed(body)?,
-        ];
-        for ending in &wanted.endings {
-            tiers[1].union_with(&index.with_prefix(name, ending)?);
-            tiers[3].union_with(&index.with_prefix(body, ending)?);
-        }
-        if !is_last {
-            let in_name = std::mem::replace(&mut tiers[2], index.none());
-            tiers[4].union_with(&in_name);
-        }
-        for phrase in &wanted.phrases {
-            let mut in_name = visible.clone();
-            let mut in_text = visible.clone();
-            for terms in phrase {
-                let found = index.with_any(name, terms)?;
-                in_text.intersect_with(&(&found | &index.with_any(body, terms)?));
-                in_name.intersect_with(&found);
-            }
-            tiers[1].union_with(&in_name);
-            tiers[3].union_with(&in_text);
-        }
-        let mut better = &Docs::new();
-        for tier in &mut tiers {
-            tier.union_with(better);
-            tier.intersect_with(visible);
-            better = tier;
-        }
-        Ok(Self { wanted, tiers })
-    }
-
-    fn docs(&self) -> &Docs {
-        &self.tiers[TIERS - 1]
-    }
-
-    fn tier(&self, doc: usize) -> Option<usize> {
-        // Counting is faster than searching, because it has no branch that the CPU could mispredict.
-        let lacking = self
-            .tiers
-            .iter()
-            .map(|tier| usize::from(!tier.contains(doc)));
-        Some(lacking.sum()).filter(|tier| *tier < TIERS)
-    }
 }
 
 impl Matches {
@@ -103,29 +42,46 @@ impl Matches {
         query: &Query,
         visible: &Docs,
     ) -> Result<Self, SearchError> {
-        let earlier = query.after.as_ref().map(|cursor| cursor.plan.clone());
-        let is_first = earlier.is_none();
-        let mut matches = Self::read(index, query, earlier.unwrap_or_default(), visible)?;
-        if is_first && matches.is_tolerant {
-            let corrected = matches.corrections(index, visible)?;
-            if !corrected.is_empty() {
-                matches = Self::read(
-                    index,
-                    query,
-                    Plan {
-                        corrected,
-                        dropped: 0,
-                    },
-                    visible,
-                )?;
-            }
-            if matches.docs.is_clear() {
-                matches.plan.dropped = matches.words_to_drop(index, visible);
-                matches.docs = matches.with_kept_words(index, visible);
-            }
-        }
+        let mut matches = match &query.after {
+            Some(cursor) => Self::read(index, query, cursor.plan.clone(), visible)?,
+            None => Self::read_and_plan(index, query, visible)?,
+        };
         if query.text.trim().is_empty() {
             matches.docs.clone_from(visible);
+        } else {
+            let mut docs = matches.with_kept_words(index, matches.plan.scope);
+            matches.apply_type_rule(index, &mut docs);
+            matches.docs = &docs | &matches.whole;
+        }
+        Ok(matches)
+    }
+
+    /// Makes the decisions of a first page: it corrects typos, drops words if it must, and keeps only the best kind of match.
+    fn read_and_plan(index: &Snapshot, query: &Query, visible: &Docs) -> Result<Self, SearchError> {
+        let mut matches = Self::read(index, query, Plan::default(), visible)?;
+        if matches.whole.is_clear() {
+            let plan = Plan {
+                corrected: typos::corrections(index, &matches.words, visible)?,
+                ..Plan::default()
+            };
+            if !plan.corrected.is_empty() {
+                matches = Self::read(index, query, plan, visible)?;
+            }
+        }
+        matches.choose_type_word(index)?;
+        if matches.with_kept_words(index, Scope::Everything).is_clear() {
+            matches.plan.dropped = matches.words_to_drop(index, visible);
+        }
+        if query.includes_weak_matches {
+            return Ok(matches);
+        }
+        for scope in Scope::ALL {
+            let docs = matches.with_kept_words(index, scope);
+            if !docs.is_clear() {
+                matches.plan.scope = scope;
+                matches.plan.type_rule = matches.choose_type_rule(index, &docs);
+                break;
+            }
         }
         Ok(matches)
     }
@@ -137,31 +93,31 @@ impl Matches {
         plan: Plan,
         visible: &Docs,
     ) -> Result<Self, SearchError> {
-        let Text {
-            whole,
-            words,
-            neighbors,
-        } = index.analyzer.parse(&query.text, &plan.corrected);
-        let tagged = |tag: Tag| index.with_any(FIELDS.tags, &[tag.text(&whole)]);
+        let text = index.analyzer.parse(&query.text, &plan.corrected);
+        let tagged = |tag: Tag| index.with_any(FIELDS.tags, &[tag.text(&text.whole)]);
         let code = &tagged(Tag::Code)? & visible;
-        let count = words.len();
-        let words = words.into_iter().zip(1..);
-        let words =
-            words.map(|(wanted, number)| Word::find(index, wanted, number == count, visible));
-        let neighbors = neighbors
-            .iter()
-            .map(|terms| index.with_any(FIELDS.name, terms));
+        let words = text.words.into_iter();
+        let words = words.map(|wanted| Word::find(index, wanted, visible));
+        let in_names = |lists: &[Vec<String>]| {
+            let sets = lists.iter().map(|terms| index.with_any(FIELDS.name, terms));
+            sets.filter(|docs| !docs.as_ref().is_ok_and(Docs::is_clear))
+                .collect::<Result<_, _>>()
+        };
         let mut matches = Self {
             docs: Docs::new(),
             plan,
             words: words.collect::<Result<_, _>>()?,
             whole: &(&tagged(Tag::Name)? & visible) | &code,
-            neighbors: neighbors.collect::<Result<_, _>>()?,
+            neighbors: in_names(&text.neighbors)?,
+            stop_words: in_names(&text.stop_words)?,
+            possible_types: text.possible_heads,
+            heads: Docs::new(),
             // A SKU or a barcode names one product, so similar ones would only be in the way.
             is_tolerant: code.is_clear(),
         };
-        matches.neighbors.retain(|docs| !docs.is_clear());
-        matches.docs = matches.with_kept_words(index, visible);
+        if let Some(word) = matches.type_word() {
+            matches.heads = word.find_heads(index)?;
+        }
         Ok(matches)
     }
 
@@ -179,28 +135,25 @@ impl Matches {
             .collect()
     }
 
-    fn with_kept_words(&self, index: &Snapshot, visible: &Docs) -> Docs {
-        let mut docs = match self.words(false).next() {
-            Some(_) => visible.clone(),
-            None => index.none(),
-        };
-        self.words(false)
-            .for_each(|word| docs.intersect_with(word.docs()));
+    fn with_kept_words(&self, index: &Snapshot, scope: Scope) -> Docs {
+        let mut sets = self.words(false).map(|word| word.within(scope));
+        let mut docs = sets.next().cloned().unwrap_or_else(|| index.none());
+        sets.for_each(|set| docs.intersect_with(set));
         docs.union_with(&self.whole);
         docs
     }
 
-    /// Chooses the words that the best products lack, if no product has all words. It drops as few as it can, and keeps the rare ones:
-    /// `trex board` finds what the shop has from Trex, and not its cutting boards.
+    /// Chooses the words that the best products lack, if no product has all words. It keeps the type of product, drops as few other words
+    /// as it can, and prefers to keep the rare ones.
     fn words_to_drop(&self, index: &Snapshot, visible: &Docs) -> u16 {
-        let at_least = self.at_least(index, visible);
+        let at_least = self.at_least(index, self.type_word().map_or(visible, Word::docs));
         let Some(best) = at_least.iter().skip(1).rfind(|docs| !docs.is_clear()) else {
             return 0;
         };
         // Each round removes all documents with the same words, and few combinations occur.
         let mut rest = best.clone();
         let mut choices = Vec::new();
-        let rarities = self.rarities(index);
+        let weights = self.weights(index);
         while let Some(doc) = rest.minimum() {
             let mut same = rest.clone();
             let mut dropped = 0;
@@ -212,7 +165,7 @@ impl Matches {
                 }
             }
             rest.difference_with(&same);
-            choices.push((self.coverage(doc, &rarities), dropped, same));
+            choices.push((self.coverage(doc, &weights), dropped, same));
             // Only ties are kept, so that there are few sets.
             let best = choices.iter().map(|(coverage, ..)| *coverage).max();
             choices.retain(|(coverage, ..)| Some(*coverage) == best);
@@ -227,68 +180,57 @@ impl Matches {
         best.map_or(0, |(_, dropped, _)| *dropped)
     }
 
-    /// Returns a weight for each word that is higher if fewer visible products contain it: its inverse document frequency.
-    fn rarities(&self, index: &Snapshot) -> Vec<u32> {
-        let rarity = |products: usize| (16.0 * (1e9 / products.max(1) as f64).log2()) as u32;
-        self.words
-            .iter()
-            .map(|word| rarity(index.count_products(word.docs())))
-            .collect()
+    /// Returns a weight for each word. Their sum rates a set of words by its size, then by whether it has the type of product, and then by
+    /// its inverse document frequencies.
+    fn weights(&self, index: &Snapshot) -> Vec<u32> {
+        let weight = |(at, word): (usize, &Word)| {
+            let products = index.count_products(word.docs()).max(1);
+            let rarity = (16.0 * (1e9 / products as f64).log2()) as u32;
+            1 << 17 | u32::from(self.plan.type_word == Some(at)) << 16 | rarity
+        };
+        self.words.iter().enumerate().map(weight).collect()
     }
 
-    /// Rates the words that a document has by their number, by the number of meaningful ones, and by their rarity.
-    fn coverage(&self, doc: usize, rarities: &[u32]) -> u32 {
-        let found = self
-            .words
-            .iter()
-            .zip(rarities)
-            .filter(|(word, _)| word.docs().contains(doc));
-        found
-            .map(|(word, rarity)| 1 << 21 | u32::from(!word.wanted.is_stop_word) << 16 | rarity)
+    /// Adds up the weights of the words that a document has.
+    fn coverage(&self, doc: usize, weights: &[u32]) -> u32 {
+        let words = self.words.iter().zip(weights);
+        words
+            .filter(|(word, _)| word.docs().contains(doc))
+            .map(|(_, weight)| weight)
             .sum()
     }
 
-    /// Returns the sets of products that lack words, each larger and worse than the one before, and a function that ranks them.
+    /// Returns sets of products that match weakly or lack words, each larger and worse than the one before, and a function that ranks them.
     pub(crate) fn partial(
         &self,
         index: &Snapshot,
         visible: &Docs,
     ) -> Option<(Vec<Docs>, impl Fn(Doc<'_>) -> i64)> {
-        let kept =
-            Some(self.words(false).count()).filter(|_| self.is_tolerant && self.words.len() > 1)?;
-        let mut sets = self.at_least(index, visible);
-        let rarities = self.rarities(index);
-        // Most products have only one of the words, and the rarest word is often enough.
-        let with_one = sets[1].clone();
-        let mut docs = sets[2].clone();
-        sets = sets.into_iter().take(kept + 1).skip(2).rev().collect();
-        let mut by_rarity: Vec<_> = self.words.iter().zip(&rarities).collect();
-        by_rarity.sort_by_key(|(word, rarity)| (word.wanted.is_stop_word, Reverse(**rarity)));
-        for (word, _) in by_rarity {
-            docs.union_with(&(word.docs() & &with_one));
+        if !self.is_tolerant {
+            return None;
+        }
+        let at_least = self.at_least(index, visible);
+        let mut sets: Vec<Docs> = at_least.into_iter().skip(2).rev().collect();
+        // Most products have only one of the words, and the weightiest word is often enough.
+        let weights = self.weights(index);
+        let mut by_weight: Vec<_> = self.words.iter().zip(&weights).collect();
+        by_weight.sort_by_key(|(_, weight)| Reverse(**weight));
+        let mut docs = sets.last().cloned().unwrap_or_default();
+        for (word, _) in by_weight {
+            docs.union_with(word.docs());
             sets.push(docs.clone());
         }
         sets.iter_mut()
             .for_each(|docs| docs.difference_with(&self.docs));
         let rank = move |doc: Doc<'_>| {
-            i64::from(self.coverage(doc.number, &rarities)) << 36 | self.quality(doc)
+            i64::from(self.coverage(doc.number, &weights)) << QUALITY_BITS | self.quality(doc)
         };
         Some((sets, rank))
     }
 
-    /// Returns the documents that contain at least 0, 1, 2 and so on of the words. Words such as `for` are no match by themselves.
-    fn at_least(&self, index: &Snapshot, visible: &Docs) -> Vec<Docs> {
-        let mut relevant = index.none();
-        let mut meaningful = self
-            .words
-            .iter()
-            .filter(|word| !word.wanted.is_stop_word)
-            .peekable();
-        if meaningful.peek().is_none() {
-            relevant.union_with(visible);
-        }
-        meaningful.for_each(|word| relevant.union_with(word.docs()));
-        let mut at_least = vec![relevant];
+    /// Returns those of `docs` that contain at least 0, 1, 2 and so on of the words.
+    fn at_least(&self, index: &Snapshot, docs: &Docs) -> Vec<Docs> {
+        let mut at_least = vec![docs.clone()];
         for word in &self.words {
             at_least.push(index.none());
             for count in (1..at_least.len()).rev() {
@@ -299,33 +241,8 @@ impl Matches {
         at_least
     }
 
-    /// Corrects the words that no visible product contains.
-    fn corrections(
-        &self,
-        index: &Snapshot,
-        visible: &Docs,
-    ) -> Result<BTreeMap<String, String>, SearchError> {
-        let (unknown, known): (Vec<&Word>, Vec<&Word>) =
-            self.words.iter().partition(|word| word.docs().is_clear());
-        let mut context = visible.clone();
-        known
-            .iter()
-            .for_each(|word| context.intersect_with(word.docs()));
-        let mut corrected = BTreeMap::new();
-        for Word { wanted, .. } in unknown {
-            // The plural of a typo is two edits away from a catalog that has only the singular.
-            for spelling in &wanted.correctable {
-                if let Some(word) = correct(index, spelling, &context, visible)? {
-                    corrected.insert(wanted.text.clone(), word);
-                    break;
-                }
-            }
-        }
-        Ok(corrected)
-    }
-
     /// Returns a part of `docs` that has at least `count` products and is more relevant than all the rest, so that only it must be ranked.
-    /// For example, if enough products have all words in their name, those that have one only in the description cannot be on the page.
+    /// For example, if enough products have all words in their name, those that have one only in a label cannot be on the page.
     pub(crate) fn leaders(&self, index: &Snapshot, docs: &Docs, count: usize) -> Option<Docs> {
         let whole = &self.whole & docs;
         let with_all_words = |tier: usize| {
@@ -346,56 +263,24 @@ impl Matches {
         if self.words.is_empty() {
             return 0;
         }
-        i64::from(self.whole.contains(doc.number)) << 36 | self.quality(doc)
+        i64::from(self.whole.contains(doc.number)) << QUALITY_BITS | self.quality(doc)
     }
 
-    /// Rates how a document contains its words, in 32 bits.
+    /// Rates how a document contains its words.
     fn quality(&self, doc: Doc<'_>) -> i64 {
         let tiers = self.words.iter().filter_map(|word| word.tier(doc.number));
         let (worst, sum) = tiers.fold((0, 0), |(worst, sum), tier| (tier.max(worst), sum + tier));
-        let neighbors = self
-            .neighbors
-            .iter()
-            .filter(|docs| docs.contains(doc.number))
-            .count();
-        let shortness = 255_usize.saturating_sub(doc.row.name_length as usize);
-        let criteria = [255 - worst, 255 - sum, neighbors, shortness];
+        let count = |sets: &[Docs]| sets.iter().filter(|docs| docs.contains(doc.number)).count();
+        let is_of_type = self.heads.contains(doc.number);
+        let criteria = [
+            255 - worst,
+            255 - sum,
+            count(&self.neighbors),
+            usize::from(is_of_type) << 7 | count(&self.stop_words),
+            255_usize.saturating_sub(doc.row.name_length as usize),
+        ];
         criteria
             .into_iter()
             .fold(0, |score, byte| score << 8 | byte as i64)
     }
-}
-
-/// Finds the closest word of a visible product. Of equally close ones, it prefers the one that most products in `context` contain.
-fn correct(
-    index: &Snapshot,
-    typo: &str,
-    context: &Docs,
-    visible: &Docs,
-) -> Result<Option<String>, SearchError> {
-    let edits = match typo.chars().count() {
-        0..4 => return Ok(None),
-        4..8 => 1,
-        _ => 2,
-    };
-    let mut candidates = Vec::new();
-    let similar: BTreeSet<String> = index.similar_terms(typo, edits)?.into_iter().collect();
-    for word in similar
-        .into_iter()
-        .filter(|word| word.chars().all(char::is_alphabetic))
-    {
-        let terms = std::slice::from_ref(&word);
-        let in_name = &index.with_any(FIELDS.name, terms)? & visible;
-        let anywhere = &in_name | &(&index.with_any(FIELDS.body, terms)? & visible);
-        let counts = [
-            in_name.intersection_count(context),
-            anywhere.intersection_count(context),
-            in_name.count_ones(..),
-            anywhere.count_ones(..),
-        ];
-        if !anywhere.is_clear() {
-            candidates.push((strsim::osa_distance(typo, &word), Reverse(counts), word));
-        }
-    }
-    Ok(candidates.into_iter().min().map(|(_, _, word)| word))
 }

@@ -27,7 +27,7 @@ pub struct Product {
     pub name_key: String,
     /// Description, as plain text or HTML.
     pub description: String,
-    /// Keys of its categories, without their ancestors.
+    /// Keys of its categories, without their ancestors. The first is the main one.
     pub categories: Vec<String>,
     /// Values of the attributes that all variants have. A name can occur several times.
     pub attributes: Vec<Attribute>,
@@ -98,6 +98,9 @@ pub enum Sort {
 pub struct Query {
     /// Any text. A blank one matches all products.
     pub text: String,
+    /// Whether every product that contains the words is a hit. Otherwise weak matches, such as those in a description, are only
+    /// [`Results::similar`] if there are better ones.
+    pub includes_weak_matches: bool,
     /// Statuses of the variants that the caller may see. Other variants have no effect on the results.
     pub statuses: Vec<String>,
     /// Accepted SKUs; empty for all.
@@ -175,6 +178,46 @@ pub(crate) struct Plan {
     pub(crate) corrected: BTreeMap<String, String>,
     /// A bit for each word that a product need not contain.
     pub(crate) dropped: u16,
+    pub(crate) scope: Scope,
+    /// Index of the word that names a type of product.
+    pub(crate) type_word: Option<usize>,
+    pub(crate) type_rule: TypeRule,
+}
+
+/// Where a hit must contain the words. Labels are categories, options and attributes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Scope {
+    /// Whole words in the name or the labels.
+    Labels,
+    /// Whole words or prefixes in the name or the labels.
+    LabelPrefixes,
+    /// Whole words in any field.
+    Descriptions,
+    /// Whole words or prefixes in any field.
+    #[default]
+    Everything,
+}
+
+impl Scope {
+    /// A search uses the first of these that has a match.
+    pub(crate) const ALL: [Self; 4] = [
+        Self::Labels,
+        Self::LabelPrefixes,
+        Self::Descriptions,
+        Self::Everything,
+    ];
+}
+
+/// Where a hit must contain the word that names a type of product.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum TypeRule {
+    /// Like any other word.
+    #[default]
+    Anywhere,
+    /// In the name or the labels, even if other words need the description.
+    Label,
+    /// Like `Label`. If it is in the name, it must also be the head of that name, or of another one in the same main category.
+    Head,
 }
 
 /// Place of a hit in a sort order. The fields that the order does not use are empty.
@@ -192,8 +235,8 @@ pub struct Results {
     pub hits: Vec<Hit>,
     /// Number of hits on all pages.
     pub total: usize,
-    /// Products that meet the filters but lack a word, best first. They fill the remaining places of the first page, and count
-    /// neither in the total nor in the facets.
+    /// Products that meet the filters but match weakly or lack a word, best first. They fill the remaining places of the first page, and
+    /// count neither in the total nor in the facets.
     pub similar: Vec<Hit>,
     /// The values of filters that no visible product has, whatever the text and the other filters.
     pub unmatched: BTreeSet<FilterValue>,
@@ -205,7 +248,7 @@ pub struct Results {
     pub prices: Option<PriceRange>,
     /// Words of the text with their corrections.
     pub corrected: BTreeMap<String, String>,
-    /// Words that were left out, because no product has all words.
+    /// Words that were left out, because no product has all words. Stop words such as `for` are optional, and are not listed.
     pub dropped: Vec<String>,
     /// [`Query::after`] of the next page; `None` on the last page.
     pub next: Option<Cursor>,

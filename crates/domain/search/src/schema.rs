@@ -13,7 +13,7 @@ use crate::model::{Attribute, Product, Variant};
 use crate::terms::{Analyzer, whole};
 
 /// Version of the schema and of the terms. Increase it with each change of either, so that servers build a new index.
-pub(crate) const FORMAT: u32 = 6;
+pub(crate) const FORMAT: u32 = 7;
 /// Largest size of the terms that the documents of one product repeat, in bytes. Without it, a few megabytes of attributes and 2,048
 /// variants would need gigabytes.
 const MAX_REPEATED_BYTES: usize = 128 << 20;
@@ -21,13 +21,14 @@ const MAX_REPEATED_BYTES: usize = 128 << 20;
 pub(crate) static FIELDS: LazyLock<Fields> = LazyLock::new(Fields::new);
 
 /// Names of the numeric columns, in the order of [`numbers`].
-pub(crate) const NUMBERS: [&str; 6] = [
+pub(crate) const NUMBERS: [&str; 7] = [
     "id_high",
     "id_low",
     "sku",
     "price",
     "is_first",
     "name_length",
+    "main_category",
 ];
 /// Value of the column `sku` for a variant whose availability is not looked up. A column of its own would enlarge every row.
 pub(crate) const ALWAYS_AVAILABLE: u64 = 0;
@@ -38,8 +39,12 @@ pub(crate) struct Fields {
     pub(crate) schema: Schema,
     /// Terms of the name, the SKU and the barcode.
     pub(crate) name: Field,
-    /// Terms of the description, the categories and the attributes.
-    pub(crate) body: Field,
+    /// Terms of the name's head, the word that says what the product is.
+    pub(crate) head: Field,
+    /// Terms of the categories, the options and the attributes.
+    pub(crate) labels: Field,
+    /// Terms of the product's and the variant's description.
+    pub(crate) description: Field,
     /// Each [`Tag`].
     pub(crate) tags: Field,
     /// `name:value` for each attribute value, and `:key` for each category.
@@ -64,7 +69,9 @@ impl Fields {
         let mut builder = Schema::builder();
         Self {
             name: builder.add_text_field("name", indexed("whitespace")),
-            body: builder.add_text_field("body", indexed("whitespace")),
+            head: builder.add_text_field("head", indexed("whitespace")),
+            labels: builder.add_text_field("labels", indexed("whitespace")),
+            description: builder.add_text_field("description", indexed("whitespace")),
             tags: builder.add_text_field("tags", indexed("raw")),
             values: builder.add_text_field(VALUES, FAST),
             // Text is read at once, while tantivy reads a field of bytes one byte at a time.
@@ -125,7 +132,7 @@ pub(crate) fn value_key(name: &str, value: &str) -> String {
     }
 }
 
-/// Hashes a SKU. The result is stored, so the function must not change.
+/// Hashes a SKU or a category. The result is stored, so the function must not change.
 pub(crate) fn hash(text: &str) -> u64 {
     let hash = blake3::hash(text.as_bytes());
     u64::from_le_bytes(std::array::from_fn(|at| hash.as_bytes()[at]))
@@ -172,7 +179,7 @@ pub(crate) fn documents(analyzer: &Analyzer, product: &Product) -> Vec<TantivyDo
 fn product_texts(analyzer: &Analyzer, product: &Product) -> Texts {
     let fields = &*FIELDS;
     let has_image = product.has_image.to_string();
-    let [name, weak] = analyzer.name_terms(&product.name);
+    let [name, head, weak] = analyzer.name_terms(&product.name);
     let mut texts = vec![
         (fields.tags, Tag::Id.text(&id_text(product.id))),
         (fields.tags, Tag::Slug.text(&product.slug)),
@@ -180,15 +187,19 @@ fn product_texts(analyzer: &Analyzer, product: &Product) -> Texts {
         (fields.tags, Tag::Name.text(&whole(&product.name))),
         (fields.name_key, product.name_key.clone()),
         (fields.name, name),
-        (fields.body, weak),
+        (fields.head, head),
+        (fields.labels, weak),
     ];
     for category in &product.categories {
         texts.push((fields.values, format!(":{category}")));
         texts.push((fields.tags, Tag::value("", category)));
-        texts.push((fields.body, analyzer.body_terms(category)));
+        texts.push((fields.labels, analyzer.body_terms(category)));
     }
     add_attributes(&mut texts, analyzer, &product.attributes);
-    texts.push((fields.body, analyzer.body_terms(&product.description)));
+    texts.push((
+        fields.description,
+        analyzer.body_terms(&product.description),
+    ));
     texts
 }
 
@@ -197,7 +208,10 @@ fn variant_texts(analyzer: &Analyzer, variant: &Variant) -> Texts {
     let mut texts = vec![
         (fields.tags, Tag::Sku.text(&variant.sku)),
         (fields.tags, Tag::Status.text(&variant.status)),
-        (fields.body, analyzer.body_terms(&variant.description)),
+        (
+            fields.description,
+            analyzer.body_terms(&variant.description),
+        ),
     ];
     for code in variant.barcode.iter().chain([&variant.sku]) {
         texts.push((fields.tags, Tag::Code.text(&whole(code))));
@@ -213,7 +227,7 @@ fn add_attributes(texts: &mut Texts, analyzer: &Analyzer, attributes: &[Attribut
         texts.push((FIELDS.values, format!("{name}:{value}")));
         texts.push((FIELDS.tags, Tag::value(name, value)));
         if attribute.is_text {
-            texts.push((FIELDS.body, analyzer.body_terms(value)));
+            texts.push((FIELDS.labels, analyzer.body_terms(value)));
         }
     }
 }
@@ -231,5 +245,6 @@ fn numbers(product: &Product, variant: &Variant, is_first: bool) -> [u64; NUMBER
         variant.price.cast_unsigned(),
         is_first.into(),
         product.name.chars().count() as u64,
+        product.categories.first().map_or(0, |key| hash(key) >> 32),
     ]
 }

@@ -87,7 +87,7 @@ impl Snapshot {
         })
     }
 
-    /// Fills the remaining places of a first page with other products that have some of the words.
+    /// Fills the remaining places of a first page with other products that match weakly or have only some of the words.
     fn similar(
         &self,
         query: &Query,

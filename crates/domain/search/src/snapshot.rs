@@ -1,6 +1,6 @@
 //! An immutable state of the index. Its documents are numbered across all segments, so that one bit set describes a result.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::ops::Range;
 use std::sync::Arc;
@@ -8,6 +8,7 @@ use std::sync::Arc;
 use fixedbitset::{Block, FixedBitSet};
 use foldhash::HashMap;
 use tantivy::columnar::StrColumn;
+use tantivy::query::FuzzyTermQuery;
 use tantivy::schema::{Field, Value as _};
 use tantivy::{DocAddress, Searcher, SegmentReader, TantivyDocument};
 
@@ -91,6 +92,8 @@ pub(crate) struct Row {
     pub(crate) first: u32,
     pub(crate) name_length: u32,
     pub(crate) name_key: u32,
+    /// Hash of the key of its first category.
+    pub(crate) main_category: u32,
 }
 
 /// A document with its columns.
@@ -230,10 +233,14 @@ impl Snapshot {
     }
 
     /// Finds the documents with one of the terms, including deleted ones.
-    pub(crate) fn with_any(&self, field: Field, terms: &[String]) -> Result<Docs, SearchError> {
+    pub(crate) fn with_any<'a>(
+        &self,
+        field: Field,
+        terms: impl IntoIterator<Item = &'a String>,
+    ) -> Result<Docs, SearchError> {
         let mut docs = self.none();
-        for segment in self.segments.iter() {
-            for term in terms {
+        for term in terms {
+            for segment in self.segments.iter() {
                 segment
                     .postings
                     .add_term(field, term, segment.part_of(&mut docs))?;
@@ -253,17 +260,19 @@ impl Snapshot {
         Ok(docs)
     }
 
-    /// Lists the terms of names and bodies within `edits` of a word, with repetitions. Swapping two letters is one edit.
-    pub(crate) fn similar_terms(&self, word: &str, edits: u8) -> Result<Vec<String>, SearchError> {
-        let term = tantivy::Term::from_field_text(FIELDS.name, word);
-        let automaton = tantivy::query::FuzzyTermQuery::new(term, edits, true).automaton()?;
-        let mut found = Vec::new();
+    /// Lists the terms of names and labels that a fuzzy query accepts.
+    pub(crate) fn similar_terms(
+        &self,
+        query: &FuzzyTermQuery,
+    ) -> Result<BTreeSet<String>, SearchError> {
+        let automaton = query.automaton()?;
+        let mut found = BTreeSet::new();
         for segment in self.segments.iter() {
-            for field in [FIELDS.name, FIELDS.body] {
+            for field in [FIELDS.name, FIELDS.labels] {
                 let index = segment.reader.inverted_index(field)?;
                 let mut terms = index.terms().search(&automaton).into_stream()?;
                 while terms.advance() {
-                    found.push(String::from_utf8_lossy(terms.key()).into_owned());
+                    found.insert(String::from_utf8_lossy(terms.key()).into_owned());
                 }
             }
         }
@@ -396,8 +405,15 @@ impl Columns {
         implied.extend(columns.add_ancestors(parents));
         let mut first = 0;
         for doc in 0..reader.max_doc() {
-            let [id_high, id_low, sku, price, is_first, name_length] =
-                std::array::from_fn(|at| numbers[at].first(doc).unwrap_or_default());
+            let [
+                id_high,
+                id_low,
+                sku,
+                price,
+                is_first,
+                name_length,
+                main_category,
+            ] = std::array::from_fn(|at| numbers[at].first(doc).unwrap_or_default());
             // The id cannot tell, because a product can follow its own deleted state.
             if is_first == 1 {
                 first = doc;
@@ -417,6 +433,7 @@ impl Columns {
                 first,
                 name_length: name_length as u32,
                 name_key: name_key.unwrap_or_default() as u32,
+                main_category: main_category as u32,
             });
             columns
                 .facets

@@ -6,6 +6,7 @@ mod html;
 mod language;
 mod numbers;
 mod order;
+mod phrases;
 mod synonyms;
 mod text;
 mod units;
@@ -14,7 +15,7 @@ mod words;
 pub use language::Language;
 pub(crate) use order::NaturalKey;
 pub use synonyms::Synonyms;
-pub(crate) use text::{Text, Wanted};
+pub(crate) use text::Wanted;
 use words::{Gap, Word, add_written_words, fold, join, split};
 
 /// Mark of a form that is not written in the text, so that it matches neither exactly nor by its start. No word contains it.
@@ -45,11 +46,14 @@ impl Analyzer {
         self.language
     }
 
-    /// Returns the terms of a name, separated by spaces. The second text has weak matches, which count as terms of the body.
-    pub(crate) fn name_terms(&self, name: &str) -> [String; 2] {
-        let mut collector = self.collector(true);
-        collector.add_text(&self.split(name));
-        [collector.terms, collector.weak]
+    /// Returns the terms of a name, those of its head, and weak ones that count as labels. Each text has spaces between its terms.
+    pub(crate) fn name_terms(&self, name: &str) -> [String; 3] {
+        let words = self.split(name);
+        let mut all = self.collector(true);
+        all.add_text(&words);
+        let mut head = self.collector(true);
+        head.add_text(phrases::head(self.language, &words));
+        [all.terms, head.terms, all.weak]
     }
 
     /// Returns the terms of a SKU or a barcode, separated by spaces.

@@ -12,6 +12,7 @@ on_both_databases! {
     only_editors_find_disabled_variants_and_only_if_they_ask
     items_follow_changes_of_variants_stock_and_categories
     prices_have_the_currency_of_the_shop_and_nothing_private
+    only_a_back_office_counts_matches_in_descriptions
     attribute_filters_and_facets_ignore_case
 }
 
@@ -107,7 +108,7 @@ async fn a_page_has_products_facets_and_corrections(world: World) {
         page["corrected_words"],
         json!([{"from": "hodie", "to": "hoodie"}])
     );
-    assert_eq!(page["dropped_words"], json!(["for", "skiing"]));
+    assert_eq!(page["dropped_words"], json!(["skiing"]));
     assert_eq!(
         shop.skus("attribute=color:red&attribute=size:M").await,
         ["B-1"]
@@ -174,6 +175,19 @@ async fn only_editors_find_disabled_variants_and_only_if_they_ask(world: World) 
     assert_eq!(shop.search("").await["total"], 0);
     assert_eq!(shop.skus("status=active").await, ["B-1"]);
     assert_eq!(shop.skus("status=draft").await, ["A-1"]);
+}
+
+async fn only_a_back_office_counts_matches_in_descriptions(world: World) {
+    let shop = Shop::fill(world).await;
+    let edit = json!({"description": "Too warm for the beach"});
+    shop.change(Method::PATCH, "/v1/products/alpine", edit)
+        .await;
+    assert_eq!(shop.skus("q=beach&status=active").await, ["B-1", "A-1"]);
+    let public = shop.0.get("/v1/search?q=beach&status=active");
+    for page in [shop.search("q=beach").await, public.fetch().ok().await] {
+        assert_eq!(page["total"], 1);
+        assert_eq!(page["similar"][0]["slug"], "alpine");
+    }
 }
 
 async fn items_follow_changes_of_variants_stock_and_categories(world: World) {

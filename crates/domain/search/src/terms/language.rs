@@ -136,21 +136,42 @@ impl Language {
         [vec![word.to_owned()], self.stems(word)].concat()
     }
 
-    /// Returns the folded words that say nothing about a product by themselves.
-    pub(super) fn stop_words(self) -> &'static [&'static str] {
+    /// Whether a noun comes before the words that describe it, as in `table basse`.
+    pub(super) fn starts_with_head(self) -> bool {
+        matches!(
+            self.0,
+            "ar" | "ca" | "es" | "fa" | "fr" | "ga" | "id" | "it" | "pl" | "pt" | "ro"
+        )
+    }
+
+    /// Whether a folded word says nothing about a product by itself.
+    pub(super) fn is_stop_word(self, word: &str) -> bool {
+        self.prepositions().contains(&word) || self.articles_and_conjunctions().contains(&word)
+    }
+
+    /// Returns common prepositions, folded. Those like `without` are missing, because they change the meaning.
+    pub(super) fn prepositions(self) -> &'static [&'static str] {
         match self.0 {
-            "en" => &[
-                "a", "an", "and", "by", "for", "in", "of", "on", "or", "the", "to", "with",
-            ],
-            "de" => &[
-                "aus", "das", "der", "die", "fur", "in", "mit", "und", "von", "zum",
-            ],
-            "es" => &[
-                "con", "de", "del", "el", "en", "la", "las", "los", "para", "y",
-            ],
-            "fr" => &[
-                "a", "avec", "de", "des", "du", "en", "et", "la", "le", "les", "pour",
-            ],
+            "en" => &["by", "for", "from", "in", "of", "on", "to", "with"],
+            "de" => &["aus", "fuer", "fur", "im", "in", "mit", "von", "zum", "zur"],
+            "es" => &["con", "de", "del", "en", "para"],
+            "fr" => &["a", "au", "aux", "avec", "de", "des", "du", "en", "pour"],
+            "it" => &["a", "con", "da", "di", "in", "per"],
+            "nl" => &["in", "met", "van", "voor"],
+            "pt" => &["com", "da", "de", "do", "em", "para"],
+            _ => &[],
+        }
+    }
+
+    fn articles_and_conjunctions(self) -> &'static [&'static str] {
+        match self.0 {
+            "en" => &["a", "an", "and", "or", "the"],
+            "de" => &["das", "der", "die", "und"],
+            "es" => &["el", "la", "las", "los", "y"],
+            "fr" => &["et", "la", "le", "les"],
+            "it" => &["e", "il", "la", "le"],
+            "nl" => &["de", "een", "en", "het"],
+            "pt" => &["a", "e", "o"],
             _ => &[],
         }
     }

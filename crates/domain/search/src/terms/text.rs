@@ -3,21 +3,30 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::words::{Gap, Word, join};
+use super::phrases::{between_spaces, is_stop_word, possible_heads};
+use super::words::{Gap, Script, Word, join};
 use super::{
-    Analyzer, DERIVED, Language, ending, numbers, two_numbers, units, whole_of, written_stem,
+    Analyzer, DERIVED, Language, MIN_PART, ending, numbers, two_numbers, units, whole_of,
+    written_stem,
 };
 
 /// Number of characters of a search text that are read.
 const MAX_TEXT: usize = 1_000;
 /// Largest number of words that are looked up.
 const MAX_WORDS: usize = 16;
+/// Longest part of a compound that is looked up, in characters.
+const MAX_PART: usize = 16;
 
 /// An analyzed search text.
 pub(crate) struct Text {
     /// The text as a [whole](super::whole).
     pub(crate) whole: String,
+    /// The words that a product should contain. Stop words are among them only if there are no others.
     pub(crate) words: Vec<Wanted>,
+    /// The terms of each stop word, which affect only the ranking.
+    pub(crate) stop_words: Vec<Vec<String>>,
+    /// Indexes of the `words` that can be the head of the text, the most likely one first.
+    pub(crate) possible_heads: Vec<usize>,
     /// For each pair of neighbors, the terms of a name in which they are neighbors too.
     pub(crate) neighbors: Vec<Vec<String>>,
 }
@@ -31,16 +40,16 @@ pub(crate) struct Wanted {
     pub(crate) exact: Vec<String>,
     /// Stems, joined forms, units and other spellings.
     pub(crate) forms: Vec<String>,
-    /// Synonyms, and the parts of a word like `iphone15pro`. A phrase matches if one term of each of its lists occurs.
+    /// Synonyms, and the parts of a word like `iphone15pro` or `lederjacke`. A phrase matches if one term of each of its lists occurs.
     pub(crate) phrases: Vec<Vec<Vec<String>>>,
-    pub(crate) prefix: Option<String>,
+    /// Whether it can be the start of a longer word.
+    pub(crate) is_prefix: bool,
+    /// Whether it ends the text, so that the shopper may still be typing it.
+    pub(crate) is_last: bool,
     /// Prefixes of the terms of compounds that end with the word.
     pub(crate) endings: Vec<String>,
-    /// Whether it is a number or dimensions. A shopper who types `12` does not want `120`.
-    pub(crate) is_number: bool,
     /// The word and its stems, unless it is a part of a number or a code.
     pub(crate) correctable: Vec<String>,
-    pub(crate) is_stop_word: bool,
 }
 
 impl Analyzer {
@@ -55,15 +64,19 @@ impl Analyzer {
                 word.written = None;
             }
         }
-        let mut places: Vec<usize> = (0..all.len()).filter(|at| !is_clitic(&all, *at)).collect();
+        let (mut optional, mut places): (Vec<usize>, Vec<usize>) = (0..all.len())
+            .filter(|at| !is_clitic(&all, *at))
+            .partition(|at| is_stop_word(self.language, &all, *at));
+        if places.is_empty() {
+            places = std::mem::take(&mut optional);
+        }
         // The frequencies of words would select better, but can change between two pages.
         places.sort_by_key(|at| Reverse(selectivity(&all[*at])));
         let mut words: Vec<(usize, Wanted)> = Vec::new();
         for at in places {
-            let pairs = all[at.saturating_sub(1)..all.len().min(at + 2)].windows(2);
             let mut wanted = match all[at].script {
-                Some(_) => Wanted::character(&all[at], pairs),
-                None => Wanted::word(&all[at], pairs, self.language),
+                Some(_) => Wanted::character(&all, at),
+                None => Wanted::word(&all, at, self.language),
             };
             if words.iter().any(|(_, known)| known.exact == wanted.exact) {
                 continue;
@@ -71,6 +84,11 @@ impl Analyzer {
             if is_in_code(&all, at) {
                 wanted.correctable.clear();
             }
+            // A product with the same typo in its name still matches.
+            let typos = corrected.iter().filter(|(_, word)| **word == wanted.text);
+            wanted
+                .forms
+                .extend(typos.flat_map(|(typo, _)| with_derived(self.language.forms(typo))));
             wanted.phrases.extend(self.synonyms_at(&all, at));
             words.push((at, wanted));
             if words.len() == MAX_WORDS {
@@ -78,7 +96,14 @@ impl Analyzer {
             }
         }
         words.sort_by_key(|(at, _)| *at);
+        let heads = possible_heads(self.language, &all).into_iter();
+        let heads = heads.filter_map(|head| words.iter().position(|(at, _)| *at == head));
+        let stop_words = optional
+            .iter()
+            .map(|at| with_derived(vec![all[*at].text.clone()]));
         Text {
+            possible_heads: heads.collect(),
+            stop_words: stop_words.take(MAX_WORDS).collect(),
             whole: whole_of(&text, &all),
             words: words.into_iter().map(|(_, wanted)| wanted).collect(),
             neighbors: self.neighbors(&all),
@@ -87,7 +112,11 @@ impl Analyzer {
 
     /// The index has no positions, but it has the joined form of all neighbors in a name.
     fn neighbors(&self, words: &[Word]) -> Vec<Vec<String>> {
-        let pairs = words.windows(2).filter(|pair| pair[0].can_join(&pair[1]));
+        let is_required = |at: usize| !is_stop_word(self.language, words, at);
+        let pairs = (1..words.len())
+            .filter(|at| is_required(at - 1) && is_required(*at))
+            .map(|at| &words[at - 1..=at])
+            .filter(|pair| pair[0].can_join(&pair[1]));
         let pairs = pairs.map(|pair| self.language.forms(&join(pair)));
         let dimensions = numbers::dimensions(words);
         let dimensions = dimensions.iter().flat_map(|values| numbers::terms(values));
@@ -120,22 +149,59 @@ fn with_derived(forms: Vec<String>) -> Vec<String> {
         .collect()
 }
 
+/// Iterates over the pairs that the word `at` forms with its neighbors.
+fn pairs_around(words: &[Word], at: usize) -> impl Iterator<Item = &[Word]> {
+    words[at.saturating_sub(1)..words.len().min(at + 2)].windows(2)
+}
+
+/// Joins the word `at` with each neighbor in reverse order and without stop words, because a `jacke aus leder` is a `lederjacke`.
+fn reversed_compounds(words: &[Word], at: usize, language: Language) -> Vec<String> {
+    if !language.joins_nouns() {
+        return Vec::new();
+    }
+    let is_part = |other: &&Word| !language.is_stop_word(&other.text);
+    let word = Some(&words[at]);
+    let previous = words[..at].iter().rfind(is_part);
+    let next = words[at + 1..].iter().find(is_part);
+    let pairs = word.zip(previous).into_iter().chain(next.zip(word));
+    pairs
+        .filter(|(first, last)| first.can_join(last))
+        .map(|(first, last)| format!("{}{}", first.text, last.text))
+        .collect()
+}
+
+/// Returns a phrase for each way to read a word as a compound of two. The catalog serves as the dictionary, since wrong parts match nothing.
+fn compound_phrases(word: &str, language: Language) -> Vec<Vec<Vec<String>>> {
+    let is_part = |part: &str| {
+        (MIN_PART..=MAX_PART).contains(&part.chars().count())
+            && !part.contains(char::is_numeric)
+            && !language.is_stop_word(part)
+    };
+    let phrase = |(first, last): (&str, &str)| {
+        let mut forms = language.forms(first);
+        // An `s` often links the parts, as in `arbeitshose`.
+        let unlinked = first.strip_suffix('s').filter(|part| is_part(part));
+        forms.extend(unlinked.map(str::to_owned));
+        vec![with_derived(forms), with_derived(language.forms(last))]
+    };
+    word.char_indices()
+        .map(|(at, _)| word.split_at(at))
+        .filter(|(first, last)| is_part(first) && is_part(last))
+        .map(phrase)
+        .collect()
+}
+
 /// Whether a word is a single letter that an apostrophe attaches to a longer word, as in `women's` and `l'huile`.
 fn is_clitic(words: &[Word], at: usize) -> bool {
-    let mut pairs = words[at.saturating_sub(1)..words.len().min(at + 2)].windows(2);
     matches!(words[at].text.as_bytes(), [b'a'..=b'z'])
-        && pairs.any(|pair| pair[1].gap == Gap::Apostrophe && join(pair).len() > 2)
+        && pairs_around(words, at)
+            .any(|pair| pair[1].gap == Gap::Apostrophe && join(pair).len() > 2)
 }
 
 /// Whether the text between the spaces around a word has a digit, as in `MH01-XS-Black`.
 fn is_in_code(words: &[Word], at: usize) -> bool {
-    let start = words[..=at].iter().rposition(|word| word.gap == Gap::Space);
-    let mut chunks = words[start.unwrap_or(0)..].chunk_by(|_, next| next.gap < Gap::Space);
-    chunks.next().is_some_and(|chunk| {
-        chunk
-            .iter()
-            .any(|word| word.text.contains(char::is_numeric))
-    })
+    let mut attached = between_spaces(words, at).iter();
+    attached.any(|word| word.text.contains(char::is_numeric))
 }
 
 /// Estimates how few products contain a word. Numbers and long words are rare.
@@ -148,24 +214,38 @@ fn selectivity(word: &Word) -> (bool, usize) {
 
 impl Wanted {
     /// A character must occur with one of its neighbors. The other neighbor can belong to the next word.
-    fn character<'a>(word: &Word, pairs: impl Iterator<Item = &'a [Word]>) -> Self {
-        let pairs =
-            pairs.filter(|pair| pair[1].gap == Gap::None && pair[0].script == pair[1].script);
+    fn character(words: &[Word], at: usize) -> Self {
+        let word = &words[at];
+        let is_joined =
+            |pair: &[Word]| pair[1].gap == Gap::None && pair[0].script == pair[1].script;
+        let pairs = pairs_around(words, at).filter(|pair| is_joined(pair));
         let mut exact: Vec<String> = pairs.map(join).collect();
+        // The first or last of three or more Han characters can be a word of its own, as in `红裙子` for `红色裙子`.
+        let mut triples = words[at.saturating_sub(2)..words.len().min(at + 3)].windows(3);
+        let is_prefix = word.script == Some(Script::Han)
+            && exact.len() == 1
+            && triples.any(|triple| triple.windows(2).all(is_joined));
         if exact.is_empty() {
             exact.push(word.text.clone());
         }
         Self {
             text: word.text.clone(),
             exact,
+            is_prefix,
             ..Self::default()
         }
     }
 
-    fn word<'a>(word: &Word, pairs: impl Iterator<Item = &'a [Word]>, language: Language) -> Self {
+    fn word(words: &[Word], at: usize, language: Language) -> Self {
+        let word = &words[at];
         let text = &word.text;
         let parts = word.parts();
-        let joined = pairs.filter(|pair| pair[0].can_join(&pair[1])).map(join);
+        let is_last = at + 1 == words.len();
+        let forms_compounds = language.joins_nouns() && !language.is_stop_word(text);
+        let pairs = pairs_around(words, at).filter(|pair| pair[0].can_join(&pair[1]));
+        let joined = pairs
+            .map(join)
+            .chain(reversed_compounds(words, at, language));
         let spellings = joined
             .chain(word.transliterated.clone())
             .chain([text.clone()]);
@@ -173,9 +253,8 @@ impl Wanted {
             .flat_map(|spelling| language.forms(&spelling))
             .collect();
         let stem = written_stem(language, word);
-        let is_stop_word = language.stop_words().contains(&text.as_str());
         let own = language.forms(text).into_iter().chain(stem.clone());
-        let endings = own.filter(|_| language.joins_nouns() && !is_stop_word);
+        let endings = own.filter(|_| forms_compounds);
         let dimensions = numbers::dimensions(std::slice::from_ref(word)).pop();
         let dimensions = dimensions.filter(|_| numbers::is_number(text));
         forms.extend(
@@ -196,21 +275,25 @@ impl Wanted {
         let terms = |part: &str| with_derived(vec![part.to_owned()]);
         let mut forms = with_derived(forms);
         forms.retain(|form| form != text);
+        let mut phrases = Vec::new();
+        phrases.extend(parts.map(|parts| parts.into_iter().map(terms).collect()));
+        if forms_compounds {
+            phrases.extend(compound_phrases(text, language));
+        }
+        // A shopper who types `12` does not want `120`, but a longer number can be the start of a barcode.
+        let is_number =
+            dimensions.is_some() || numbers::value(text).is_some_and(|number| number < 10_000.0);
+        let length = text.chars().count();
+        let may_continue = (is_last && length > 1) || (forms_compounds && length > MIN_PART);
         Self {
             text: text.clone(),
             exact: vec![text.clone()],
             forms,
-            phrases: parts
-                .into_iter()
-                .map(|parts| parts.into_iter().map(terms).collect())
-                .collect(),
-            prefix: text.chars().nth(1).map(|_| text.clone()),
+            phrases,
+            is_prefix: may_continue && !is_number,
+            is_last,
             correctable: language.forms(text),
             endings: endings.filter_map(|word| ending(&word)).collect(),
-            // Longer ones can be the start of a barcode.
-            is_number: dimensions.is_some()
-                || numbers::value(text).is_some_and(|number| number < 10_000.0),
-            is_stop_word,
         }
     }
 }

@@ -58,6 +58,14 @@ pub(crate) fn query(text: &str) -> Query {
     }
 }
 
+/// Creates a query whose hits are all products with the words, however weakly they match.
+pub(crate) fn broad_query(text: &str) -> Query {
+    Query {
+        includes_weak_matches: true,
+        ..query(text)
+    }
+}
+
 pub(crate) fn items(results: &Results) -> Vec<String> {
     let items = results.hits.iter();
     items.map(|hit| hit.item.clone()).collect()
@@ -85,7 +93,7 @@ pub(crate) fn all_items(index: &Snapshot, mut query: Query) -> Vec<String> {
 pub(crate) fn found(index: &Snapshot, text: &str) -> Vec<String> {
     let first = index.search(&query(text)).unwrap();
     if first.corrected.is_empty() && first.dropped.is_empty() {
-        all_items(index, query(text))
+        all_items(index, broad_query(text))
     } else {
         Vec::new()
     }

@@ -7,6 +7,7 @@
 mod files;
 mod index;
 mod model;
+mod precision;
 mod relevance;
 mod synonyms;
 mod words;

@@ -10,7 +10,7 @@ use stanchion_search::{
     Query, Snapshot, Sort, Variant, Writer,
 };
 
-use crate::index::{all_items, draft, index_with, items, product, query, variant};
+use crate::index::{all_items, broad_query, draft, index_with, items, product, query, variant};
 
 const COLORS: &[&str] = &["red", "blue", "green"];
 const SIZES: &[&str] = &["s", "m"];
@@ -500,7 +500,7 @@ fn shortcuts_for_large_results_agree_with_a_naive_model() {
         index
             .search(&Query {
                 limit,
-                ..query("lamp")
+                ..broad_query("lamp")
             })
             .unwrap()
     };

@@ -1,16 +1,19 @@
 //! The relevance set of the project, and real products.
 
 use std::convert::Infallible;
+use std::path::PathBuf;
 
 use serde_json::Value;
-use stanchion_search::{Analyzer, Product, Query, Sort};
-use stanchion_testkit::data::retail_products;
+use stanchion_search::{Analyzer, Attribute, Product, Query, Sort};
+use stanchion_testkit::data::{Source, retail_products};
 use stanchion_testkit::relevance;
 
-use crate::index::{found, index_with, items, product, query, similar};
+use crate::index::{all_items, found, index_with, items, product, query, similar};
 
 /// Successful queries of each shop at rank 1 and up to rank 10. Raise the numbers when the search improves.
 const REACHED: [(usize, usize); 5] = [(18, 19), (18, 18), (20, 20), (20, 20), (19, 20)];
+/// Share of the cheapest hits that are of the type that was searched for.
+const RIGHT_TYPE_PERCENT: usize = 80;
 
 /// Converts the lines of an import. The item of each product is its name.
 fn convert(lines: &[Value]) -> Vec<Product> {
@@ -44,16 +47,66 @@ async fn relevance_does_not_fall() {
     }
 }
 
+/// Lists searches for a type of product, each with the attribute `style` of a right hit.
+fn type_searches(source: Source) -> String {
+    if source == Source::Generated {
+        return "table\ttable\nchairs\tchair\nring\tring\npen\tpen".to_owned();
+    }
+    let directory = PathBuf::from(std::env::var_os("STANCHION_DATA").unwrap());
+    std::fs::read_to_string(directory.join("products/types.txt")).unwrap()
+}
+
+/// Sorting by price shows every wrong hit that relevance would hide. The index does not get the attribute `style`.
+#[test]
+fn the_cheapest_hits_are_of_the_right_type() {
+    let (source, bytes) = retail_products();
+    let lines = serde_json::Deserializer::from_slice(&bytes).into_iter();
+    let lines = lines.collect::<Result<Vec<Value>, _>>().unwrap();
+    let mut products = convert(&lines);
+    for (product, line) in products.iter_mut().zip(&lines) {
+        product.variants[0].price = line["variants"][0]["regular_price"].as_i64().unwrap();
+        let attributes = line["attributes"].as_object().unwrap().iter();
+        let attributes = attributes.filter(|(name, _)| *name != "style");
+        product
+            .attributes
+            .extend(attributes.map(|(name, value)| Attribute {
+                name: name.clone(),
+                value: value.to_string(),
+                is_text: true,
+            }));
+    }
+    let index = index_with(Analyzer::default(), &products);
+    let mut right = 0;
+    let mut all = 0;
+    for search in type_searches(source).lines() {
+        let (text, style) = search.split_once('\t').unwrap();
+        let cheapest = Query {
+            sort: Sort::Price,
+            limit: 10,
+            ..query(text)
+        };
+        let hits = index.search(&cheapest).unwrap().hits;
+        assert!(hits.len() >= 4, "{text}");
+        let found = hits.iter().map(|hit| &lines[hit.id.as_u128() as usize]);
+        right += found
+            .filter(|line| line["attributes"]["style"] == style)
+            .count();
+        all += hits.len();
+    }
+    eprintln!("{right} of {all} hits are of the right type");
+    assert!(100 * right >= RIGHT_TYPE_PERCENT * all, "{right} of {all}");
+}
+
 #[test]
 fn searches_of_real_products_agree_with_a_plain_scan() {
     let (_source, bytes) = retail_products();
     let lines = serde_json::Deserializer::from_slice(&bytes).into_iter();
     let products = convert(&lines.collect::<Result<Vec<Value>, _>>().unwrap());
     let index = index_with(Analyzer::default(), &products);
-    // The second one is the start of a word that occurs in nearly all products.
+    // The second one is a word of most descriptions.
     for word in [
         &products[0].name.rsplit(' ').next().unwrap().to_lowercase(),
-        "an",
+        "this",
     ] {
         let has_word = |product: &&Product| {
             let text = [
@@ -99,7 +152,7 @@ fn searches_of_real_products_count_and_sort_only_complete_matches() {
         let lowercase = |names: Vec<String>| -> Vec<String> {
             names.iter().map(|name| name.to_lowercase()).collect()
         };
-        let mut complete = lowercase(found(&index, &text));
+        let mut complete = lowercase(all_items(&index, query(&text)));
         complete.sort();
         assert_eq!(storefront.total, complete.len(), "{text}");
         complete.truncate(24);

@@ -2,10 +2,12 @@
 
 use stanchion_search::{Analyzer, Language, Query, Sort};
 
-use crate::index::{all_items, draft, found, index, index_with, items, product, query, similar};
+use crate::index::{
+    all_items, broad_query, draft, found, index, index_with, items, product, query, similar,
+};
 
 #[test]
-fn all_words_must_occur_as_prefixes() {
+fn all_words_must_occur() {
     let index = index(&[
         ("TENT-2", "Two-person tent", ""),
         (
@@ -17,7 +19,8 @@ fn all_words_must_occur_as_prefixes() {
     for (search, expected) in [
         ("tent", vec!["TENT-2", "LAMP-9"]),
         ("TENTS", vec!["TENT-2", "LAMP-9"]),
-        ("ten per", vec!["TENT-2"]),
+        ("tent per", vec!["TENT-2"]),
+        ("ten per", vec![]),
         ("fur zelt", vec!["LAMP-9"]),
         ("lamp-9", vec!["LAMP-9"]),
         ("tent boat", vec![]),
@@ -145,7 +148,7 @@ fn better_matches_come_first_on_all_pages() {
     for limit in 1..=9 {
         let query = Query {
             limit,
-            ..query("ring")
+            ..broad_query("ring")
         };
         assert_eq!(all_items(&index, query).concat(), "ABCDEFGH");
     }
@@ -190,7 +193,7 @@ fn the_whole_text_of_html_is_indexed_without_its_markup() {
 fn only_unknown_words_are_corrected_and_only_to_words_of_visible_products() {
     let products = [
         product(1, "MH01-BLACK", "Wool hoodie", "waterproof, model 12345"),
-        product(2, "B", "Leather boot", ""),
+        product(2, "B", "Waterproof leather boot", ""),
         product(3, "C", "Rubber boat", ""),
         draft(product(4, "DRAFT", "Secret hodie", "")),
     ];
@@ -223,7 +226,7 @@ fn only_unknown_words_are_corrected_and_only_to_words_of_visible_products() {
 fn partial_matches_only_fill_the_first_page() {
     let index = index(&[
         ("AWAY-1", "Arsenal away jersey", ""),
-        ("AWAY-2", "Away jersey", "of Arsenal"),
+        ("AWAY-2", "Away jersey of Arsenal", ""),
         ("HOME", "Arsenal home jersey", ""),
         ("LEEDS", "Leeds away jersey", ""),
         ("YORK", "York away jersey", ""),
@@ -271,7 +274,7 @@ fn partial_matches_only_fill_the_first_page() {
 fn without_a_complete_match_the_rare_words_are_kept_on_all_pages() {
     let shop = |trex: usize| {
         let mut products = vec![("SOAP", "Soap for dogs", "")];
-        products.extend([("BOARD", "Cutting board", "")].repeat(3));
+        products.extend([("BOARD", "Board game", "")].repeat(3));
         products.extend([("TREX", "Trex railing", "")].repeat(trex));
         let mut products: Vec<_> = products
             .iter()
@@ -289,9 +292,9 @@ fn without_a_complete_match_the_rare_words_are_kept_on_all_pages() {
     );
     assert_eq!(
         (results.total, results.dropped),
-        (2, vec!["board".to_owned(), "for".to_owned()])
+        (2, vec!["board".to_owned()])
     );
-    assert_eq!(shop(4).search(&first).unwrap().dropped, ["trex", "for"]);
+    assert_eq!(shop(4).search(&first).unwrap().dropped, ["trex"]);
     let after = shop(2)
         .search(&Query {
             limit: 1,
@@ -376,17 +379,6 @@ fn compounds_and_word_forms_follow_the_language() {
 }
 
 #[test]
-fn only_the_last_word_is_likely_to_be_a_prefix() {
-    let index = index(&[
-        ("KIT", "Rainbow kit", "light"),
-        ("CAPE", "Cape", "for light rain"),
-    ]);
-    let search = |text| items(&index.search(&query(text)).unwrap());
-    assert_eq!(search("light rain"), ["KIT", "CAPE"]);
-    assert_eq!(search("rain light"), ["CAPE", "KIT"]);
-}
-
-#[test]
 fn a_cursor_keeps_its_corrections_when_the_catalog_changes() {
     let mut products = vec![("A", "Red hoodie", ""), ("B", "Yellow hoodie", "")];
     let first = Query {
@@ -397,7 +389,7 @@ fn a_cursor_keeps_its_corrections_when_the_catalog_changes() {
     products.push(("C", "The famous blue Hodie", ""));
     assert_eq!(
         all_items(&index(&products), Query { after, ..first }),
-        ["B"]
+        ["B", "C"]
     );
 }
 

@@ -34,8 +34,8 @@ pub(crate) struct SearchPage<'a> {
     items: Vec<Box<RawValue>>,
     /// Number of items on all pages.
     total: usize,
-    /// Products that meet the filters but lack one of the words in `q`, best first. They fill the first page up to `limit`, and are not
-    /// counted in `total` or the facets.
+    /// Products that meet the filters but lack one of the words in `q`, or match less well than the items, for example only in their
+    /// description. They fill the first page up to `limit`, best first, and are not counted in `total` or the facets.
     #[schema(value_type = Vec<SearchItem>)]
     similar: Vec<Box<RawValue>>,
     /// The requested category, for the heading of its page. It is missing if the request has several, or if no active product is in it.
@@ -47,9 +47,9 @@ pub(crate) struct SearchPage<'a> {
     facets: Vec<Facet<'a>>,
     /// Price range of all matches, ignoring `price_min` and `price_max`; `null` if nothing matches.
     price_range: Option<PriceRange>,
-    /// Words of `q` that no product contains, with the words that were used instead. Both are in lower case and without accents.
+    /// Words of `q` that look like typos, with the words that were used instead. Both are in lower case and without accents.
     corrected_words: Vec<Correction<'a>>,
-    /// Words of `q` that were left out, because no product has all words.
+    /// Words of `q` that were left out, because no product has all words. Small words such as `for` are optional, and are not listed.
     dropped_words: &'a [String],
     /// `cursor` for the next page; `null` on the last page.
     next_cursor: Option<String>,

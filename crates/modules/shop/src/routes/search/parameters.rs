@@ -91,7 +91,10 @@ impl SearchParameters {
         query.text = text
             .filter(|text: &String| !text.trim().is_empty())
             .unwrap_or_default();
-        query.statuses = index_statuses(&statuses, is_editor, !query.skus.is_empty());
+        // An editor gets the same results as a shopper, so that a storefront can be previewed, unless the search names statuses or SKUs.
+        let is_back_office = is_editor && !(statuses.is_empty() && query.skus.is_empty());
+        query.statuses = index_statuses(&statuses, is_back_office);
+        query.includes_weak_matches = is_back_office;
         // Each category has its own featured products, and there is no order between those of two categories.
         let has_one_category = query.categories.len() == 1;
         query.sort = match sort {
@@ -151,10 +154,7 @@ impl SearchParameters {
 }
 
 /// Lists the statuses in the index that a search looks at.
-///
-/// An editor gets the same results as a shopper, so that a storefront can be previewed, unless the search names statuses or SKUs.
-fn index_statuses(requested: &[Status], is_editor: bool, has_skus: bool) -> Vec<String> {
-    let sees_hidden = is_editor && (has_skus || !requested.is_empty());
+fn index_statuses(requested: &[Status], sees_hidden: bool) -> Vec<String> {
     let mut names = Vec::new();
     for status in Status::ALL {
         let is_requested = requested.is_empty() || requested.contains(&status);

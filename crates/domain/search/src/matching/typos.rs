@@ -1,0 +1,175 @@
+//! Corrections of typos.
+//!
+//! A word is corrected only to one in a name or a label. Descriptions contain so much of a language that most words have a neighbor there.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use strsim::osa_distance;
+use tantivy::query::FuzzyTermQuery;
+
+use super::word::Word;
+use crate::model::SearchError;
+use crate::schema::FIELDS;
+use crate::snapshot::{Docs, Snapshot};
+
+/// Shortest word that is corrected, in characters.
+const SHORT: usize = 4;
+/// Length from which few words are one edit apart, as `boat` and `boot` are.
+const MEDIUM: usize = 6;
+/// Length from which a word can have two typos.
+const LONG: usize = 8;
+/// Largest number of products with a word that may be the merchant's own typo.
+const MAX_MISSPELLED: usize = 3;
+/// Factor by which a correction must be more common than a word that may well be right.
+const FAR_MORE: usize = 5;
+
+/// Returns the words that look like typos, each with its correction.
+pub(super) fn corrections(
+    index: &Snapshot,
+    words: &[Word],
+    visible: &Docs,
+) -> Result<BTreeMap<String, String>, SearchError> {
+    let mut corrected = BTreeMap::new();
+    for word in words {
+        let products = index.count_products(word.docs());
+        if products > MAX_MISSPELLED || word.wanted.correctable.is_empty() {
+            continue;
+        }
+        let mut context = visible.clone();
+        for other in words {
+            if other.wanted.text != word.wanted.text && !other.docs().is_clear() {
+                context.intersect_with(other.docs());
+            }
+        }
+        let corrector = Corrector {
+            index,
+            visible,
+            context,
+        };
+        let correction = match products {
+            0 => corrector.correct_unknown(word)?,
+            _ => corrector.correct_rare(word, products)?,
+        };
+        if let Some(correction) = correction {
+            corrected.insert(word.wanted.text.clone(), correction.text);
+        }
+    }
+    Ok(corrected)
+}
+
+struct Corrector<'a> {
+    index: &'a Snapshot,
+    visible: &'a Docs,
+    /// The documents with all other known words of the text.
+    context: Docs,
+}
+
+struct Correction {
+    text: String,
+    /// The visible documents that have it in their name or a label.
+    docs: Docs,
+}
+
+impl Corrector<'_> {
+    fn correct_unknown(&self, word: &Word) -> Result<Option<Correction>, SearchError> {
+        // The plural of a typo is two edits away from a catalog that has only the singular.
+        for typo in &word.wanted.correctable {
+            let max_edits = match typo.chars().count() {
+                0..SHORT => continue,
+                SHORT..LONG => 1,
+                _ => 2,
+            };
+            if let Some(correction) = self.closest(typo, max_edits)? {
+                return Ok(Some(correction));
+            }
+        }
+        let typo = &word.wanted.text;
+        if !word.wanted.is_last || typo.chars().count() < MEDIUM {
+            return Ok(None);
+        }
+        let query = FuzzyTermQuery::new_prefix(term(typo), 1, true);
+        let candidates = self.index.similar_terms(&query)?;
+        self.choose(candidates, |word| {
+            is_misspelled_start(typo, word).then_some(1)
+        })
+    }
+
+    /// Corrects a word that a few `products` contain. The shorter it is, the more likely it is right, and the more evidence is needed.
+    fn correct_rare(
+        &self,
+        word: &Word,
+        products: usize,
+    ) -> Result<Option<Correction>, SearchError> {
+        let typo = &word.wanted.text;
+        let count_hits = |docs: &Docs| self.index.count_products(&(docs & &self.context));
+        let hits = count_hits(word.docs());
+        let min_products = match typo.chars().count() {
+            SHORT..MEDIUM if hits == 0 => FAR_MORE * products,
+            MEDIUM..LONG if hits == 0 => products,
+            LONG.. => products,
+            _ => return Ok(None),
+        };
+        let is_convincing = |correction: &Correction| {
+            self.index.count_products(&correction.docs) >= min_products
+                && count_hits(&correction.docs) >= (FAR_MORE * hits).max(1)
+        };
+        Ok(self.closest(typo, 1)?.filter(is_convincing))
+    }
+
+    fn closest(&self, typo: &str, max_edits: u8) -> Result<Option<Correction>, SearchError> {
+        let query = FuzzyTermQuery::new(term(typo), max_edits, true);
+        let allowed = 1..=usize::from(max_edits);
+        self.choose(self.index.similar_terms(&query)?, |word| {
+            Some(edits(typo, word)).filter(|edits| allowed.contains(edits))
+        })
+    }
+
+    /// Chooses the closest word of a visible product. Of equally close ones, it prefers the one that is most common in the context.
+    fn choose(
+        &self,
+        candidates: BTreeSet<String>,
+        distance: impl Fn(&str) -> Option<usize>,
+    ) -> Result<Option<Correction>, SearchError> {
+        let mut best = None;
+        for text in candidates {
+            let Some(distance) = distance(&text).filter(|_| text.chars().all(char::is_alphabetic))
+            else {
+                continue;
+            };
+            let in_name = &self.index.with_any(FIELDS.name, [&text])? & self.visible;
+            let in_labels = &self.index.with_any(FIELDS.labels, [&text])? & self.visible;
+            let docs = &in_name | &in_labels;
+            let counts = [
+                in_name.intersection_count(&self.context),
+                docs.intersection_count(&self.context),
+                in_name.count_ones(..),
+                docs.count_ones(..),
+            ];
+            let rank = (distance, Reverse(counts));
+            if !docs.is_clear() && best.as_ref().is_none_or(|(best, _)| rank < *best) {
+                best = Some((rank, Correction { text, docs }));
+            }
+        }
+        Ok(best.map(|(_, correction)| correction))
+    }
+}
+
+fn term(text: &str) -> tantivy::Term {
+    tantivy::Term::from_field_text(FIELDS.name, text)
+}
+
+/// Counts the edits between two words. Swapping two letters is one. A rhyme counts as two, because people rarely get the first letter
+/// wrong: a `couch` is no `pouch`.
+fn edits(typo: &str, word: &str) -> usize {
+    let is_rhyme = typo != word && typo.chars().skip(1).eq(word.chars().skip(1));
+    osa_distance(typo, word) + usize::from(is_rhyme)
+}
+
+/// Whether `typo` is the start of `word` with one edit. Its last letter must be right, or `curtain` would become `curtailed`.
+fn is_misspelled_start(typo: &str, word: &str) -> bool {
+    let starts = word.char_indices().map(|(at, _)| &word[..at]);
+    starts
+        .filter(|start| start.chars().next_back() == typo.chars().next_back())
+        .any(|start| edits(typo, start) == 1)
+}

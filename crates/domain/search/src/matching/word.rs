@@ -1,0 +1,147 @@
+//! The documents that contain one word of a text.
+
+use tantivy::schema::Field;
+
+use crate::model::{Scope, SearchError};
+use crate::schema::FIELDS;
+use crate::snapshot::{Docs, Snapshot};
+use crate::terms::Wanted;
+
+/// The ways to contain a word, best first.
+#[derive(Clone, Copy)]
+pub(super) enum Tier {
+    /// In the name, as it was typed.
+    Exact,
+    /// In the name, in any form.
+    Name,
+    Label,
+    NamePrefix,
+    LabelPrefix,
+    Description,
+    DescriptionPrefix,
+}
+
+pub(super) const TIERS: usize = Tier::DescriptionPrefix as usize + 1;
+/// Shortest prefix that is looked up in descriptions, in characters. Prose has a word for nearly every shorter one, such as `reduces`
+/// for `red`.
+const MIN_DESCRIPTION_PREFIX: usize = 4;
+
+/// A word with the visible documents that contain it.
+pub(super) struct Word {
+    pub(super) wanted: Wanted,
+    /// The documents of each [`Tier`], including those of the better ones.
+    pub(super) tiers: [Docs; TIERS],
+    /// The documents that contain it in any field, but not just as a prefix.
+    unabridged: Docs,
+}
+
+impl Word {
+    pub(super) fn find(
+        index: &Snapshot,
+        wanted: Wanted,
+        visible: &Docs,
+    ) -> Result<Self, SearchError> {
+        let mut tiers: [Docs; TIERS] = Default::default();
+        let [name, labels, description] = find_unabridged(index, &wanted, visible)?;
+        let mut unabridged = &name | &labels;
+        unabridged.union_with(&description);
+        unabridged.intersect_with(visible);
+        tiers[Tier::Exact as usize] = index.with_any(FIELDS.name, &wanted.exact)?;
+        tiers[Tier::Name as usize] = name;
+        tiers[Tier::Label as usize] = labels;
+        tiers[Tier::Description as usize] = description;
+        if wanted.is_prefix {
+            let prefixed = |field| index.with_prefix(field, &wanted.text);
+            tiers[Tier::NamePrefix as usize] = prefixed(FIELDS.name)?;
+            tiers[Tier::LabelPrefix as usize] = prefixed(FIELDS.labels)?;
+            if wanted.is_last && wanted.text.chars().count() >= MIN_DESCRIPTION_PREFIX {
+                tiers[Tier::DescriptionPrefix as usize] = prefixed(FIELDS.description)?;
+            }
+        }
+        let mut better = &Docs::new();
+        for tier in &mut tiers {
+            tier.intersect_with(visible);
+            tier.union_with(better);
+            better = tier;
+        }
+        Ok(Self {
+            wanted,
+            tiers,
+            unabridged,
+        })
+    }
+
+    /// Returns the documents that contain it in any way.
+    pub(super) fn docs(&self) -> &Docs {
+        self.up_to(Tier::DescriptionPrefix)
+    }
+
+    pub(super) fn up_to(&self, tier: Tier) -> &Docs {
+        &self.tiers[tier as usize]
+    }
+
+    pub(super) fn within(&self, scope: Scope) -> &Docs {
+        match scope {
+            Scope::Labels => self.up_to(Tier::Label),
+            Scope::LabelPrefixes => self.up_to(Tier::LabelPrefix),
+            Scope::Descriptions => &self.unabridged,
+            Scope::Everything => self.docs(),
+        }
+    }
+
+    /// Returns the number of a document's best [`Tier`].
+    pub(super) fn tier(&self, doc: usize) -> Option<usize> {
+        // Counting is faster than searching, because it has no branch that the CPU could mispredict.
+        let lacking = self
+            .tiers
+            .iter()
+            .map(|tier| usize::from(!tier.contains(doc)));
+        Some(lacking.sum()).filter(|tier| *tier < TIERS)
+    }
+
+    /// Finds the documents that have it as the head of their name.
+    pub(super) fn find_heads(&self, index: &Snapshot) -> Result<Docs, SearchError> {
+        let mut docs = with_any_form(index, FIELDS.head, &self.wanted)?;
+        for terms in self.wanted.phrases.iter().flatten() {
+            docs.union_with(&index.with_any(FIELDS.head, terms)?);
+        }
+        docs.intersect_with(self.up_to(Tier::Name));
+        Ok(docs)
+    }
+}
+
+/// Finds a word in names, in labels and in descriptions. A phrase that is spread over several of them counts for the last one.
+fn find_unabridged(
+    index: &Snapshot,
+    wanted: &Wanted,
+    visible: &Docs,
+) -> Result<[Docs; 3], SearchError> {
+    let fields = [FIELDS.name, FIELDS.labels, FIELDS.description];
+    let [name, labels, description] = fields.map(|field| with_any_form(index, field, wanted));
+    let mut found = [name?, labels?, description?];
+    'phrases: for phrase in &wanted.phrases {
+        let mut with_phrase = fields.map(|_| visible.clone());
+        for terms in phrase {
+            let mut with_part = index.none();
+            for (docs, field) in with_phrase.iter_mut().zip(fields) {
+                with_part.union_with(&index.with_any(field, terms)?);
+                docs.intersect_with(&with_part);
+            }
+            if with_part.is_clear() {
+                continue 'phrases;
+            }
+        }
+        for (all, docs) in found.iter_mut().zip(&with_phrase) {
+            all.union_with(docs);
+        }
+    }
+    Ok(found)
+}
+
+fn with_any_form(index: &Snapshot, field: Field, wanted: &Wanted) -> Result<Docs, SearchError> {
+    let mut docs = index.with_any(field, wanted.exact.iter().chain(&wanted.forms))?;
+    for ending in &wanted.endings {
+        docs.union_with(&index.with_prefix(field, ending)?);
+    }
+    Ok(docs)
+}

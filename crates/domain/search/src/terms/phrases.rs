@@ -1,0 +1,67 @@
+//! The little grammar that a search needs: small words, and the head of a name.
+//!
+//! The head is the word that says what a product is. A "Table lamp with shade" is a lamp, and neither a table nor a shade.
+
+use super::words::{Gap, Word};
+use super::{Language, units};
+
+/// Whether the word `at` only connects other words. The `in` of `24 in` and the `a` of `A-line` and `vitamin A` do more than that.
+pub(super) fn is_stop_word(language: Language, words: &[Word], at: usize) -> bool {
+    let word = &words[at];
+    let ends_freely = match words.get(at + 1) {
+        Some(next) => next.gap == Gap::Space,
+        None => word.text.len() > 1,
+    };
+    word.gap == Gap::Space
+        && ends_freely
+        && language.is_stop_word(&word.text)
+        && !is_unit(words, at)
+}
+
+fn is_unit(words: &[Word], at: usize) -> bool {
+    let follows_number = at > 0 && words[at - 1].text.ends_with(char::is_numeric);
+    follows_number && units::unit(&words[at].text).is_some()
+}
+
+/// Whether a preposition or a punctuation mark starts an addition at the word `at`, as in "Mug with lid" and "Mug - blue".
+fn starts_addition(language: Language, words: &[Word], at: usize) -> bool {
+    let word = &words[at];
+    let symbol = words[at - 1].symbol;
+    let follows_mark = symbol.is_some_and(|symbol| ",;:|([-–—".contains(symbol));
+    let is_preposition = language.prepositions().contains(&word.text.as_str());
+    (follows_mark && word.gap == Gap::Space)
+        || (is_preposition && is_stop_word(language, words, at))
+}
+
+/// Lists the positions of the words that can be the head, the most likely one first.
+pub(super) fn possible_heads(language: Language, words: &[Word]) -> Vec<usize> {
+    let may_be_noun = |at: &usize| {
+        let text = &words[*at].text;
+        text.chars().count() > 1
+            && !text.contains(char::is_numeric)
+            && !is_unit(words, *at)
+            && !language.is_stop_word(text)
+    };
+    let first = (0..words.len()).find(may_be_noun).unwrap_or(words.len());
+    let mut heads: Vec<usize> = (first..words.len())
+        .take_while(|at| *at == first || !starts_addition(language, words, *at))
+        .filter(may_be_noun)
+        .collect();
+    if !language.starts_with_head() {
+        heads.reverse();
+    }
+    heads
+}
+
+/// Returns the head of a name with the words that are attached to it, such as both parts of `T-shirt`.
+pub(super) fn head(language: Language, words: &[Word]) -> &[Word] {
+    let heads = possible_heads(language, words);
+    heads.first().map_or(&[], |at| between_spaces(words, *at))
+}
+
+/// Returns the words between the spaces around the word `at`.
+pub(super) fn between_spaces(words: &[Word], at: usize) -> &[Word] {
+    let start = words[..=at].iter().rposition(|word| word.gap == Gap::Space);
+    let mut chunks = words[start.unwrap_or(0)..].chunk_by(|_, next| next.gap < Gap::Space);
+    chunks.next().unwrap_or_default()
+}

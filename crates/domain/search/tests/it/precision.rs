@@ -1,0 +1,297 @@
+//! What counts as a hit, and which words are corrected or dropped.
+
+use stanchion_search::{Analyzer, Attribute, Language, Product, Query, Snapshot, Sort};
+
+use crate::index::{all_items, draft, index_with, items, product, query, similar};
+
+/// Reads a line `name | category | description | color`, of which only the name is required. The item is the name.
+fn parse((id, line): (usize, &&str)) -> Product {
+    let field = |at| line.split('|').nth(at).unwrap_or_default().trim();
+    let mut new = product(id, &format!("P{id}"), field(0), field(2));
+    new.categories = vec![field(1).to_owned()];
+    field(0).clone_into(&mut new.variants[0].item);
+    new.variants[0].attributes = vec![Attribute {
+        name: "color".to_owned(),
+        value: field(3).to_owned(),
+        is_text: true,
+    }];
+    new
+}
+
+fn shop(language: &str, lines: &[&str]) -> Snapshot {
+    let analyzer = Analyzer::new(Language::new(language).unwrap());
+    let products: Vec<_> = lines.iter().enumerate().map(parse).collect();
+    index_with(analyzer, &products)
+}
+
+/// Lists the hits, followed by `+word` for each correction and `-word` for each dropped word. Pages of one hit must agree.
+fn search(index: &Snapshot, text: &str) -> Vec<String> {
+    let results = index.search(&query(text)).unwrap();
+    let mut lines = items(&results);
+    let paged = Query {
+        limit: 1,
+        ..query(text)
+    };
+    assert_eq!(all_items(index, paged), lines, "{text}");
+    assert_eq!(results.total, lines.len(), "{text}");
+    lines.extend(results.corrected.values().map(|word| format!("+{word}")));
+    lines.extend(results.dropped.iter().map(|word| format!("-{word}")));
+    lines
+}
+
+#[test]
+fn descriptions_count_only_if_nothing_else_matches() {
+    let index = shop(
+        "en",
+        &[
+            "Desk chair | Seating | Solid oak, fits any table",
+            "Side table | Living | Solid oak",
+            "Oslo | Tables | | walnut",
+            "Low table | Living | Looks like walnut",
+        ],
+    );
+    assert_eq!(search(&index, "table"), ["Low table", "Side table", "Oslo"]);
+    assert_eq!(search(&index, "walnut table"), ["Oslo"]);
+    assert_eq!(search(&index, "oak"), ["Side table", "Desk chair"]);
+    assert_eq!(search(&index, "oak table"), ["Side table"]);
+    let seating = Query {
+        categories: ["Seating".to_owned()].into(),
+        sort: Sort::Price,
+        ..query("table")
+    };
+    let results = index.search(&seating).unwrap();
+    assert_eq!(results.total, 0);
+    assert_eq!(similar(&results), ["Desk chair"]);
+}
+
+#[test]
+fn neither_a_draft_nor_a_later_product_hides_matches_in_descriptions() {
+    let lines = ["Stool | | oak", "Wardrobe | | oak", "Oak table"];
+    let [stool, wardrobe, table] = [0, 1, 2].map(|id| parse((id, &lines[id])));
+    let before = index_with(Analyzer::default(), &[stool, wardrobe, draft(table)]);
+    let mut paged = Query {
+        limit: 1,
+        ..query("oak")
+    };
+    let first = before.search(&paged).unwrap();
+    assert_eq!(items(&first), ["Stool"]);
+    paged.after = first.next;
+    assert_eq!(all_items(&shop("en", &lines), paged), ["Wardrobe"]);
+}
+
+#[test]
+fn a_table_lamp_is_no_table() {
+    let index = shop(
+        "en",
+        &[
+            "Table lamp | Lighting",
+            "Table Oslo | Furniture",
+            "Oak table, round | Furniture",
+            "Pine table 120 cm | Furniture",
+            "Low table with drawer | Furniture",
+            "Lamp in oak | Lighting",
+        ],
+    );
+    assert_eq!(
+        search(&index, "table"),
+        [
+            "Oak table, round",
+            "Pine table 120 cm",
+            "Low table with drawer",
+            "Table Oslo"
+        ]
+    );
+    assert_eq!(
+        similar(&index.search(&query("table")).unwrap()),
+        ["Table lamp"]
+    );
+    assert_eq!(search(&index, "table lamps"), ["Table lamp"]);
+    assert_eq!(search(&index, "oak"), ["Lamp in oak", "Oak table, round"]);
+
+    let index = shop(
+        "fr",
+        &[
+            "Lampe de table | Luminaires",
+            "Table basse | Meubles",
+            "Table en chêne | Meubles",
+        ],
+    );
+    assert_eq!(search(&index, "table"), ["Table basse", "Table en chêne"]);
+
+    // One name that ends with a material does not hide the others.
+    let index = shop(
+        "en",
+        &[
+            "Belt leather | Belts",
+            "Leather bag | Bags",
+            "Leather boots | Shoes",
+        ],
+    );
+    assert_eq!(search(&index, "leather").len(), 3);
+}
+
+#[test]
+fn only_the_last_word_is_a_prefix_and_only_if_that_helps() {
+    let index = shop(
+        "en",
+        &[
+            "Blue dress | | Reduces creases",
+            "Oak dresser",
+            "Rainbow cap",
+            "Capri pants",
+        ],
+    );
+    assert_eq!(search(&index, "red dress"), ["Blue dress", "-red"]);
+    assert_eq!(search(&index, "dress red"), ["Blue dress", "-red"]);
+    assert_eq!(search(&index, "rain cap"), ["Rainbow cap", "-rain"]);
+    assert_eq!(search(&index, "cap"), ["Rainbow cap"]);
+    assert_eq!(search(&index, "ca"), ["Capri pants", "Rainbow cap"]);
+    assert_eq!(search(&index, "oak dress"), ["Oak dresser"]);
+    assert_eq!(search(&index, "dress crea"), ["Blue dress"]);
+}
+
+#[test]
+fn corrections_come_from_names_and_labels() {
+    let index = shop(
+        "en",
+        &["Pouch | Luggage | Soft to the touch, fits in a coach | purple"],
+    );
+    assert!(search(&index, "couch").is_empty());
+    assert_eq!(search(&index, "opuch"), ["Pouch", "+pouch"]);
+    assert_eq!(
+        search(&index, "purpel lugage"),
+        ["Pouch", "+luggage", "+purple"]
+    );
+}
+
+#[test]
+fn a_typo_in_the_catalog_does_not_turn_off_its_correction() {
+    let mut lines = vec![
+        "Florescent paint",
+        "Fluorescent tube",
+        "Steel tube",
+        "Blue shirt",
+        "Red skirt",
+    ];
+    let index = shop("en", &lines);
+    assert_eq!(
+        search(&index, "florescent tube"),
+        ["Fluorescent tube", "+fluorescent"]
+    );
+    assert_eq!(search(&index, "florescent paints"), ["Florescent paint"]);
+    assert_eq!(search(&index, "red shirt"), ["Blue shirt", "-red"]);
+
+    lines.extend(["Fluorescent tube"; 4]);
+    let found = search(&shop("en", &lines), "florescent");
+    assert_eq!(found[..5], ["Fluorescent tube"; 5]);
+    assert_eq!(found[5..], ["Florescent paint", "+fluorescent"]);
+}
+
+#[test]
+fn a_typo_in_an_unfinished_word_is_corrected() {
+    let index = shop("en", &["Wireless headphones", "Curtailed edition"]);
+    for text in ["haedph", "wireless hedpho", "headdph"] {
+        assert_eq!(search(&index, text), ["Wireless headphones", "+headphones"]);
+    }
+    assert!(search(&index, "curtain").is_empty());
+}
+
+#[test]
+fn small_words_are_optional() {
+    let index = shop(
+        "en",
+        &[
+            "Polish | Care | For the shoes of men",
+            "Trail shoes | Men",
+            "Vitamin A drops",
+            "Vitamin C drops",
+            "The Atlas",
+        ],
+    );
+    assert_eq!(search(&index, "shoes for men"), ["Trail shoes"]);
+    assert_eq!(search(&index, "shoes for"), ["Trail shoes"]);
+    assert_eq!(search(&index, "vitamin a"), ["Vitamin A drops"]);
+    assert_eq!(search(&index, "vitamin a drop")[0], "Vitamin A drops");
+    assert_eq!(search(&index, "the"), ["The Atlas"]);
+}
+
+#[test]
+fn the_type_of_product_is_dropped_last() {
+    let index = shop(
+        "en",
+        &[
+            "French gray exterior paint",
+            "French door",
+            "Steel door",
+            "Barn door",
+        ],
+    );
+    assert_eq!(
+        search(&index, "french doors exterior"),
+        ["French door", "-exterior"]
+    );
+    assert_eq!(
+        search(&index, "gray exterior steel door"),
+        ["Steel door", "-gray", "-exterior"]
+    );
+    assert_eq!(
+        search(&index, "paint for barn doors"),
+        ["French gray exterior paint", "-barn", "-doors"]
+    );
+}
+
+#[test]
+fn compounds_match_their_parts_in_any_order() {
+    let index = shop(
+        "de",
+        &[
+            "Jacke Leder",
+            "Lederjacke Rom",
+            "Jacke Oslo | | | Leder",
+            "Jacke aus Wolle",
+            "Hose für die Arbeit",
+        ],
+    );
+    for text in [
+        "lederjacke",
+        "lederjacken",
+        "leder jacke",
+        "jacke leder",
+        "jacke aus leder",
+    ] {
+        let mut found = search(&index, text);
+        found.sort();
+        assert_eq!(
+            found,
+            ["Jacke Leder", "Jacke Oslo", "Lederjacke Rom"],
+            "{text}"
+        );
+    }
+    assert_eq!(search(&index, "leder rom"), ["Lederjacke Rom"]);
+    assert_eq!(search(&index, "wolljacke"), ["Jacke aus Wolle"]);
+    assert_eq!(search(&index, "arbeitshose"), ["Hose für die Arbeit"]);
+    assert!(search(&shop("en", &["Pet seat for a car"]), "carpet").is_empty());
+}
+
+#[test]
+fn scripts_without_spaces_match_in_any_order_and_survive_a_typo() {
+    let index = shop(
+        "none",
+        &[
+            "红色裙子",
+            "蓝色裙子",
+            "夹克 皮",
+            "ジャケット レザー",
+            "ワイヤレスイヤホン",
+            "ワイヤレスマウス",
+        ],
+    );
+    assert_eq!(search(&index, "红裙子"), ["红色裙子"]);
+    assert_eq!(search(&index, "裙子红色"), ["红色裙子"]);
+    assert_eq!(search(&index, "皮夹克"), ["夹克 皮"]);
+    assert_eq!(search(&index, "レザージャケット"), ["ジャケット レザー"]);
+    assert_eq!(
+        search(&index, "ワイヤレスイヤホソ"),
+        ["ワイヤレスイヤホン", "-ソ"]
+    );
+}
