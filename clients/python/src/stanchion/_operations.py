@@ -102,6 +102,10 @@ class Operations(Transport):
         replace: bool | None = None,
         allow_duplicates: bool | None = None,
         currency: str | None = None,
+        format: str | None = None,
+        map: list[str] | Set[str] | None = None,
+        complete: bool | None = None,
+        withdraw: bool | None = None,
         set_stock: bool | None = None,
         default_location: str | None = None,
         dry_run: bool | None = None,
@@ -112,6 +116,9 @@ class Operations(Transport):
         The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The
         format is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`.
         Without that scope, a row fails if it would change the units or the backorder limit of an existing variant.
+
+        Send the parts of a split export as the `file` parts of one form. If the columns of a file are not understood, or if a price
+        or a quantity would be dropped, nothing is imported. The problem then lists the `columns`, with proposals for `map`.
 
         NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a product is a JSON Merge Patch
         (RFC 7396): it changes only the fields and variants that it contains, so `{"sku": "A", "regular_price": 900}` changes one
@@ -132,6 +139,10 @@ class Operations(Transport):
                         "replace": replace,
                         "allow_duplicates": allow_duplicates,
                         "currency": currency,
+                        "format": format,
+                        "map": map,
+                        "complete": complete,
+                        "withdraw": withdraw,
                         "set_stock": set_stock,
                         "default_location": default_location,
                         "dry_run": dry_run,
@@ -1234,6 +1245,32 @@ class Operations(Transport):
                 return
             offset = None
 
+    def list_search_misses(self, **options: Unpack[RequestOptions]) -> types.SearchMissList:
+        """List the searches that found nothing or lost a word (`GET /v1/search/misses`).
+
+        Searches by callers without `catalog:write` appear within about five seconds. Nothing about the caller is stored, and a text
+        is deleted 30 days after its last miss."""
+        return cast("types.SearchMissList", self._send(Route("GET", "/v1/search/misses", "safe", "json"), options))
+
+    def delete_search_miss(self, *, q: str, **options: Unpack[RequestOptions]) -> None:
+        """Dismiss a missed search (`DELETE /v1/search/misses`).
+
+        The text is listed again if another search for it misses."""
+        return cast("None", self._send(Route("DELETE", "/v1/search/misses", "never", "json", query={"q": q}), options))
+
+    def get_synonyms(self, **options: Unpack[RequestOptions]) -> types.Synonyms:
+        """Get the synonyms (`GET /v1/search/synonyms`)."""
+        return cast("types.Synonyms", self._send(Route("GET", "/v1/search/synonyms", "safe", "json"), options))
+
+    def replace_synonyms(self, body: types.Synonyms, *, if_match: str | None = None, **options: Unpack[RequestOptions]) -> types.Synonyms:
+        """Replace the synonyms (`PUT /v1/search/synonyms`).
+
+        A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to
+        avoid overwriting someone else's edit."""
+        return cast(
+            "types.Synonyms", self._send(Route("PUT", "/v1/search/synonyms", "never", "json", body=body, if_match=if_match), options)
+        )
+
     def get_shop(self, **options: Unpack[RequestOptions]) -> types.Shop:
         """Get the shop's currency (`GET /v1/shop`)."""
         return cast("types.Shop", self._send(Route("GET", "/v1/shop", "safe", "json"), options))
@@ -1735,6 +1772,10 @@ class AsyncOperations(AsyncTransport):
         replace: bool | None = None,
         allow_duplicates: bool | None = None,
         currency: str | None = None,
+        format: str | None = None,
+        map: list[str] | Set[str] | None = None,
+        complete: bool | None = None,
+        withdraw: bool | None = None,
         set_stock: bool | None = None,
         default_location: str | None = None,
         dry_run: bool | None = None,
@@ -1745,6 +1786,9 @@ class AsyncOperations(AsyncTransport):
         The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The
         format is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`.
         Without that scope, a row fails if it would change the units or the backorder limit of an existing variant.
+
+        Send the parts of a split export as the `file` parts of one form. If the columns of a file are not understood, or if a price
+        or a quantity would be dropped, nothing is imported. The problem then lists the `columns`, with proposals for `map`.
 
         NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a product is a JSON Merge Patch
         (RFC 7396): it changes only the fields and variants that it contains, so `{"sku": "A", "regular_price": 900}` changes one
@@ -1765,6 +1809,10 @@ class AsyncOperations(AsyncTransport):
                         "replace": replace,
                         "allow_duplicates": allow_duplicates,
                         "currency": currency,
+                        "format": format,
+                        "map": map,
+                        "complete": complete,
+                        "withdraw": withdraw,
                         "set_stock": set_stock,
                         "default_location": default_location,
                         "dry_run": dry_run,
@@ -2895,6 +2943,34 @@ class AsyncOperations(AsyncTransport):
             if (cursor := page.get("next_cursor")) is None:
                 return
             offset = None
+
+    async def list_search_misses(self, **options: Unpack[RequestOptions]) -> types.SearchMissList:
+        """List the searches that found nothing or lost a word (`GET /v1/search/misses`).
+
+        Searches by callers without `catalog:write` appear within about five seconds. Nothing about the caller is stored, and a text
+        is deleted 30 days after its last miss."""
+        return cast("types.SearchMissList", await self._send(Route("GET", "/v1/search/misses", "safe", "json"), options))
+
+    async def delete_search_miss(self, *, q: str, **options: Unpack[RequestOptions]) -> None:
+        """Dismiss a missed search (`DELETE /v1/search/misses`).
+
+        The text is listed again if another search for it misses."""
+        return cast("None", await self._send(Route("DELETE", "/v1/search/misses", "never", "json", query={"q": q}), options))
+
+    async def get_synonyms(self, **options: Unpack[RequestOptions]) -> types.Synonyms:
+        """Get the synonyms (`GET /v1/search/synonyms`)."""
+        return cast("types.Synonyms", await self._send(Route("GET", "/v1/search/synonyms", "safe", "json"), options))
+
+    async def replace_synonyms(
+        self, body: types.Synonyms, *, if_match: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.Synonyms:
+        """Replace the synonyms (`PUT /v1/search/synonyms`).
+
+        A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to
+        avoid overwriting someone else's edit."""
+        return cast(
+            "types.Synonyms", await self._send(Route("PUT", "/v1/search/synonyms", "never", "json", body=body, if_match=if_match), options)
+        )
 
     async def get_shop(self, **options: Unpack[RequestOptions]) -> types.Shop:
         """Get the shop's currency (`GET /v1/shop`)."""

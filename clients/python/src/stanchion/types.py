@@ -1255,6 +1255,21 @@ State of the renditions of an image.
 """
 
 
+class ImportMissingItem(TypedDict):
+    """
+    A product or a variant that a complete file lacks.
+    """
+
+    slug: str
+    """
+    The product's slug.
+    """
+    sku: NotRequired[str | None]
+    """
+    The variant's SKU, unless the whole product is missing.
+    """
+
+
 class ImportedImages(TypedDict):
     """
     Image counts by state at the time of an import.
@@ -2329,6 +2344,40 @@ States in which a job prevents duplicates.
 """
 
 
+class SearchMiss(TypedDict):
+    """
+    A search text that found nothing or lost a word.
+    """
+
+    q: str
+    """
+    The text, in lower case and with single spaces.
+    """
+    dropped_words: list[str]
+    """
+    The words that the latest of these searches left out to find products; empty if it found none.
+    """
+    count: int
+    """
+    Approximate number of searches.
+    """
+    last_counted_at: str
+    """
+    Time at which the count last rose.
+    """
+
+
+class SearchMissList(TypedDict):
+    """
+    List of missed searches.
+    """
+
+    items: list[SearchMiss]
+    """
+    The 200 most frequent texts, by descending count.
+    """
+
+
 class SearchedCategory(CategoryLink):
     """
     The category of a search.
@@ -2364,6 +2413,21 @@ class Shop(TypedDict):
     decimals: int | None
     """
     Number of decimal places of that currency by ISO 4217, for converting an amount that a user has typed to minor units.
+    """
+
+
+class ShopFileColumn(TypedDict):
+    """
+    A column of a CSV file.
+    """
+
+    header: str
+    """
+    Its header.
+    """
+    proposal: NotRequired[str | None]
+    """
+    The field that the header resembles. It has no effect until you map the column to it.
     """
 
 
@@ -2638,6 +2702,18 @@ class SwitchView(TypedDict):
     mitigation: NotRequired[str | None]
     """
     Name of the mitigation that sets the switch.
+    """
+
+
+class Synonyms(TypedDict):
+    """
+    All synonyms of the shop.
+    """
+
+    groups: list[list[str]]
+    """
+    Up to 1,000 groups of 2 to 20 words or phrases with the same meaning. A phrase has at most 50 characters. Groups that share a phrase
+    can have 20 phrases together.
     """
 
 
@@ -3492,6 +3568,44 @@ class Image(TypedDict):
     """
 
 
+class ImportForm(TypedDict):
+    """
+    Form with the parts of an export.
+    """
+
+    file: list[JsonLines]
+    """
+    Up to 50 CSV files with the same columns.
+    """
+
+
+class ImportMissing(TypedDict):
+    """
+    What the catalog has and a complete file lacks.
+    """
+
+    products: int
+    """
+    Number of active products without a row.
+    """
+    variants: int
+    """
+    Number of enabled variants without a row, in products that the file has.
+    """
+    items: list[ImportMissingItem]
+    """
+    The first 1,000 of both.
+    """
+    withdrawn: bool
+    """
+    Whether the products were archived and the variants disabled, or would be without the dry run.
+    """
+    failure: NotRequired[str | None]
+    """
+    Reason why the comparison was skipped, or why a product could not be withdrawn.
+    """
+
+
 class ImportSummary(TypedDict):
     """
     Counts of an import. They count variants, except that a line or row without an accepted variant counts once.
@@ -4161,8 +4275,8 @@ class ProductInput(TypedDict):
     """
     description_html: NotRequired[str | None]
     """
-    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. An edit with
-    only `description` removes it, and an edit with only this field replaces `description`.
+    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
+    only `description` removes it, and changing only this field replaces `description`.
     """
     seo_title: NotRequired[str | None]
     """
@@ -4282,8 +4396,8 @@ class ProductPatch(TypedDict):
     """
     description_html: NotRequired[str | None]
     """
-    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. An edit with
-    only `description` removes it, and an edit with only this field replaces `description`.
+    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
+    only `description` removes it, and changing only this field replaces `description`.
     """
     seo_title: NotRequired[str | None]
     """
@@ -4583,6 +4697,18 @@ class ShopFileReport(TypedDict):
     """
     Number of images. An image that the variants of a product share counts once.
     """
+    first_rows: list[int]
+    """
+    Number of the first row of each file. Rows are numbered through all files of an import.
+    """
+    columns: list[ShopFileColumn]
+    """
+    All columns.
+    """
+    private_columns: list[str]
+    """
+    Headers of the metafields that have values and were imported as private attributes. Map them to show them to shoppers.
+    """
     warnings: list[ShopFileWarning]
     """
     Values that were changed or dropped, by kind.
@@ -4850,6 +4976,7 @@ class ImportReport(TypedDict):
     Findings from the comparison with the stored products, such as a change of status or a tenfold price.
     """
     file: NotRequired[ShopFileReport | None]
+    missing: NotRequired[ImportMissing | None]
     changes: NotRequired[list[ProductChange] | None]
     """
     In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU.
@@ -4910,6 +5037,7 @@ class ImportLine1(TypedDict):
     Findings from the comparison with the stored products, such as a change of status or a tenfold price.
     """
     file: NotRequired[ShopFileReport | None]
+    missing: NotRequired[ImportMissing | None]
     changes: NotRequired[list[ProductChange] | None]
     """
     In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU.

@@ -103,6 +103,9 @@ export class Operations extends Transport {
    * is detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without that
    * scope, a row fails if it would change the units or the backorder limit of an existing variant.
    *
+   * Send the parts of a split export as the `file` parts of one form. If the columns of a file are not understood, or if a price or a
+   * quantity would be dropped, nothing is imported. The problem then lists the `columns`, with proposals for `map`.
+   *
    * NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a product is a JSON Merge Patch (RFC
    * 7396): it changes only the fields and variants that it contains, so `{"sku": "A", "regular_price": 900}` changes one variant. Any
    * other line creates a product. A line that names several products is rejected, and so is one with `stock`.
@@ -118,7 +121,18 @@ export class Operations extends Transport {
         retry: "never",
         returns: "lines",
         file: body,
-        options: ["replace", "allow_duplicates", "currency", "set_stock", "default_location", "dry_run"],
+        options: [
+          "replace",
+          "allow_duplicates",
+          "currency",
+          "format",
+          "map",
+          "complete",
+          "withdraw",
+          "set_stock",
+          "default_location",
+          "dry_run",
+        ],
       },
       options,
     );
@@ -1093,6 +1107,42 @@ export class Operations extends Transport {
   /** Iterates over the items of all pages of {@link searchProducts}. */
   iterateSearch(options?: RequestOptions & Query<"search_products">): AsyncGenerator<schema.SearchItem, void> {
     return paginate((next) => this.searchProducts({ ...options, ...next }));
+  }
+
+  /**
+   * List the searches that found nothing or lost a word (`GET /v1/search/misses`).
+   *
+   * Searches by callers without `catalog:write` appear within about five seconds. Nothing about the caller is stored, and a text is
+   * deleted 30 days after its last miss.
+   */
+  listSearchMisses(options?: RequestOptions): Promise<schema.SearchMissList> {
+    return this.send({ method: "GET", path: `/v1/search/misses`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Dismiss a missed search (`DELETE /v1/search/misses`).
+   *
+   * The text is listed again if another search for it misses.
+   */
+  deleteSearchMiss(options: RequestOptions & Query<"delete_search_miss">): Promise<void> {
+    return this.send({ method: "DELETE", path: `/v1/search/misses`, retry: "never", returns: "json", options: ["q"] }, options);
+  }
+
+  /**
+   * Get the synonyms (`GET /v1/search/synonyms`).
+   */
+  getSynonyms(options?: RequestOptions): Promise<schema.Synonyms> {
+    return this.send({ method: "GET", path: `/v1/search/synonyms`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Replace the synonyms (`PUT /v1/search/synonyms`).
+   *
+   * A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to avoid
+   * overwriting someone else's edit.
+   */
+  replaceSynonyms(body: schema.Synonyms, options?: RequestOptions & Partial<Conditional>): Promise<schema.Synonyms> {
+    return this.send({ method: "PUT", path: `/v1/search/synonyms`, retry: "never", returns: "json", body, options: ["ifMatch"] }, options);
   }
 
   /**

@@ -188,6 +188,9 @@ export interface paths {
          *     detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without
          *     that scope, a row fails if it would change the units or the backorder limit of an existing variant.
          *
+         *     Send the parts of a split export as the `file` parts of one form. If the columns of a file are not understood, or if a price or a
+         *     quantity would be dropped, nothing is imported. The problem then lists the `columns`, with proposals for `map`.
+         *
          *     NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a product is a JSON Merge Patch (RFC 7396):
          *     it changes only the fields and variants that it contains, so `{"sku": "A", "regular_price": 900}` changes one variant. Any other line
          *     creates a product. A line that names several products is rejected, and so is one with `stock`.
@@ -1426,6 +1429,53 @@ export interface paths {
          */
         get: operations["search_products"];
         put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/search/misses": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the searches that found nothing or lost a word
+         * @description Searches by callers without `catalog:write` appear within about five seconds. Nothing about the caller is stored, and a text is deleted
+         *     30 days after its last miss.
+         */
+        get: operations["list_search_misses"];
+        put?: never;
+        post?: never;
+        /**
+         * Dismiss a missed search
+         * @description The text is listed again if another search for it misses.
+         */
+        delete: operations["delete_search_miss"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/search/synonyms": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get the synonyms */
+        get: operations["get_synonyms"];
+        /**
+         * Replace the synonyms
+         * @description A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to avoid
+         *     overwriting someone else's edit.
+         */
+        put: operations["replace_synonyms"];
         post?: never;
         delete?: never;
         options?: never;
@@ -3210,6 +3260,11 @@ export interface components {
          * @enum {string}
          */
         ImageState: "pending" | "ready" | "failed";
+        /** @description Form with the parts of an export. */
+        ImportForm: {
+            /** @description Up to 50 CSV files with the same columns. */
+            file: components["schemas"]["JsonLines"][];
+        };
         /** @description A line of the response to an import. */
         ImportLine: components["schemas"]["BadLine"] | {
             /** @description Counts of the import. */
@@ -3217,9 +3272,36 @@ export interface components {
             /** @description Findings from the comparison with the stored products, such as a change of status or a tenfold price. */
             warnings?: components["schemas"]["ShopFileWarning"][] | null;
             file?: components["schemas"]["ShopFileReport"] | null;
+            missing?: components["schemas"]["ImportMissing"] | null;
             /** @description In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU. */
             changes?: components["schemas"]["ProductChange"][] | null;
             error?: components["schemas"]["Problem"] | null;
+        };
+        /** @description What the catalog has and a complete file lacks. */
+        ImportMissing: {
+            /**
+             * Format: int64
+             * @description Number of active products without a row.
+             */
+            products: number;
+            /**
+             * Format: int64
+             * @description Number of enabled variants without a row, in products that the file has.
+             */
+            variants: number;
+            /** @description The first 1,000 of both. */
+            items: components["schemas"]["ImportMissingItem"][];
+            /** @description Whether the products were archived and the variants disabled, or would be without the dry run. */
+            withdrawn: boolean;
+            /** @description Reason why the comparison was skipped, or why a product could not be withdrawn. */
+            failure?: string | null;
+        };
+        /** @description A product or a variant that a complete file lacks. */
+        ImportMissingItem: {
+            /** @description The product's slug. */
+            slug: string;
+            /** @description The variant's SKU, unless the whole product is missing. */
+            sku?: string | null;
         };
         /** @description Counts of an import. They count variants, except that a line or row without an accepted variant counts once. */
         ImportSummary: {
@@ -4371,8 +4453,8 @@ export interface components {
             /** @description Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`. */
             description?: string;
             /**
-             * @description Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. An edit with
-             *     only `description` removes it, and an edit with only this field replaces `description`.
+             * @description Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
+             *     only `description` removes it, and changing only this field replaces `description`.
              * @example <p>Pitched in <b>five</b> minutes.</p>
              */
             description_html?: string | null;
@@ -4523,8 +4605,8 @@ export interface components {
             /** @description Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`. */
             description?: string;
             /**
-             * @description Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. An edit with
-             *     only `description` removes it, and an edit with only this field replaces `description`.
+             * @description Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
+             *     only `description` removes it, and changing only this field replaces `description`.
              * @example <p>Pitched in <b>five</b> minutes.</p>
              */
             description_html?: string | null;
@@ -5067,6 +5149,28 @@ export interface components {
             /** @description Best availability among the matching variants. */
             availability: components["schemas"]["Availability"];
         };
+        /** @description A search text that found nothing or lost a word. */
+        SearchMiss: {
+            /** @description The text, in lower case and with single spaces. */
+            q: string;
+            /** @description The words that the latest of these searches left out to find products; empty if it found none. */
+            dropped_words: string[];
+            /**
+             * Format: int64
+             * @description Approximate number of searches.
+             */
+            count: number;
+            /**
+             * Format: date-time
+             * @description Time at which the count last rose.
+             */
+            last_counted_at: string;
+        };
+        /** @description List of missed searches. */
+        SearchMissList: {
+            /** @description The 200 most frequent texts, by descending count. */
+            items: components["schemas"]["SearchMiss"][];
+        };
         /** @description A page of a search. */
         SearchPage: {
             /** @description Products in order. */
@@ -5116,6 +5220,13 @@ export interface components {
              */
             decimals: number | null;
         };
+        /** @description A column of a CSV file. */
+        ShopFileColumn: {
+            /** @description Its header. */
+            header: string;
+            /** @description The field that the header resembles. It has no effect until you map the column to it. */
+            proposal?: string | null;
+        };
         /**
          * @description Shop system that wrote a file.
          * @enum {string}
@@ -5140,6 +5251,12 @@ export interface components {
              * @description Number of images. An image that the variants of a product share counts once.
              */
             images: number;
+            /** @description Number of the first row of each file. Rows are numbered through all files of an import. */
+            first_rows: number[];
+            /** @description All columns. */
+            columns: components["schemas"]["ShopFileColumn"][];
+            /** @description Headers of the metafields that have values and were imported as private attributes. Map them to show them to shoppers. */
+            private_columns: string[];
             /** @description Values that were changed or dropped, by kind. */
             warnings: components["schemas"]["ShopFileWarning"][];
             /** @description Headers of the columns that have values and are not imported. */
@@ -5482,6 +5599,24 @@ export interface components {
             permanently_enabled: boolean;
             /** @description Name of the mitigation that sets the switch. */
             mitigation?: string | null;
+        };
+        /** @description All synonyms of the shop. */
+        Synonyms: {
+            /**
+             * @description Up to 1,000 groups of 2 to 20 words or phrases with the same meaning. A phrase has at most 50 characters. Groups that share a phrase
+             *     can have 20 phrases together.
+             * @example [
+             *       [
+             *         "sofa",
+             *         "couch"
+             *       ],
+             *       [
+             *         "hoodie",
+             *         "hooded sweatshirt"
+             *       ]
+             *     ]
+             */
+            groups: string[][];
         };
         /**
          * @description Kind of the changed resource.
@@ -5852,6 +5987,7 @@ export interface components {
             /** @description Findings from the comparison with the stored products, such as a change of status or a tenfold price. */
             warnings?: components["schemas"]["ShopFileWarning"][] | null;
             file?: components["schemas"]["ShopFileReport"] | null;
+            missing?: components["schemas"]["ImportMissing"] | null;
             /** @description In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU. */
             changes?: components["schemas"]["ProductChange"][] | null;
             /** @description The lines that were not applied. */
@@ -5952,7 +6088,10 @@ export type ImageFile = components['schemas']['ImageFile'];
 export type ImageForm = components['schemas']['ImageForm'];
 export type ImagePatch = components['schemas']['ImagePatch'];
 export type ImageState = components['schemas']['ImageState'];
+export type ImportForm = components['schemas']['ImportForm'];
 export type ImportLine = components['schemas']['ImportLine'];
+export type ImportMissing = components['schemas']['ImportMissing'];
+export type ImportMissingItem = components['schemas']['ImportMissingItem'];
 export type ImportSummary = components['schemas']['ImportSummary'];
 export type ImportedImages = components['schemas']['ImportedImages'];
 export type ImportedStock = components['schemas']['ImportedStock'];
@@ -6058,9 +6197,12 @@ export type ScheduleList = components['schemas']['ScheduleList'];
 export type Scope = components['schemas']['Scope'];
 export type ScopeName = components['schemas']['ScopeName'];
 export type SearchItem = components['schemas']['SearchItem'];
+export type SearchMiss = components['schemas']['SearchMiss'];
+export type SearchMissList = components['schemas']['SearchMissList'];
 export type SearchPage = components['schemas']['SearchPage'];
 export type SearchedCategory = components['schemas']['SearchedCategory'];
 export type Shop = components['schemas']['Shop'];
+export type ShopFileColumn = components['schemas']['ShopFileColumn'];
 export type ShopFileFormat = components['schemas']['ShopFileFormat'];
 export type ShopFileReport = components['schemas']['ShopFileReport'];
 export type ShopFileWarning = components['schemas']['ShopFileWarning'];
@@ -6085,6 +6227,7 @@ export type SuggestionKind = components['schemas']['SuggestionKind'];
 export type SwitchInput = components['schemas']['SwitchInput'];
 export type SwitchList = components['schemas']['SwitchList'];
 export type SwitchView = components['schemas']['SwitchView'];
+export type Synonyms = components['schemas']['Synonyms'];
 export type Topic = components['schemas']['Topic'];
 export type Transfer = components['schemas']['Transfer'];
 export type UniqueInput = components['schemas']['UniqueInput'];
@@ -6807,6 +6950,14 @@ export interface operations {
                 allow_duplicates?: boolean;
                 /** @description ISO 4217 currency code of the prices. Needed only while the shop has no currency and the file does not state one. A code that differs from the shop's currency is refused */
                 currency?: string;
+                /** @description CSV: `stanchion`, `shopify`, `shopify_inventory` or `woocommerce`. By default, it is the format that explains the most columns */
+                format?: string;
+                /** @description CSV: a header and its field, as in `Net price=cost`. The field is a column of Stanchion's CSV, or `ignore`. Can be repeated */
+                map?: string[];
+                /** @description CSV: whether the files have the whole catalog. The last line then lists what is `missing` from them */
+                complete?: boolean;
+                /** @description With `complete`: whether to archive the missing products and disable the missing variants. Nothing is withdrawn if a row was rejected */
+                withdraw?: boolean;
                 /** @description CSV: whether to also apply quantities to existing SKUs. Requires the scope `stock:write` */
                 set_stock?: boolean;
                 /** @description Inventory CSV: name of the location in the file that corresponds to `default` */
@@ -6823,6 +6974,9 @@ export interface operations {
             content: {
                 "application/octet-stream": components["schemas"]["JsonLines"];
                 "application/x-ndjson": components["schemas"]["JsonLines"];
+                "multipart/form-data": {
+                    [key: string]: string;
+                };
                 "text/csv": components["schemas"]["JsonLines"];
             };
         };
@@ -16169,6 +16323,422 @@ export interface operations {
             };
             /** @description Search disabled (`search-disabled`) */
             501: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_search_misses: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The most frequent misses */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SearchMissList"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    delete_search_miss: {
+        parameters: {
+            query: {
+                /** @description The search text */
+                q: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The text was deleted, or was not stored */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_synonyms: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description All synonyms */
+            200: {
+                headers: {
+                    /** @description Their version, for `If-Match` */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Synonyms"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    replace_synonyms: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description `ETag` of the version to change */
+                "If-Match"?: string | null;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["Synonyms"];
+            };
+        };
+        responses: {
+            /** @description The new synonyms */
+            200: {
+                headers: {
+                    /** @description Their version, for `If-Match` */
+                    ETag?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Synonyms"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Precondition failed (`precondition-failed`) */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
                 headers: {
                     [name: string]: unknown;
                 };
