@@ -209,9 +209,9 @@ fn the_estimate_decides_about_the_photos_of_phones() {
     }
     let of_200_megapixels = headers(16_320, 12_240);
     let baseline_jpeg = &of_200_megapixels[0];
-    let transparent_png = &of_200_megapixels[3];
+    let progressive_cmyk = &of_200_megapixels[1];
     probe(baseline_jpeg).unwrap();
-    let error = probe(transparent_png).unwrap_err();
+    let error = probe(progressive_cmyk).unwrap_err();
     assert!(matches!(error, MediaError::TooMuchMemory { .. }), "{error}");
 }
 
