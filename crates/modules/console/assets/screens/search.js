@@ -72,7 +72,10 @@ async function missList(view) {
     title: "No missed searches",
     text: "Searches appear here if they find nothing, or find products only by ignoring a word.",
   });
-  return card({}, h("div", { class: "region" }, table(columns, items, none)));
+  return card(
+    { title: "Most frequent misses" },
+    h("div", { class: "region" }, table(columns, items, none)),
+  );
 }
 
 /** @param {Miss} miss */
