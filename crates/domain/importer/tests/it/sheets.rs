@@ -109,6 +109,21 @@ async fn an_export_changes_nothing_in_its_shop_and_recreates_it_in_an_empty_one(
     assert_eq!(empty.export(false).await, subject.export(false).await);
 }
 
+#[tokio::test]
+async fn an_edit_between_the_quotes_of_an_export_does_not_store_them() {
+    let (subject, _file) = Subject::sqlite().await;
+    let product = json!({"sku": "A", "name": "Tee", "regular_price": 5, "currency": "EUR", "description": "Soft ", "attributes": {"fit": "true"}});
+    subject.import(product.to_string()).await;
+    let edited = export(&subject)
+        .await
+        .replace("Soft ", "Warm")
+        .replace("true", "slim");
+    assert_eq!(counts(&subject, &edited).await, [0, 1, 0, 0]);
+    let fields = subject.stored("A").await.fields;
+    assert_eq!(fields.description, "Warm");
+    assert_eq!(json!(fields.attributes), json!({"fit": "slim"}));
+}
+
 /// Texts made of the pieces that mean something in our CSV or to a spreadsheet.
 fn text() -> impl Strategy<Value = String> {
     r#"([|"',;=:/\\ -]| \| |""|38|1\.5|007|true|null|a|é|\PC){0,4}"#

@@ -74,10 +74,15 @@ pub(super) fn quote(text: &str, needs_quotes: fn(&str) -> bool) -> String {
     }
 }
 
-/// Reverses [`quote`].
-pub(super) fn unquote(cell: &str, needs_quotes: fn(&str) -> bool) -> &str {
+/// Reverses [`quote`]. The quotes that an export has put around the `stored` text do not become a part of an edited one.
+pub(super) fn unquote<'a>(
+    cell: &'a str,
+    stored: &Value,
+    needs_quotes: fn(&str) -> bool,
+) -> &'a str {
+    let is_quoted = |text: &str| needs_quotes(innermost(text));
     within_quotes(cell)
-        .filter(|text| needs_quotes(innermost(text)))
+        .filter(|text| is_quoted(text) || stored.as_str().is_some_and(is_quoted))
         .unwrap_or(cell)
 }
 
@@ -119,7 +124,7 @@ pub(super) fn read_attribute(cell: &str, stored: &Value) -> Value {
             (Value::String(_), _) => None,
             _ => literal(item),
         };
-        typed.unwrap_or_else(|| unquote(item, is_ambiguous).into())
+        typed.unwrap_or_else(|| unquote(item, stored, is_ambiguous).into())
     };
     let is_list = cell.contains(SEPARATOR) || cell.ends_with(LIST_END) || cell == LIST_END.trim();
     if stored.is_array() || is_list {
@@ -135,6 +140,10 @@ pub(super) fn read_attribute(cell: &str, stored: &Value) -> Value {
 /// Whether a spreadsheet would take a cell for something else than a text, without the apostrophes at its start.
 fn is_special(cell: &str) -> bool {
     let cell = cell.trim_start_matches(|c: char| c == '\'' || c.is_whitespace());
+    // No spreadsheet takes a quoted text for a number.
+    if cell.starts_with('"') {
+        return false;
+    }
     let is_numeric_word = |word: &str| {
         word.is_empty()
             || NUMERIC_WORDS

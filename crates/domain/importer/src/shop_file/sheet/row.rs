@@ -351,7 +351,7 @@ fn new_value(
             _ => return Err("must be `yes` or `no`"),
         },
         ("attributes" | "private_attributes", _) => cells::read_attribute(cell, stored),
-        _ => cells::unquote(cell, cells::is_padded).into(),
+        _ => cells::unquote(cell, stored, cells::is_padded).into(),
     };
     Ok((new != *stored).then_some(new))
 }
