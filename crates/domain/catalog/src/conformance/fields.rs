@@ -103,7 +103,11 @@ pub(super) async fn every_changed_field_is_stored_with_a_new_version(subject: Su
                     Some(value) => changed.insert(field.clone(), value.clone()),
                     None => changed.remove(field),
                 };
-                // An empty object would be merged without effect, and HTML that is sent alone would replace the text.
+                // The HTML cannot change without the text.
+                if field == "description_html" {
+                    expected[part]["description"] = samples[from][part]["description"].clone();
+                }
+                // An empty object would be merged without effect.
                 let value = value.filter(|value| **value != json!({}));
                 let mut document = json!({"description": expected[part]["description"]});
                 document[field] = json!(value);
