@@ -92,8 +92,12 @@ pub(super) fn is_padded(text: &str) -> bool {
 
 /// Reads a number or a boolean that is spelled as an export would, so `007` and `1.50` are none.
 fn literal(text: &str) -> Option<Value> {
+    // Most attributes are words, and a failed parse is slow.
+    if !text.ends_with(|c: char| c.is_ascii_digit()) {
+        return text.parse().ok().map(Value::Bool);
+    }
     let value = json!(serde_json::from_str::<Scalar>(text).ok()?);
-    (!value.is_string() && self::text(&value) == text).then_some(value)
+    (self::text(&value) == text).then_some(value)
 }
 
 /// Whether the text of an attribute would be read back as something else.
@@ -118,10 +122,12 @@ pub(super) fn attribute(value: &Value) -> String {
 /// Reverses [`attribute`]. An edited value keeps the type of the `stored` one if it can.
 pub(super) fn read_attribute(cell: &str, stored: &Value) -> Value {
     let like = |stored: &Value, item: &str| {
-        let typed = match (stored, item.to_lowercase().parse()) {
-            (Value::Number(_), Ok(new @ Value::Number(_)))
-            | (Value::Bool(_), Ok(new @ Value::Bool(_))) => Some(new),
-            (Value::String(_), _) => None,
+        let parsed = || item.to_lowercase().parse::<Value>().ok();
+        let typed = match stored {
+            Value::Number(_) | Value::Bool(_) => {
+                parsed().filter(|new| new.is_number() || new.is_boolean())
+            }
+            Value::String(_) => None,
             _ => literal(item),
         };
         typed.unwrap_or_else(|| unquote(item, stored, is_ambiguous).into())
