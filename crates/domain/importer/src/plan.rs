@@ -85,6 +85,8 @@ impl Stored {
 pub struct Plan {
     /// Id of the stored product; `None` for a new one.
     pub product: Option<Uuid>,
+    /// Id of a product that the rows may describe under a new handle. It keeps selling in their place, so it is not missing.
+    pub twin: Option<Uuid>,
     /// The product afterwards; `None` if nothing is to be written, for example because all rows were rejected.
     pub input: Option<ProductInput>,
     /// The accepted rows. Each counts once in the summary.

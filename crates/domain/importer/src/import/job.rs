@@ -250,6 +250,9 @@ impl Job<'_> {
         let current = id.and_then(|id| stored.with_id(id));
         if let Some(listed) = &self.run.listed {
             listed.add(current, write, &plan.rows);
+            if let Some(twin) = plan.twin.and_then(|id| stored.with_id(id)) {
+                listed.add_whole(twin);
+            }
         }
         if let Some(write) = write {
             let found = surprises::find(current, write, &plan.rows, context.now);

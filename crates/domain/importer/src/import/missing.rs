@@ -94,6 +94,12 @@ impl Listed {
         }
     }
 
+    /// Records a product with all its variants.
+    pub(super) fn add_whole(&self, product: &Product) {
+        let variants = product.variants.iter().map(|variant| variant.id);
+        self.ids().extend(variants.chain([product.id]));
+    }
+
     fn ids(&self) -> MutexGuard<'_, HashSet<Uuid>> {
         self.ids.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -32,6 +32,8 @@ const VARIANT: [&str; 9] = [
 /// The fields of an export that a column can be mapped to, besides attributes and WooCommerce's two prices.
 const MAPPABLE: &str = "sku name description seo_title seo_description price cost barcode quantity";
 
+const MIXED: &str = "the file mixes Shopify's `Handle` with our columns: choose the format `shopify`, or map the handle to `ignore`";
+
 /// Meanings by section and normalized text.
 static TABLE: LazyLock<HashMap<(&str, String), &str>> = LazyLock::new(|| {
     let mut table = HashMap::new();
@@ -105,6 +107,9 @@ impl Columns {
         }
         match columns.obstacle() {
             Some(reason) => Err(columns.refusal(reason)),
+            None if mapping.format.is_none() && columns.drops_handle() => {
+                Err(columns.refusal(MIXED.to_owned()))
+            }
             None => Ok(columns),
         }
     }
@@ -122,7 +127,12 @@ impl Columns {
             matches!(&*headers[at], "sku" | "id") || (own.is_used(at) && !woo.is_used(at))
         };
         let is_own_list = own.explained() > 1 && (0..headers.len()).any(is_only_ours);
-        let is_woo_export = !woo.is_list() && woo.has(&["price", "parent"]);
+        let is_only_woo = |field| {
+            woo.fields
+                .get(&(field, 0))
+                .is_some_and(|at| !own.is_used(*at))
+        };
+        let is_woo_export = !woo.is_list() && (is_only_woo("price") || is_only_woo("parent"));
         let may_be_woo = (is_woo_export || !is_own_list)
             && woo.has(&["id", "sku", "name"])
             && woo.explained() >= shopify.explained().max(2);
@@ -141,6 +151,14 @@ impl Columns {
             }
         }
         best
+    }
+
+    /// Whether the column that tells Shopify's repeated SKUs apart would go unread.
+    fn drops_handle(&self) -> bool {
+        let is_dropped = |at: usize| {
+            matches!(&*self.headers[at], "Handle" | "URL handle") && self.stated[at].is_none()
+        };
+        self.format == Format::Stanchion && (0..self.headers.len()).any(is_dropped)
     }
 
     /// Counts the columns that the format knows or the user has mapped.
@@ -219,7 +237,10 @@ impl Columns {
     pub(super) fn described(&self) -> Vec<Column> {
         let mut columns = propose(&self.headers, &self.stated);
         columns.retain(|column| !column.header.is_empty());
-        if self.format == Format::Shopify || !self.is_list() {
+        if self.format == Format::Shopify
+            || !self.is_list()
+            || self.has(&["published", "visibility"])
+        {
             for column in &mut columns {
                 column.proposal = None;
             }
@@ -229,10 +250,25 @@ impl Columns {
 
     /// Lists the columns that look like a price or a quantity, and that neither the format nor the user has explained.
     pub(super) fn unexplained_amounts(&self) -> Vec<usize> {
+        let has_location = self
+            .headers
+            .iter()
+            .any(|header| letters(header) == "location");
         let is_usual = |at: usize, header: &str| match self.format {
             // The prices of other markets, and the measures for a price per unit.
             Format::Shopify => {
-                self.has(&["price"]) && (header.contains(" / ") || header.contains("measure"))
+                let of_market = header
+                    .split_once(" / ")
+                    .and_then(|(label, _)| meaning("shopify", label));
+                self.has(&["price"])
+                    && (matches!(of_market, Some("price" | "compare_at"))
+                        || header.contains("measure"))
+            }
+            // A plugin's prices per unit of measure, which follow from the price.
+            Format::WooCommerce
+                if header.starts_with("unit price ") || header.contains("grundpreis") =>
+            {
+                self.has(&["price"])
             }
             // In any language, the threshold for low stock follows the quantity.
             Format::WooCommerce => {
@@ -240,6 +276,12 @@ impl Columns {
                     ["quantity", "backorders"].map(|field| self.fields.get(&(field, 0)));
                 header == "low stock amount"
                     || (before.is_some_and(|before| before + 1 == at) && after == Some(&(at + 1)))
+            }
+            Format::ShopifyInventory if has_location => {
+                let header = letters(header);
+                ["onhand", "available", "unavailable"]
+                    .iter()
+                    .any(|state| header.starts_with(state))
             }
             // A location can have any name.
             Format::ShopifyInventory => true,
@@ -332,6 +374,7 @@ impl Columns {
             self.custom.push((at, key.to_owned(), Custom::Private));
         } else if let Some((prefix, key)) = header.split_once(':')
             && !prefix.contains(char::is_numeric)
+            && !looks_like_amount(prefix)
         {
             if let Some(field) = meaning("meta", key).filter(|field| !self.has(&[field])) {
                 self.fields.insert((field, 0), at);

@@ -5,7 +5,7 @@ use std::io::{Read, Seek};
 
 use stanchion_catalog::{normalize_sku, slugify};
 
-use super::table::{Place, Row, Table};
+use super::table::{OPEN_QUOTE, Place, Row, Table};
 use super::values::{last_mark, one_line};
 use super::{ShopFileError, Warnings};
 use crate::{BadLine, Reason};
@@ -80,7 +80,7 @@ fn damage(row: &Row, delimiter: u8) -> Option<&'static str> {
             && cell.matches(delimiter).count() >= width - 1
     };
     if row.cells.iter().any(has_rows) {
-        Some("a quote is not closed, so this row runs into the following rows")
+        Some(OPEN_QUOTE)
     } else if row
         .cells
         .iter()
@@ -95,6 +95,7 @@ fn damage(row: &Row, delimiter: u8) -> Option<&'static str> {
         price
             .filter(|at| **at >= row.cells.len())
             .map(|_| "it ends before the price; check its quotes, and that the file is complete")
+            .or(row.has_open_quote.then_some(OPEN_QUOTE))
     }
 }
 

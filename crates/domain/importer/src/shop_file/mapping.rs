@@ -9,11 +9,13 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::columns::letters;
+use super::columns::{letters, meaning};
 use super::{Format, sheet};
 
 /// The field of a column that the user leaves out.
 pub(super) const IGNORE: &str = "ignore";
+/// Largest number of columns in a mapping.
+const MAX_MAPPED: usize = 1_000;
 /// Length from which a hint also counts as a part of a word, as in `Verkaufspreis`.
 const MIN_PART: usize = 5;
 /// Fields with the words that hint at them. The first match counts.
@@ -91,9 +93,18 @@ impl FromStr for MappedColumn {
 impl Mapping {
     /// Returns the stated field of each column, or the reason why the mapping does not fit these headers.
     pub(super) fn fields(&self, headers: &[String]) -> Result<Vec<Option<String>>, String> {
+        if self.columns.len() > MAX_MAPPED {
+            return Err(
+                "the mapping has more than 1,000 columns: remove some from the file".to_owned(),
+            );
+        }
         let mut fields = vec![None; headers.len()];
         let mut taken = HashSet::new();
+        let mut seen = HashSet::new();
         for MappedColumn { header, field } in &self.columns {
+            if !seen.insert((header.to_ascii_lowercase(), field)) {
+                continue;
+            }
             let mut places = (0..headers.len())
                 .filter(|at| headers[*at].eq_ignore_ascii_case(header))
                 .peekable();
@@ -130,10 +141,22 @@ fn resembled_field(header: &str) -> Option<&'static str> {
     Some(field)
 }
 
+/// Prefers what a header means in WooCommerce, where `In stock?` only resembles a quantity.
+fn likely_field(header: &str) -> Option<&'static str> {
+    match meaning("woocommerce", header) {
+        Some("price") => Some("regular_price"),
+        Some(field) => HINTS
+            .iter()
+            .any(|(ours, _)| *ours == field)
+            .then_some(field),
+        None => resembled_field(header),
+    }
+}
+
 /// Whether a header looks like that of a price or a quantity.
 pub(super) fn looks_like_amount(header: &str) -> bool {
     matches!(
-        resembled_field(header),
+        likely_field(header).or_else(|| resembled_field(header)),
         Some("cost" | "sale_price" | "regular_price" | "quantity")
     )
 }
@@ -145,8 +168,7 @@ pub(super) fn propose(headers: &[String], known: &[Option<String>]) -> Vec<Colum
         taken.insert("regular_price");
     }
     let column = |(header, known): (&String, &Option<String>)| {
-        let proposal =
-            resembled_field(header).filter(|field| known.is_none() && taken.insert(field));
+        let proposal = likely_field(header).filter(|field| known.is_none() && taken.insert(field));
         Column {
             header: header.clone(),
             proposal: proposal.map(str::to_owned),

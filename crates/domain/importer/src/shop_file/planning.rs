@@ -20,6 +20,8 @@ use crate::{StatedQuantity, StatedStock};
 const IS_POOL: &str = "holds_shared_stock";
 /// Note that marks the variant which a parent of WooCommerce has until its variations arrive.
 const IS_PLACEHOLDER: &str = "placeholder";
+/// The cause in the note [`HIDDEN_BY`] if a product may be another one under a new handle.
+const NEW_HANDLE: &str = "handle";
 
 const NEEDS_HANDLE: &str =
     "its SKU is missing, unknown or repeated, or does not fit its title: add the column `Handle`";
@@ -38,6 +40,15 @@ const POOL_SKU_TAKEN: &str =
 fn is_simple(product: &Product) -> bool {
     let id = product.fields.origin.get(WOOCOMMERCE_ID);
     matches!(&product.variants[..], [only] if only.fields.options.is_empty() && only.fields.origin.get(WOOCOMMERCE_ID) == id)
+}
+
+/// Whether a product is still a draft for no other reason than its new handle.
+fn is_held_back(product: &ProductFields) -> bool {
+    product.status == Status::Draft
+        && product
+            .origin
+            .get(HIDDEN_BY)
+            .is_some_and(|cause| cause == NEW_HANDLE)
 }
 
 fn is_pool(variant: &VariantFields) -> bool {
@@ -193,7 +204,7 @@ impl<'a> Planner<'a> {
             // Both would sell the same units. No column can lift this cause, so only the merchant can publish the product.
             let fields = &mut self.input.fields;
             fields.status = Status::Draft;
-            set_note(&mut fields.origin, HIDDEN_BY, Some("handle".to_owned()));
+            set_note(&mut fields.origin, HIDDEN_BY, Some(NEW_HANDLE.to_owned()));
             let example = format!("{} may now be {}", twin.fields.slug, fields.slug);
             self.plan.warnings.push((line, "changed_handle", example));
         }
@@ -201,6 +212,9 @@ impl<'a> Planner<'a> {
             self.apply_identity();
             cells.apply(rows.is_shopify, &mut self.input.fields);
             self.apply_attributes(cells, &matched);
+        }
+        if is_held_back(&self.input.fields) {
+            self.plan.twin = rows.twin(self.stored).map(|twin| twin.id);
         }
         self.plan.gallery = self.gallery(&matched, is_whole);
         self.plan.input = Some(self.input);
@@ -316,7 +330,7 @@ impl<'a> Planner<'a> {
         let rows = self.rows;
         let reading = Reading {
             is_new: at.is_none(),
-            is_list: rows.shape == Shape::List,
+            is_list: rows.shape == Shape::List || !rows.columns.has_name,
             lacks_parent: !rows.is_shopify
                 && rows.cells.is_none()
                 && !self.current.is_some_and(is_simple),

@@ -26,7 +26,7 @@ use self::product::SheetProduct;
 use self::row::SheetRow;
 use super::index::MAX_ROWS;
 use super::mapping::IGNORE;
-use super::table::{Place, Row, Table};
+use super::table::{OPEN_QUOTE, Place, Row, Table};
 use super::{Mapping, Report, ShopFileError};
 use crate::import::batch::Batcher;
 use crate::import::seen::SeenSkus;
@@ -219,6 +219,9 @@ impl<R: Read + Seek> Sheet<R> {
         if row.cells.len() < self.columns.len() || further.any(|cell| !cell.trim().is_empty()) {
             let reason = "it has more or fewer cells than the header: check its quotes";
             return Err(Reason::NotAProduct(reason.to_owned()));
+        }
+        if row.has_open_quote {
+            return Err(Reason::NotAProduct(OPEN_QUOTE.to_owned()));
         }
         let filled = |name: &str| {
             let at = self.columns.iter().position(|column| column == name)?;

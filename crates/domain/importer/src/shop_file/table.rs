@@ -17,6 +17,9 @@ const MAX_DELIMITERS: usize = 1_000_000;
 /// Largest size of all files in UTF-16, which are converted in memory.
 const MAX_UTF16_BYTES: u64 = 64 << 20;
 
+pub(super) const OPEN_QUOTE: &str =
+    "a quote is not closed, so this row runs into the following rows";
+
 pub(super) struct Header {
     pub columns: Columns,
     delimiter: u8,
@@ -75,6 +78,14 @@ pub(super) fn header(start: &[u8], mapping: &Mapping) -> Result<Option<Header>, 
     }
 }
 
+/// How far a file has been read. A line break is added to it, so only a row with an open quote reaches the end.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Progress {
+    Content,
+    AddedLineBreak,
+    End,
+}
+
 /// Input in an encoding that extends ASCII. It fails if a row is too long, because the parser has no limit.
 struct Source<R> {
     file: R,
@@ -82,6 +93,7 @@ struct Source<R> {
     delimiter: u8,
     row_bytes: usize,
     row_delimiters: usize,
+    progress: Progress,
 }
 
 impl<R> Source<R> {
@@ -103,6 +115,16 @@ impl<R: Read> Read for Source<R> {
             Some(converted) => converted.read(buffer)?,
             None => self.file.read(buffer)?,
         };
+        if read == 0
+            && let Some(first) = buffer.first_mut()
+        {
+            if self.progress == Progress::Content {
+                self.progress = Progress::AddedLineBreak;
+                *first = b'\n';
+                return Ok(1);
+            }
+            self.progress = Progress::End;
+        }
         self.row_bytes += read;
         self.row_delimiters += buffer[..read].split(|byte| *byte == self.delimiter).count() - 1;
         Ok(read)
@@ -111,6 +133,7 @@ impl<R: Read> Read for Source<R> {
 
 impl<R: Seek> Seek for Source<R> {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+        self.progress = Progress::Content;
         match &mut self.converted {
             Some(converted) => converted.seek(to),
             None => self.file.seek(to),
@@ -166,6 +189,7 @@ impl<R: Read + Seek> Part<R> {
             delimiter: header.delimiter,
             row_bytes: 0,
             row_delimiters: 0,
+            progress: Progress::Content,
         };
         let mut part = Self {
             parser: parser(source, header.delimiter),
@@ -222,7 +246,7 @@ impl<R: Read + Seek> Table<R> {
                 Ok((part, own)) if own.headers == columns.headers => parts.push(part),
                 Ok(_) | Err(ShopFileError::Columns { .. }) => {
                     return Err(invalid(
-                        "its columns differ from those of the first file: import it separately",
+                        "its columns differ from those of the first file: import it separately, and do not declare either import complete",
                     ));
                 }
                 Err(ShopFileError::Invalid(reason)) => return Err(invalid(&reason)),
@@ -270,9 +294,11 @@ impl<R: Read + Seek> Table<R> {
         }
         self.row = place.0;
         let cells = StringRecord::from_byte_record(record);
+        let source = self.parts[self.part as usize].parser.get_ref();
         let row = Row {
             place,
             is_utf8: cells.is_ok(),
+            has_open_quote: source.progress == Progress::End,
             cells: cells
                 .unwrap_or_else(|error| error.into_byte_record().iter().map(decode).collect()),
             columns: Arc::clone(&self.columns),
@@ -283,17 +309,24 @@ impl<R: Read + Seek> Table<R> {
 
     /// Refuses to drop a price or a quantity. Every reader passes all rows once before it imports the first.
     fn check_amounts(&self, row: &Row) -> Result<(), ShopFileError> {
-        let present = self
+        let mut present = self
             .unexplained
             .iter()
             .take_while(|at| **at < row.cells.len());
-        let dropped = present.filter(|at| number(row.cell(**at), ".,").is_some());
-        let headers = join(dropped.map(|at| &self.columns.headers[*at]), "`, `");
-        if headers.is_empty() {
+        if !present.any(|at| number(row.cell(*at), ".,").is_some()) {
             return Ok(());
         }
+        // Later rows may fill the other columns, so all are named at once.
+        let headers = self.unexplained.iter().map(|at| &self.columns.headers[*at]);
+        let headers = join(headers, "`, `");
+        let advice = match self.columns.format {
+            Format::ShopifyInventory => "move each such column to a file of its own",
+            _ => "map each such column to a field, or to `ignore`",
+        };
         Err(self.columns.refusal(format!(
-"prices or quantities in `{}` would be dropped: map each such column to a field, or to `ignore`", clip(&headers, 500))))
+            "prices or quantities in `{}` would be dropped: {advice}",
+            clip(&headers, 500)
+        )))
     }
 
     /// Returns the place of the row that will be read next.
@@ -325,6 +358,8 @@ pub(super) struct Row {
     pub place: Place,
     pub cells: StringRecord,
     pub is_utf8: bool,
+    /// Whether the file ends inside the quotes of the last cell.
+    pub has_open_quote: bool,
     pub columns: Arc<Columns>,
 }
 

@@ -90,6 +90,8 @@ async fn a_bad_row_does_not_reject_the_other_variants(subject: Subject) {
         .await;
     assert_eq!((summary.updated, summary.failed, bad[0].0), (1, 1, 3));
     assert!(bad[0].1.to_string().starts_with("/barcode"), "{bad:?}");
+    let open_quote = "sku,price,note\nS,7,x\nM,7,\"big\nMUG,7,x";
+    assert_eq!(counts(&subject, open_quote).await, [0, 1, 0, 1]);
 }
 
 #[tokio::test]

@@ -8,7 +8,7 @@ use std::iter::repeat;
 
 use serde_json::{Value, json};
 use stanchion_catalog::Product;
-use stanchion_importer::shop_file::{Inventory, Mapping, ShopProduct, detect};
+use stanchion_importer::shop_file::{Inventory, Mapping, ShopFileError, ShopProduct, detect};
 use stanchion_importer::{Plan, StatedQuantity};
 
 use self::checked::{read, save};
@@ -146,11 +146,85 @@ fn the_format_that_explains_the_most_columns_wins() {
         ("Type,SKU,Name,Regular price,Status", Some(WooCommerce)),
         ("Handle,SKU,Price", Some(Shopify)),
         ("Variant SKU,Variant Price", Some(Shopify)),
+        ("sku,name,regular_price,status,type", Some(Stanchion)),
+        ("sku,regular_price,type", Some(Stanchion)),
+        ("Handle,SKU,Price,Cost,Stock", None),
         ("SKU,Name,Categories", None),
         ("Title,SKU,Type,Tags", None),
     ] {
         let found = detect(header.as_bytes(), &Mapping::default());
         assert_eq!(found.ok(), expected.map(Some), "{header}");
+    }
+}
+
+#[test]
+fn a_row_whose_quote_is_never_closed_is_rejected() {
+    for (end, products) in [("", 0), ("\nb,B,9,x\n", 0), ("\"", 1), ("\"\r", 1)] {
+        let file = format!("Handle,Title,Price,Tags\na,A,9,\"big{end}");
+        assert_eq!(created(&file).len(), products, "{file}");
+    }
+}
+
+#[test]
+fn a_changed_handle_stands_for_the_original_in_every_import() {
+    let mut catalog = created("Handle,Title,SKU,Price,Status\nring,Ring,R1,9,active");
+    let original = catalog[0].id;
+    let (drafts, _) = read(
+        b"Handle,Title,SKU,Price,Status\ngold,Ring,R1,9,active",
+        "EUR",
+    )
+    .unwrap();
+    for _ in 0..2 {
+        assert_eq!(import(&mut catalog, &drafts)[0].0.twin, Some(original));
+    }
+}
+
+#[test]
+fn no_price_or_quantity_is_dropped() {
+    for (file, named) in [
+        ("Handle,SKU,Price: EUR\na,A,9", "`Price: EUR`"),
+        ("Handle,Price,Lager\na,9,4", "`Lager`"),
+        ("Handle,Price,New price / EUR\na,9,4", "`New price / EUR`"),
+        ("Handle,Net price,Qty\na,9,\nb,,4", "`Net price`, `Qty`"),
+    ] {
+        let error = read(file.as_bytes(), "EUR").unwrap_err().to_string();
+        assert!(error.contains(named), "{error}");
+    }
+    let file = "Handle,Title,Option1 Value,SKU,Location,On hand,New price\na,A,,A,Shop,1,9";
+    let opened = Inventory::open(vec![std::io::Cursor::new(file)], &Mapping::default());
+    assert!(opened.err().unwrap().to_string().contains("`New price`"));
+    let per_unit = "Type,SKU,Name,Regular price,Unit price regular\nsimple,A,Tea,9,90";
+    assert_eq!(created(per_unit).len(), 1);
+}
+
+#[test]
+fn proposals_keep_the_meaning_of_known_headers() {
+    for (header, expected) in [
+        ("Artikelnummer,Name,Veröffentlicht,Regulärer Preis", ""),
+        (
+            "SKU,Tags,In stock?,Date sale price starts,Sale price",
+            "SKU,Sale price",
+        ),
+    ] {
+        let Err(ShopFileError::Columns { mut columns, .. }) =
+            detect(header.as_bytes(), &Mapping::default())
+        else {
+            panic!("{header} is accepted");
+        };
+        columns.retain(|column| column.proposal.is_some());
+        let proposed: Vec<_> = columns.into_iter().map(|column| column.header).collect();
+        assert_eq!(proposed.join(","), expected);
+    }
+}
+
+#[test]
+fn a_mapping_is_bounded() {
+    for (count, is_accepted) in [(1_000, true), (1_001, false)] {
+        let mapping = Mapping {
+            format: None,
+            columns: vec!["note=ignore".parse().unwrap(); count],
+        };
+        assert_eq!(detect(b"sku,price,note", &mapping).is_ok(), is_accepted);
     }
 }
 

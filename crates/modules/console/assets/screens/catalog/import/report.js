@@ -188,7 +188,8 @@ function renderFindings(
 
 /** @param {Schemas["ImportMissing"]} missing */
 function renderMissing({ products, variants, items, withdrawn, failure }) {
-  if (failure) return notice("warn", `Missing products: ${failure}.`);
+  const problem = failure && `Missing products: ${failure}.`;
+  if (problem && items.length === 0) return notice("warn", problem);
   if (items.length === 0) return notice("good", "No product is missing.");
   /** @type {Columns<Schemas["ImportMissingItem"]>} */
   const columns = [
@@ -199,6 +200,7 @@ function renderMissing({ products, variants, items, withdrawn, failure }) {
     ? "This import takes them off sale."
     : "They stay on sale.";
   return [
+    ...(problem ? [notice("warn", problem)] : []),
     notice(
       "warn",
       `Missing products: ${number(products)}. Missing variants of other products: ${number(variants)}. ${outcome}`,
