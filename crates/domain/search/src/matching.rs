@@ -9,10 +9,11 @@ mod word;
 
 use std::cmp::Reverse;
 
-use self::word::{TIERS, Word};
+use self::word::{TIERS, Tier, Word};
 use crate::model::{Plan, Query, Scope, SearchError};
 use crate::schema::{FIELDS, Tag};
 use crate::snapshot::{Doc, Docs, Snapshot};
+use crate::terms::possible_codes;
 
 /// Size of the result of [`Matches::quality`].
 const QUALITY_BITS: u32 = 40;
@@ -32,6 +33,8 @@ pub(crate) struct Matches {
     possible_types: Vec<usize>,
     /// Documents that have [`Plan::type_word`] as the head of their name.
     heads: Docs,
+    /// Documents whose name has a corrected word as it was typed. It may have been right after all.
+    as_typed: Docs,
     /// Whether products that lack a word are of interest.
     is_tolerant: bool,
 }
@@ -50,7 +53,7 @@ impl Matches {
             matches.docs.clone_from(visible);
         } else {
             let mut docs = matches.with_kept_words(index, matches.plan.scope);
-            matches.apply_type_rule(index, &mut docs);
+            matches.apply_type_rule(index, &mut docs)?;
             matches.docs = &docs | &matches.whole;
         }
         Ok(matches)
@@ -69,8 +72,8 @@ impl Matches {
             }
         }
         matches.choose_type_word(index)?;
-        if matches.with_kept_words(index, Scope::Everything).is_clear() {
-            matches.plan.dropped = matches.words_to_drop(index, visible);
+        if matches.whole.is_clear() {
+            matches.drop_words(index, query, visible)?;
         }
         if query.includes_weak_matches {
             return Ok(matches);
@@ -105,6 +108,7 @@ impl Matches {
         };
         let mut matches = Self {
             docs: Docs::new(),
+            as_typed: index.with_any(FIELDS.name, plan.corrected.keys())?,
             plan,
             words: words.collect::<Result<_, _>>()?,
             whole: &(&tagged(Tag::Name)? & visible) | &code,
@@ -143,10 +147,45 @@ impl Matches {
         docs
     }
 
-    /// Chooses the words that the best products lack, if no product has all words. It keeps the type of product, drops as few other words
-    /// as it can, and prefers to keep the rare ones.
-    fn words_to_drop(&self, index: &Snapshot, visible: &Docs) -> u16 {
-        let at_least = self.at_least(index, self.type_word().map_or(visible, Word::docs));
+    /// Drops words if no product of the wanted type has them all. It keeps a SKU or a barcode, or else the type.
+    fn drop_words(
+        &mut self,
+        index: &Snapshot,
+        query: &Query,
+        visible: &Docs,
+    ) -> Result<(), SearchError> {
+        let tier = if query.includes_weak_matches {
+            Tier::DescriptionPrefix
+        } else {
+            Tier::LabelPrefix
+        };
+        let of_type = self.type_word().map_or(visible, |word| word.up_to(tier));
+        if !self
+            .with_kept_words(index, Scope::Everything)
+            .is_disjoint(of_type)
+        {
+            return Ok(());
+        }
+        let codes: Vec<_> = possible_codes(&query.text)
+            .iter()
+            .map(|code| Tag::Code.text(code))
+            .collect();
+        let with_code = &index.with_any(FIELDS.tags, &codes)? & visible;
+        let candidates = if with_code.is_clear() {
+            self.reconsider_type_word(index, tier)?;
+            self.type_word().map_or(visible, |word| word.up_to(tier))
+        } else {
+            self.plan.type_word = None;
+            self.heads.clear();
+            &with_code
+        };
+        self.plan.dropped = self.words_to_drop(index, candidates);
+        Ok(())
+    }
+
+    /// Chooses the words that the best of the `candidates` lack. It drops as few as it can, and prefers to keep the rare ones.
+    fn words_to_drop(&self, index: &Snapshot, candidates: &Docs) -> u16 {
+        let at_least = self.at_least(index, candidates);
         let Some(best) = at_least.iter().skip(1).rfind(|docs| !docs.is_clear()) else {
             return 0;
         };
@@ -244,6 +283,10 @@ impl Matches {
     /// Returns a part of `docs` that has at least `count` products and is more relevant than all the rest, so that only it must be ranked.
     /// For example, if enough products have all words in their name, those that have one only in a label cannot be on the page.
     pub(crate) fn leaders(&self, index: &Snapshot, docs: &Docs, count: usize) -> Option<Docs> {
+        // A dropped word affects the relevance of a hit that has it.
+        if self.words(true).any(|word| !word.docs().is_disjoint(docs)) {
+            return None;
+        }
         let whole = &self.whole & docs;
         let with_all_words = |tier: usize| {
             let mut leaders = docs.clone();
@@ -275,7 +318,7 @@ impl Matches {
         let criteria = [
             255 - worst,
             255 - sum,
-            count(&self.neighbors),
+            usize::from(self.as_typed.contains(doc.number)) << 7 | count(&self.neighbors),
             usize::from(is_of_type) << 7 | count(&self.stop_words),
             255_usize.saturating_sub(doc.row.name_length as usize),
         ];

@@ -13,7 +13,7 @@ use crate::model::{Attribute, Product, Variant};
 use crate::terms::{Analyzer, whole};
 
 /// Version of the schema and of the terms. Increase it with each change of either, so that servers build a new index.
-pub(crate) const FORMAT: u32 = 7;
+pub(crate) const FORMAT: u32 = 8;
 /// Largest size of the terms that the documents of one product repeat, in bytes. Without it, a few megabytes of attributes and 2,048
 /// variants would need gigabytes.
 const MAX_REPEATED_BYTES: usize = 128 << 20;
@@ -194,6 +194,7 @@ fn product_texts(analyzer: &Analyzer, product: &Product) -> Texts {
         texts.push((fields.values, format!(":{category}")));
         texts.push((fields.tags, Tag::value("", category)));
         texts.push((fields.labels, analyzer.body_terms(category)));
+        texts.push((fields.head, analyzer.label_head_terms(category).join(" ")));
     }
     add_attributes(&mut texts, analyzer, &product.attributes);
     texts.push((
@@ -228,6 +229,7 @@ fn add_attributes(texts: &mut Texts, analyzer: &Analyzer, attributes: &[Attribut
         texts.push((FIELDS.tags, Tag::value(name, value)));
         if attribute.is_text {
             texts.push((FIELDS.labels, analyzer.body_terms(value)));
+            texts.push((FIELDS.head, analyzer.label_head_terms(value).join(" ")));
         }
     }
 }

@@ -260,7 +260,7 @@ impl Snapshot {
         Ok(docs)
     }
 
-    /// Lists the terms of names and labels that a fuzzy query accepts.
+    /// Lists the alphabetic terms of names and labels that a fuzzy query accepts.
     pub(crate) fn similar_terms(
         &self,
         query: &FuzzyTermQuery,
@@ -272,7 +272,14 @@ impl Snapshot {
                 let index = segment.reader.inverted_index(field)?;
                 let mut terms = index.terms().search(&automaton).into_stream()?;
                 while terms.advance() {
-                    found.insert(String::from_utf8_lossy(terms.key()).into_owned());
+                    let term = String::from_utf8_lossy(terms.key());
+                    if let Some(digit) = term.find(|c: char| c.is_ascii_digit()) {
+                        // A million SKUs can start with the same letters. A colon sorts right after the digits, so this skips them all.
+                        let next = format!("{}:", &term[..digit]);
+                        terms = index.terms().search(&automaton).ge(next).into_stream()?;
+                    } else if term.chars().all(char::is_alphabetic) {
+                        found.insert(term.into_owned());
+                    }
                 }
             }
         }

@@ -15,7 +15,7 @@ mod words;
 pub use language::Language;
 pub(crate) use order::NaturalKey;
 pub use synonyms::Synonyms;
-pub(crate) use text::Wanted;
+pub(crate) use text::{Wanted, possible_codes};
 use words::{Gap, Word, add_written_words, fold, join, split};
 
 /// Mark of a form that is not written in the text, so that it matches neither exactly nor by its start. No word contains it.
@@ -23,6 +23,8 @@ const DERIVED: &str = "·";
 
 /// Mark of the end of a compound. The letters follow in reverse, so that a prefix finds all compounds with an ending.
 const ENDING: &str = "‹";
+/// Prefix that tells the head of a label from that of a name.
+const LABEL_HEAD: &str = ":";
 /// Shortest first part and shortest last part of a compound, in characters. `Hering` is not a `Ring`.
 const MIN_PART: usize = 3;
 
@@ -54,6 +56,20 @@ impl Analyzer {
         let mut head = self.collector(true);
         head.add_text(phrases::head(self.language, &words));
         [all.terms, head.terms, all.weak]
+    }
+
+    /// Returns the terms of the head of a category or an attribute's value.
+    pub(crate) fn label_head_terms(&self, label: &str) -> Vec<String> {
+        let words = split(label);
+        let heads = phrases::possible_heads(self.language, &words);
+        let forms = heads
+            .first()
+            .map(|at| self.language.forms(&words[*at].text));
+        forms
+            .iter()
+            .flatten()
+            .map(|form| [LABEL_HEAD, form].concat())
+            .collect()
     }
 
     /// Returns the terms of a SKU or a barcode, separated by spaces.

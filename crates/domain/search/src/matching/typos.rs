@@ -49,6 +49,7 @@ pub(super) fn corrections(
         };
         let correction = match products {
             0 => corrector.correct_unknown(word)?,
+            _ if word.wanted.has_synonyms => None,
             _ => corrector.correct_rare(word, products)?,
         };
         if let Some(correction) = correction {
@@ -81,7 +82,11 @@ impl Corrector<'_> {
                 _ => 2,
             };
             if let Some(correction) = self.closest(typo, max_edits)? {
-                return Ok(Some(correction));
+                // The `galv` of `galv pipe` is short for `galvanized`, and no typo of `gal`.
+                let longer = self.index.with_prefix(FIELDS.name, &word.wanted.text)?;
+                let longer = &longer & &self.context;
+                let is_typo = longer.is_clear() || !longer.is_disjoint(&correction.docs);
+                return Ok(is_typo.then_some(correction));
             }
         }
         let typo = &word.wanted.text;
@@ -105,8 +110,7 @@ impl Corrector<'_> {
         let count_hits = |docs: &Docs| self.index.count_products(&(docs & &self.context));
         let hits = count_hits(word.docs());
         let min_products = match typo.chars().count() {
-            SHORT..MEDIUM if hits == 0 => FAR_MORE * products,
-            MEDIUM..LONG if hits == 0 => products,
+            SHORT..LONG if hits == 0 => FAR_MORE * products,
             LONG.. => products,
             _ => return Ok(None),
         };
@@ -131,10 +135,10 @@ impl Corrector<'_> {
         candidates: BTreeSet<String>,
         distance: impl Fn(&str) -> Option<usize>,
     ) -> Result<Option<Correction>, SearchError> {
+        let language = self.index.analyzer.language();
         let mut best = None;
         for text in candidates {
-            let Some(distance) = distance(&text).filter(|_| text.chars().all(char::is_alphabetic))
-            else {
+            let Some(distance) = distance(&text).filter(|_| !language.is_stop_word(&text)) else {
                 continue;
             };
             let in_name = &self.index.with_any(FIELDS.name, [&text])? & self.visible;

@@ -145,7 +145,7 @@ impl Language {
     }
 
     /// Whether a folded word says nothing about a product by itself.
-    pub(super) fn is_stop_word(self, word: &str) -> bool {
+    pub(crate) fn is_stop_word(self, word: &str) -> bool {
         self.prepositions().contains(&word) || self.articles_and_conjunctions().contains(&word)
     }
 

@@ -29,8 +29,13 @@ fn starts_addition(language: Language, words: &[Word], at: usize) -> bool {
     let symbol = words[at - 1].symbol;
     let follows_mark = symbol.is_some_and(|symbol| ",;:|([-–—".contains(symbol));
     let is_preposition = language.prepositions().contains(&word.text.as_str());
+    let precedes_number = words
+        .get(at + 1)
+        .is_some_and(|next| next.text.starts_with(char::is_numeric));
+    // Other prepositions do start an addition before a number, as in "Table with 4 chairs".
+    let is_range = word.text == "to" && precedes_number;
     (follows_mark && word.gap == Gap::Space)
-        || (is_preposition && is_stop_word(language, words, at))
+        || (is_preposition && !is_range && is_stop_word(language, words, at))
 }
 
 /// Lists the positions of the words that can be the head, the most likely one first.

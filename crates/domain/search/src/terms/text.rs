@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::phrases::{between_spaces, is_stop_word, possible_heads};
 use super::words::{Gap, Script, Word, join};
 use super::{
-    Analyzer, DERIVED, Language, MIN_PART, ending, numbers, two_numbers, units, whole_of,
+    Analyzer, DERIVED, Language, MIN_PART, ending, numbers, two_numbers, units, whole, whole_of,
     written_stem,
 };
 
@@ -19,7 +19,7 @@ const MAX_PART: usize = 16;
 
 /// An analyzed search text.
 pub(crate) struct Text {
-    /// The text as a [whole](super::whole).
+    /// The text as a [whole].
     pub(crate) whole: String,
     /// The words that a product should contain. Stop words are among them only if there are no others.
     pub(crate) words: Vec<Wanted>,
@@ -42,6 +42,7 @@ pub(crate) struct Wanted {
     pub(crate) forms: Vec<String>,
     /// Synonyms, and the parts of a word like `iphone15pro` or `lederjacke`. A phrase matches if one term of each of its lists occurs.
     pub(crate) phrases: Vec<Vec<Vec<String>>>,
+    pub(crate) has_synonyms: bool,
     /// Whether it can be the start of a longer word.
     pub(crate) is_prefix: bool,
     /// Whether it ends the text, so that the shopper may still be typing it.
@@ -78,18 +79,20 @@ impl Analyzer {
                 Some(_) => Wanted::character(&all, at),
                 None => Wanted::word(&all, at, self.language),
             };
+            // A product with the same typo in its name still matches.
+            for (typo, _) in corrected.iter().filter(|(_, word)| **word == wanted.text) {
+                wanted.exact.push(typo.clone());
+                wanted.forms.extend(with_derived(self.language.forms(typo)));
+            }
             if words.iter().any(|(_, known)| known.exact == wanted.exact) {
                 continue;
             }
             if is_in_code(&all, at) {
                 wanted.correctable.clear();
             }
-            // A product with the same typo in its name still matches.
-            let typos = corrected.iter().filter(|(_, word)| **word == wanted.text);
-            wanted
-                .forms
-                .extend(typos.flat_map(|(typo, _)| with_derived(self.language.forms(typo))));
-            wanted.phrases.extend(self.synonyms_at(&all, at));
+            let synonyms = self.synonyms_at(&all, at);
+            wanted.has_synonyms = !synonyms.is_empty();
+            wanted.phrases.extend(synonyms);
             words.push((at, wanted));
             if words.len() == MAX_WORDS {
                 break;
@@ -139,6 +142,18 @@ impl Analyzer {
             .map(|phrase| phrase.iter().map(terms).collect())
             .collect()
     }
+}
+
+/// Lists the parts of a text that look like a SKU or a barcode, each as a [whole].
+pub(crate) fn possible_codes(text: &str) -> Vec<String> {
+    /// Shorter ones are mostly sizes and quantities.
+    const MIN_CODE: usize = 5;
+    let text: String = text.chars().take(MAX_TEXT).collect();
+    text.split_whitespace()
+        .filter(|part| part.chars().count() >= MIN_CODE && part.contains(char::is_numeric))
+        .take(MAX_WORDS)
+        .map(whole)
+        .collect()
 }
 
 /// Adds the derived term of each form.
@@ -284,12 +299,14 @@ impl Wanted {
         let is_number =
             dimensions.is_some() || numbers::value(text).is_some_and(|number| number < 10_000.0);
         let length = text.chars().count();
-        let may_continue = (is_last && length > 1) || (forms_compounds && length > MIN_PART);
+        let may_be_part = forms_compounds || is_in_code(words, at);
+        let may_continue = (is_last && length > 1) || (may_be_part && length > MIN_PART);
         Self {
             text: text.clone(),
             exact: vec![text.clone()],
             forms,
             phrases,
+            has_synonyms: false,
             is_prefix: may_continue && !is_number,
             is_last,
             correctable: language.forms(text),

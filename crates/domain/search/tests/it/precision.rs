@@ -183,8 +183,9 @@ fn a_typo_in_the_catalog_does_not_turn_off_its_correction() {
 
     lines.extend(["Fluorescent tube"; 4]);
     let found = search(&shop("en", &lines), "florescent");
-    assert_eq!(found[..5], ["Fluorescent tube"; 5]);
-    assert_eq!(found[5..], ["Florescent paint", "+fluorescent"]);
+    assert_eq!(found[0], "Florescent paint");
+    assert_eq!(found[1..6], ["Fluorescent tube"; 5]);
+    assert_eq!(found[6..], ["+fluorescent"]);
 }
 
 #[test]
@@ -293,5 +294,126 @@ fn scripts_without_spaces_match_in_any_order_and_survive_a_typo() {
     assert_eq!(
         search(&index, "ワイヤレスイヤホソ"),
         ["ワイヤレスイヤホン", "-ソ"]
+    );
+}
+
+fn hardware_shop() -> Snapshot {
+    let lines = [
+        "Acme cordless drill",
+        "Hammer drill",
+        "Towel set",
+        "Galvanized pipe",
+        "Pipe glue 1 gal.",
+        "Productivity planner",
+    ];
+    let mut products: Vec<_> = lines.iter().enumerate().map(parse).collect();
+    products[0].variants[0].sku = "DCD771C2".to_owned();
+    products[1].variants[0].sku = "PRODUCT001".to_owned();
+    products[2].variants[0].sku = "PRODUCT999".to_owned();
+    index_with(Analyzer::default(), &products)
+}
+
+#[test]
+fn a_generic_last_word_yields_to_a_sku_or_a_far_better_type() {
+    let index = hardware_shop();
+    for text in ["acme cordless drill set", "DCD771C2 set"] {
+        assert_eq!(search(&index, text), ["Acme cordless drill", "-set"]);
+    }
+    let index = shop("en", &["Red table", "Desk lamp"]);
+    assert_eq!(
+        search(&index, "red table lamp"),
+        ["Desk lamp", "-red", "-table"]
+    );
+}
+
+#[test]
+fn no_word_is_corrected_to_a_stop_word() {
+    let mut lines = vec!["Reel for garden hose"; 5];
+    lines.push("Dinner fork");
+    assert_eq!(
+        search(&shop("en", &lines), "garden fork"),
+        ["Dinner fork", "-garden"]
+    );
+}
+
+#[test]
+fn a_correction_is_found_behind_skus_with_the_same_start() {
+    assert_eq!(
+        search(&hardware_shop(), "prodct"),
+        ["Productivity planner", "+productivity"]
+    );
+}
+
+#[test]
+fn a_shortened_word_need_not_come_last() {
+    let index = hardware_shop();
+    assert_eq!(search(&index, "dcd771 drill"), ["Acme cordless drill"]);
+    assert_eq!(
+        search(&index, "galv pipe"),
+        ["Galvanized pipe", "Pipe glue 1 gal.", "-galv"]
+    );
+    assert_eq!(search(&index, "hamme drill"), ["Hammer drill", "+hammer"]);
+}
+
+#[test]
+fn a_rare_word_is_not_corrected_away() {
+    let mut lines = vec!["Track lighting | Lamps"; 5];
+    lines.extend([
+        "Lightning cable | Phones",
+        "Electric planer",
+        "Large planter",
+    ]);
+    let index = shop("en", &lines);
+    assert_eq!(search(&index, "lightning")[0], "Lightning cable");
+    assert_eq!(
+        search(&index, "large planer"),
+        ["Electric planer", "-large"]
+    );
+}
+
+#[test]
+fn the_head_of_a_label_names_a_type_too() {
+    let mut lines = vec!["Oak table | Living"; 4];
+    lines.extend([
+        "Table Oslo | Tables",
+        "Table Bergen | Sale | | table",
+        "Table lamp | Table lamps",
+    ]);
+    assert_eq!(
+        search(&shop("en", &lines), "table")[4..],
+        ["Table Oslo", "Table Bergen"]
+    );
+}
+
+#[test]
+fn a_description_does_not_give_a_product_its_type() {
+    let index = shop(
+        "en",
+        &[
+            "French gray exterior paint | | For doors and trim",
+            "French door",
+            "Steel door",
+        ],
+    );
+    assert_eq!(
+        search(&index, "french doors exterior"),
+        ["French door", "-exterior"]
+    );
+}
+
+#[test]
+fn the_head_can_follow_a_range() {
+    let index = shop(
+        "en",
+        &[
+            "Step ladder",
+            "Attic ladder",
+            "Acme 4 ft. to 6 ft. ladder | Sale",
+            "Bunk bed with 2 ladders | Beds",
+        ],
+    );
+    assert_eq!(
+        search(&index, "ladder"),
+        ["Step ladder", "Attic ladder", "Acme 4 ft. to 6 ft. ladder"]
     );
 }

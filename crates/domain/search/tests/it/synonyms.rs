@@ -57,3 +57,18 @@ fn an_invalid_group_is_told_its_rule() {
         assert!(error.contains(rule), "{text}: {error}");
     }
 }
+
+#[test]
+fn a_rare_word_with_a_synonym_is_not_corrected() {
+    let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
+    for (id, name) in ["Sieve"].into_iter().chain(["Trainer"; 5]).enumerate() {
+        writer
+            .add(&product(id, &format!("S{id}"), name, ""))
+            .unwrap();
+    }
+    writer.commit("").unwrap();
+    let mut synonyms = Synonyms::default();
+    synonyms.add(&group("strainer,sieve")).unwrap();
+    writer.set_synonyms(synonyms);
+    assert_eq!(found(&writer.snapshot(), "strainer"), ["S0"]);
+}

@@ -386,7 +386,7 @@ fn a_cursor_keeps_its_corrections_when_the_catalog_changes() {
         ..query("hodie")
     };
     let after = index(&products).search(&first).unwrap().next;
-    products.push(("C", "The famous blue Hodie", ""));
+    products.push(("C", "The famous blue hoodie", "By Hodie"));
     assert_eq!(
         all_items(&index(&products), Query { after, ..first }),
         ["B", "C"]
