@@ -5308,8 +5308,8 @@ class SearchPage(TypedDict):
     """
     similar: list[SearchItem]
     """
-    Products that meet the filters but lack one of the words in `q`, best first. They fill the first page up to `limit`, and are not
-    counted in `total` or the facets.
+    Products that meet the filters but lack one of the words in `q`, or match less well than the items, for example only in their
+    description. They fill the first page up to `limit`, best first, and are not counted in `total` or the facets.
     """
     category: NotRequired[SearchedCategory | None]
     unmatched_filters: list[UnmatchedFilter]
@@ -5323,11 +5323,11 @@ class SearchPage(TypedDict):
     price_range: NotRequired[PriceRange | None]
     corrected_words: list[Correction]
     """
-    Words of `q` that no product contains, with the words that were used instead. Both are in lower case and without accents.
+    Words of `q` that look like typos, with the words that were used instead. Both are in lower case and without accents.
     """
     dropped_words: list[str]
     """
-    Words of `q` that were left out, because no product has all words.
+    Words of `q` that were left out, because no product has all words. Small words such as `for` are optional, and are not listed.
     """
     next_cursor: NotRequired[str | None]
     """

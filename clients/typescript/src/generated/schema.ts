@@ -5178,8 +5178,8 @@ export interface components {
             /** @description Number of items on all pages. */
             total: number;
             /**
-             * @description Products that meet the filters but lack one of the words in `q`, best first. They fill the first page up to `limit`, and are not
-             *     counted in `total` or the facets.
+             * @description Products that meet the filters but lack one of the words in `q`, or match less well than the items, for example only in their
+             *     description. They fill the first page up to `limit`, best first, and are not counted in `total` or the facets.
              */
             similar: components["schemas"]["SearchItem"][];
             category?: components["schemas"]["SearchedCategory"] | null;
@@ -5188,9 +5188,9 @@ export interface components {
             /** @description The requested facets. One for an attribute that no match has is empty. */
             facets: components["schemas"]["Facet"][];
             price_range?: components["schemas"]["PriceRange"] | null;
-            /** @description Words of `q` that no product contains, with the words that were used instead. Both are in lower case and without accents. */
+            /** @description Words of `q` that look like typos, with the words that were used instead. Both are in lower case and without accents. */
             corrected_words: components["schemas"]["Correction"][];
-            /** @description Words of `q` that were left out, because no product has all words. */
+            /** @description Words of `q` that were left out, because no product has all words. Small words such as `for` are optional, and are not listed. */
             dropped_words: string[];
             /** @description `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
