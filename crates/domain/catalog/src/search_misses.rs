@@ -19,7 +19,7 @@ const LIST: &str =
     ORDER BY count DESC, last_counted_at DESC, q LIMIT $1";
 static DELETE: Sql = Sql::new(
     "search_miss_delete",
-    "DELETE FROM stanchion_catalog.search_misses WHERE q {in texts $1}",
+    "DELETE FROM stanchion_catalog.search_misses WHERE q {in texts $1} RETURNING q",
 );
 
 /// Number of frequent texts that are kept, and of recent ones.
@@ -68,10 +68,11 @@ impl Catalog {
         query.read(&self.store, read_miss).await
     }
 
-    /// Deletes a text with its count, if it is stored.
-    pub async fn delete_search_miss(&self, text: &str) -> Result<(), StoreError> {
+    /// Deletes a text with its count, and returns whether it was stored.
+    pub async fn delete_search_miss(&self, text: &str) -> Result<bool, StoreError> {
         let query = DELETE.query(&self.store).bind(texts(&[text]));
-        query.execute(&self.store).await
+        let deleted = query.write(&self.store, |_| Ok(())).await?;
+        Ok(!deleted.is_empty())
     }
 }
 

@@ -114,6 +114,8 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ShopProblem::CURRENCY_IN_USE, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
         ProblemKind::VALIDATION,
     ];
+    /// Problems of dismissing a missed search.
+    SearchMissProblems = [ProblemKind::NOT_FOUND];
     /// Problems of replacing the synonyms.
     PutSynonymsProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,

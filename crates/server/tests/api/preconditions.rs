@@ -294,6 +294,7 @@ async fn if_match_with_a_star_never_succeeds_without_a_resource() {
             let parts = route.split('/').map(|part| match part {
                 "{id}" => "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11",
                 "override" => "override?key=missing",
+                "misses" => "misses?q=missing",
                 _ if part.starts_with('{') => "missing",
                 _ => part,
             });

@@ -48,8 +48,9 @@ async fn count_misses(first: &Server, second: &Server) {
     second.json("/v1/search?q=+COUCH&in_stock=true").await;
     let expected = json!([["couch", [], 2], ["velvet sofa", ["velvet"], 1]]);
     first.until(MISSES, |list| summary(list) == expected).await;
-    for text in ["Couch", "%00"] {
-        second.delete(&format!("{MISSES}?q={text}")).await;
+    for (text, status) in [("Couch", 204), ("Couch", 404), ("%00", 404)] {
+        let request = second.request(Method::DELETE, &format!("{MISSES}?q={text}"));
+        assert_eq!(request.fetch().await.status(), status, "{text}");
     }
     assert_eq!(summary(&first.get(MISSES).await), json!([expected[1]]));
 }

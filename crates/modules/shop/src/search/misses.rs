@@ -54,8 +54,8 @@ impl Search {
         }
     }
 
-    /// Deletes a text with its count.
-    pub(crate) async fn delete_miss(&self, text: &str) -> Result<(), ShopError> {
+    /// Deletes a text with its count, and returns whether it was listed.
+    pub(crate) async fn delete_miss(&self, text: &str) -> Result<bool, ShopError> {
         let products = &self.0.products;
         products.check_writable()?;
         let text = normalize(text);

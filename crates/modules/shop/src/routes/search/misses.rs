@@ -6,11 +6,11 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{MAX_LIMIT, SearchMiss};
 use stanchion_web::extract::{Query, QueryParameters};
-use stanchion_web::problem::Problem;
+use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::Shop;
-use crate::problems::to_problem;
+use crate::problems::{SearchMissProblems, to_problem};
 
 /// List of missed searches.
 #[derive(Serialize, ToSchema)]
@@ -46,11 +46,13 @@ pub(crate) async fn list_search_misses(
 ///
 /// The text is listed again if another search for it misses.
 #[utoipa::path(delete, path = "/v1/search/misses", tag = "catalog", params(MissQuery),
-    responses((status = 204, description = "The text was deleted, or was not stored")))]
+    responses((status = 204, description = "The text was deleted"), SearchMissProblems))]
 pub(crate) async fn delete_search_miss(
     State(shop): State<Arc<Shop>>,
     Query(query): Query<MissQuery>,
 ) -> Result<StatusCode, Problem> {
-    shop.search.delete_miss(&query.q).await?;
+    if !shop.search.delete_miss(&query.q).await? {
+        return Err(ProblemKind::NOT_FOUND.into());
+    }
     Ok(StatusCode::NO_CONTENT)
 }
