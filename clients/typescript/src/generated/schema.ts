@@ -16454,7 +16454,7 @@ export interface operations {
         };
         requestBody?: never;
         responses: {
-            /** @description The text was deleted, or was not stored */
+            /** @description The text was deleted */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -16481,6 +16481,15 @@ export interface operations {
             };
             /** @description Insufficient scope (`forbidden`) */
             403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
                 headers: {
                     [name: string]: unknown;
                 };
