@@ -11,7 +11,6 @@ use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
-use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use futures_util::future::{BoxFuture, FutureExt as _, pending};
 use http_body::{Body as HttpBody, Frame, SizeHint};
@@ -83,11 +82,15 @@ impl Authority {
     }
 
     /// Calls the handler. The call and both bodies fail after the credentials have become invalid.
-    pub(crate) async fn run(self, next: Next, request: Request) -> Response {
+    pub(crate) async fn run<F: Future<Output = Response>>(
+        self,
+        handler: impl FnOnce(Request) -> F,
+        request: Request,
+    ) -> Response {
         let request = request.map(|body| self.limit(body, &self.revoked));
         let response = tokio::select! {
             biased;
-            response = next.run(request) => response,
+            response = handler(request) => response,
             problem = problem(self.revoked.clone()) => return problem.into_response(),
         };
         response.map(|body| self.limit(body, &self.ended))

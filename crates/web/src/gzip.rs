@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::BoxError;
 use axum::body::{Body, HttpBody as _};
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, VARY};
 use axum::http::{HeaderMap, HeaderValue};
 use axum::middleware::Next;
@@ -119,12 +119,8 @@ fn encoder() -> GzEncoder<Vec<u8>> {
     GzEncoder::new(Vec::new(), Compression::fast())
 }
 
-/// Middleware that compresses large responses.
-pub(crate) async fn compress(
-    State(threads): State<Threads>,
-    request: Request,
-    next: Next,
-) -> Response {
+/// Calls a handler, and compresses its response if that is large.
+pub(crate) async fn compress(threads: &Threads, request: Request, next: Next) -> Response {
     let accepts_gzip = accepts_gzip(request.headers());
     let mut response = next.run(request).await;
     let size = response.body().size_hint().exact();
@@ -145,8 +141,13 @@ pub(crate) async fn compress(
     }
     headers.insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     headers.remove(CONTENT_LENGTH);
+    // Boxed, because every request would otherwise copy the state of this future.
+    Box::pin(compress_body(threads, response)).await
+}
+
+async fn compress_body(threads: &Threads, response: Response) -> Response {
     let (mut head, body) = response.into_parts();
-    let body = match size {
+    let body = match body.size_hint().exact() {
         None => Body::from_stream(threads.compress_chunks(body)),
         Some(_) => match threads.compress_once(body, head.extensions.remove()).await {
             Ok(compressed) => Body::from(compressed),

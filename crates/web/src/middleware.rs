@@ -141,7 +141,7 @@ async fn under_load(
     let slot = route.wait_for_slot(&caller).await?;
     if let Some(slot) = slot.filter(Slot::is_limited) {
         request.extensions_mut().insert(caller);
-        let work = in_slot(slot, memory, request, next).boxed();
+        let work = in_slot(route.clone(), slot, memory, request, next).boxed();
         return Ok(detach::run_to_end(work, &route.shared.clock, client.deadline).await);
     }
     let stream = route.count_stream(&caller)?;
@@ -153,8 +153,14 @@ async fn under_load(
 }
 
 /// Calls the handler of an ordinary route, and releases its slot.
-async fn in_slot(slot: Slot, _memory: BodyPermit, request: Request, next: Next) -> Response {
-    let response = next.run(request).await;
+async fn in_slot(
+    route: Middleware,
+    slot: Slot,
+    _memory: BodyPermit,
+    request: Request,
+    next: Next,
+) -> Response {
+    let response = route.respond(request, next).await;
     // A switch says nothing about the load, although its status is 503.
     if response.extensions().get().map(Problem::kind) != Some(ProblemKind::SWITCHED_OFF) {
         guard::finish(slot, response.status());

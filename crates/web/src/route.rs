@@ -31,7 +31,6 @@ use crate::auth::Access;
 #[derive(Clone)]
 pub struct Route<S = ()> {
     pub(crate) info: RouteInfo,
-    pub(crate) is_compressed: bool,
     pub(crate) schemas: Vec<(String, RefOr<Schema>)>,
     /// The OpenAPI operation; empty for a page.
     pub(crate) paths: Paths,
@@ -57,6 +56,8 @@ pub struct RouteInfo {
     pub has_idempotency_key: bool,
     /// Whether the route is a write that is [safe to repeat](Route::repeatable) without an idempotency key.
     pub is_repeatable: bool,
+    /// Whether large responses are [compressed](Route::compressed).
+    pub is_compressed: bool,
 }
 
 /// Kind of a route, which determines its limits on concurrency and time.
@@ -109,8 +110,8 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
                 has_if_match,
                 has_idempotency_key,
                 is_repeatable: false,
+                is_compressed: false,
             },
-            is_compressed: false,
             schemas,
             paths,
             handler,
@@ -121,11 +122,11 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
     pub fn page<T: 'static>(path: &str, handler: impl Handler<T, S>) -> Self {
         Self {
             info: RouteInfo::open("GET", path, Class::Lists),
-            is_compressed: true,
             schemas: Vec::new(),
             paths: Paths::new(),
             handler: get(handler),
         }
+        .compressed()
     }
 
     /// Marks a page that an operator needs during an incident. No mitigation or rate limit applies, and it is shed last.
@@ -155,7 +156,7 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
     /// Compresses the response. This pays for lists, but would delay the lines of a stream that reports progress.
     #[must_use]
     pub fn compressed(mut self) -> Self {
-        self.is_compressed = true;
+        self.info.is_compressed = true;
         self
     }
 
@@ -171,7 +172,6 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
     pub(crate) fn with_state(self, state: Option<S>) -> Route {
         Route {
             info: self.info,
-            is_compressed: self.is_compressed,
             schemas: self.schemas,
             paths: self.paths,
             handler: state.map_or_else(MethodRouter::new, |state| self.handler.with_state(state)),
@@ -191,6 +191,7 @@ impl RouteInfo {
             has_if_match: false,
             has_idempotency_key: false,
             is_repeatable: false,
+            is_compressed: false,
         }
     }
 

@@ -11,7 +11,6 @@ use crate::api::Api;
 use crate::auth::Access;
 use crate::config::HttpConfig;
 use crate::cors::{self, NotAnOrigin};
-use crate::gzip;
 use crate::host::Host;
 use crate::middleware::{Middleware, MiddlewareConfig, Shared, handle, handle_preflight};
 use crate::problem::{Problem, ProblemKind};
@@ -80,13 +79,8 @@ fn router(shared: &Arc<Shared>, routes: Vec<Route>) -> Router {
     let middleware = |info| from_fn_with_state(Middleware::new(Arc::clone(shared), info), handle);
     let mut router = Router::new();
     for route in routes {
-        let mut handler = route.handler;
-        if route.is_compressed {
-            let threads = shared.compression.clone();
-            handler = handler.route_layer(from_fn_with_state(threads, gzip::compress));
-        }
         let path = route.info.path.clone();
-        router = router.route(&path, handler.route_layer(middleware(route.info)));
+        router = router.route(&path, route.handler.route_layer(middleware(route.info)));
     }
     let unmatched = middleware(RouteInfo::open("other", "unmatched", Class::Lists));
     let not_found = async || Problem::new(ProblemKind::NOT_FOUND);

@@ -55,7 +55,7 @@ pub(crate) struct Shared {
     pub(super) permits: Permits,
     pub(super) metrics: SharedMetrics,
     pub(super) security: SecurityHeaders,
-    pub(crate) compression: Threads,
+    pub(super) compression: Threads,
 }
 
 /// Limits on concurrent requests.

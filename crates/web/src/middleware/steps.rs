@@ -18,6 +18,7 @@ use crate::auth::{Access, Caller, Identity};
 use crate::authority::Authority;
 use crate::body;
 use crate::extract::MAX_LIMIT;
+use crate::gzip;
 use crate::limits::{self, ClientLimits, LimitHeaders, LimitResult};
 use crate::problem::{Problem, ProblemKind};
 use crate::route::RouteKind;
@@ -140,9 +141,20 @@ impl Middleware {
         let authority = (route.kind.is_long() && caller.identity != Identity::Anonymous)
             .then(|| Authority::follow(auth, route.access, request.headers(), caller.client));
         request.extensions_mut().insert(caller);
+        let handler = |request| self.respond(request, next);
         match authority {
-            Some(authority) => authority.run(next, request).await,
-            None => next.run(request).await,
+            // Boxed, because few requests need this state.
+            Some(authority) => Box::pin(authority.run(handler, request)).await,
+            None => handler(request).await,
+        }
+    }
+
+    /// Calls the handler. Compression is not a layer of its own, because a layer clones and boxes the handler for each request.
+    pub(super) async fn respond(&self, request: Request, next: Next) -> Response {
+        if self.route.info.is_compressed {
+            gzip::compress(&self.shared.compression, request, next).await
+        } else {
+            next.run(request).await
         }
     }
 
