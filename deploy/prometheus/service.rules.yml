@@ -71,7 +71,7 @@ groups:
           runbook_url: https://stanchion.example/handbook/operations.html#the-change-feed-is-delayed
 
       - alert: CacheOutdated
-        # Each server compares one of 1,000 cached reads with the database.
+        # Each server compares one of 1,000 cached reads with the database, and at most one per second.
         expr: sum by (instance) (increase(stanchion_cache_audits_total{result="stale"}[15m])) > 0
         labels: {severity: ticket, owner: backend}
         annotations:

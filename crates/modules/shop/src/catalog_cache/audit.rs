@@ -1,5 +1,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 
 use metrics::{Counter, counter};
 use stanchion_kernel::Uuid;
@@ -8,10 +9,13 @@ use super::{CachedProduct, CatalogCache};
 
 /// Number of cached reads for each compared one.
 const INTERVAL: u64 = 1_000;
+/// Minimum time between two comparisons. Without it, the load on the database would grow with the hits of the cache.
+const PAUSE: Duration = Duration::from_secs(1);
 
 /// Compares some cached products with the database, and evicts those that differ. The cause is a manual change or a bug.
 pub(super) struct Auditor {
     reads: AtomicU64,
+    /// Whether a comparison or the pause after it is in progress.
     is_running: AtomicBool,
     current: Counter,
     stale: Counter,
@@ -37,6 +41,10 @@ impl Auditor {
 
     /// Whether the next cached read is to be compared. At most one comparison runs at a time.
     fn begin(&self) -> bool {
+        // Most reads of a busy server end here, without writing to memory that the CPUs share.
+        if self.is_running.load(Ordering::Relaxed) {
+            return false;
+        }
         self.reads
             .fetch_add(1, Ordering::Relaxed)
             .is_multiple_of(INTERVAL)
@@ -45,7 +53,7 @@ impl Auditor {
 }
 
 impl CatalogCache {
-    /// Compares the product in the background, for one of [`INTERVAL`] calls.
+    /// Compares the product in the background, for one of [`INTERVAL`] calls outside a [`PAUSE`].
     pub(super) fn sample(&self, id: Uuid) {
         if self.auditor.begin() {
             let cache = self.clone();
@@ -63,7 +71,10 @@ impl CatalogCache {
                     }
                     None => {}
                 }
-                cache.auditor.is_running.store(false, Ordering::Release);
+                let auditor = Arc::clone(&cache.auditor);
+                drop(cache);
+                tokio::time::sleep(PAUSE).await;
+                auditor.is_running.store(false, Ordering::Release);
             });
         }
     }
