@@ -60,4 +60,13 @@ async fn the_edited_form_replaces_the_other_and_a_repeat_undoes_nothing(world: W
             assert_eq!(forms(&world.get_as(&key, LAMP).read_json().await), expected);
         }
     }
+    let without_text = json!({"description": ""});
+    let read = put("*", &bright).ok().await;
+    let emptied = put("*", &merged(read, &without_text)).ok().await;
+    assert_eq!(forms(&emptied), json!(["", null]));
+    // Such a document comes from a client that always sends both fields.
+    let only_html = merged(bright.clone(), &without_text);
+    for _ in 0..2 {
+        assert_eq!(forms(&put("*", &only_html).ok().await), forms(&bright));
+    }
 }

@@ -16,13 +16,15 @@ pub(super) fn outdated_form(
     sent: &Object,
     has_read_stored: bool,
 ) -> Result<Option<&'static str>, FieldError> {
-    let filled = |name: &str| sent.get(name)?.as_str().filter(|form| !form.is_empty());
-    let (Some(text), Some(markup)) = (filled("description"), filled("description_html")) else {
+    let form = |name: &str| sent.get(name)?.as_str();
+    let (Some(text), Some(markup)) = (form("description"), form("description_html")) else {
         return Ok(None);
     };
     let keeps_text = text == stored.description;
     let keeps_html = Some(markup) == stored.description_html.as_deref();
-    if keeps_text == keeps_html || say_the_same(text, markup) {
+    // An empty form is like an omitted one, unless the client has deleted a text that it had read.
+    let has_one_form = markup.is_empty() || (text.is_empty() && !has_read_stored);
+    if has_one_form || keeps_text == keeps_html || say_the_same(text, markup) {
         Ok(None)
     } else if !has_read_stored {
         let message = "differs from `description_html`: send only the one that you have edited";
