@@ -19,13 +19,15 @@ use crate::terms::possible_codes;
 const QUALITY_BITS: u32 = 40;
 
 /// The visible documents that match a text, before any filter.
+#[derive(Default)]
 pub(crate) struct Matches {
     pub(crate) docs: Docs,
     pub(crate) plan: Plan,
     words: Vec<Word>,
     /// Documents whose name, SKU or barcode is the text.
     whole: Docs,
-    /// For each pair of neighbors in the text, the documents that have them as neighbors in their name.
+    /// For each pair of neighbors in the text, the documents that have them as neighbors in their name. A name that completes a trailing
+    /// stop word counts like one more pair.
     neighbors: Vec<Docs>,
     /// For each stop word of the text, the documents that have it in their name.
     stop_words: Vec<Docs>,
@@ -45,17 +47,20 @@ impl Matches {
         query: &Query,
         visible: &Docs,
     ) -> Result<Self, SearchError> {
+        if query.text.trim().is_empty() {
+            return Ok(Self {
+                docs: visible.clone(),
+                ..Self::default()
+            });
+        }
         let mut matches = match &query.after {
             Some(cursor) => Self::read(index, query, cursor.plan.clone(), visible)?,
             None => Self::read_and_plan(index, query, visible)?,
         };
-        if query.text.trim().is_empty() {
-            matches.docs.clone_from(visible);
-        } else {
-            let mut docs = matches.with_kept_words(index, matches.plan.scope);
-            matches.apply_type_rule(index, &mut docs)?;
-            matches.docs = &docs | &matches.whole;
-        }
+        let mut docs = matches.with_kept_words(index, matches.plan.scope);
+        matches.apply_type_rule(index, &mut docs)?;
+        docs.union_with(&matches.whole);
+        matches.docs = docs;
         Ok(matches)
     }
 
@@ -119,6 +124,10 @@ impl Matches {
             // A SKU or a barcode names one product, so similar ones would only be in the way.
             is_tolerant: code.is_clear(),
         };
+        if let Some(start) = &text.trailing_stop_word {
+            let completing = index.with_prefix(FIELDS.name, start)?;
+            matches.neighbors.push(completing);
+        }
         if let Some(word) = matches.type_word() {
             matches.heads = word.find_heads(index)?;
         }
@@ -154,16 +163,14 @@ impl Matches {
         query: &Query,
         visible: &Docs,
     ) -> Result<(), SearchError> {
-        let tier = if query.includes_weak_matches {
+        let tier = if query.includes_weak_matches || self.is_type_isolated() {
             Tier::DescriptionPrefix
         } else {
             Tier::LabelPrefix
         };
         let of_type = self.type_word().map_or(visible, |word| word.up_to(tier));
-        if !self
-            .with_kept_words(index, Scope::Everything)
-            .is_disjoint(of_type)
-        {
+        let complete = self.with_kept_words(index, Scope::Everything);
+        if !complete.is_disjoint(of_type) {
             return Ok(());
         }
         let codes: Vec<_> = possible_codes(&query.text)
@@ -283,6 +290,9 @@ impl Matches {
     /// Returns a part of `docs` that has at least `count` products and is more relevant than all the rest, so that only it must be ranked.
     /// For example, if enough products have all words in their name, those that have one only in a label cannot be on the page.
     pub(crate) fn leaders(&self, index: &Snapshot, docs: &Docs, count: usize) -> Option<Docs> {
+        if self.words.is_empty() {
+            return None;
+        }
         // A dropped word affects the relevance of a hit that has it.
         if self.words(true).any(|word| !word.docs().is_disjoint(docs)) {
             return None;

@@ -216,7 +216,7 @@ pub(crate) enum TypeRule {
     Anywhere,
     /// In the name or the labels, even if other words need the description.
     Label,
-    /// Like `Label`. If it is in the name, it must also be the head of that name, or of another one in the same main category.
+    /// Like `Label`. If it is in the name, it must also be the head of that name, or of a product whose main category lists the hit.
     Head,
 }
 

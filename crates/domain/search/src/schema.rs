@@ -13,7 +13,7 @@ use crate::model::{Attribute, Product, Variant};
 use crate::terms::{Analyzer, whole};
 
 /// Version of the schema and of the terms. Increase it with each change of either, so that servers build a new index.
-pub(crate) const FORMAT: u32 = 8;
+pub(crate) const FORMAT: u32 = 9;
 /// Largest size of the terms that the documents of one product repeat, in bytes. Without it, a few megabytes of attributes and 2,048
 /// variants would need gigabytes.
 const MAX_REPEATED_BYTES: usize = 128 << 20;
@@ -138,6 +138,10 @@ pub(crate) fn hash(text: &str) -> u64 {
     u64::from_le_bytes(std::array::from_fn(|at| hash.as_bytes()[at]))
 }
 
+pub(crate) fn category_hash(key: &str) -> u32 {
+    (hash(key) >> 32) as u32
+}
+
 pub(crate) fn id_text(id: Uuid) -> String {
     id.simple().to_string()
 }
@@ -247,6 +251,9 @@ fn numbers(product: &Product, variant: &Variant, is_first: bool) -> [u64; NUMBER
         variant.price.cast_unsigned(),
         is_first.into(),
         product.name.chars().count() as u64,
-        product.categories.first().map_or(0, |key| hash(key) >> 32),
+        product
+            .categories
+            .first()
+            .map_or(0, |key| category_hash(key).into()),
     ]
 }

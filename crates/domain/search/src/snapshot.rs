@@ -14,7 +14,7 @@ use tantivy::{DocAddress, Searcher, SegmentReader, TantivyDocument};
 
 use crate::model::{PriceRange, SearchError};
 use crate::postings::{BITS, Postings};
-use crate::schema::{FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, value_key};
+use crate::schema::{FIELDS, NAME_KEY, NUMBERS, Tag, VALUES, category_hash, value_key};
 use crate::terms::Analyzer;
 
 /// Largest number of ancestors of a category. It ends the walk through a damaged tree.
@@ -70,6 +70,8 @@ pub(crate) struct Value {
     pub(crate) spelling: Option<String>,
     /// Whether no other spelling shares its key, or it is their union. Each product then counts once for the key.
     pub(crate) is_whole: bool,
+    /// Its [`category_hash`], if it is a category.
+    category: Option<u32>,
 }
 
 impl Value {
@@ -77,6 +79,7 @@ impl Value {
         let (name, value) = spelling.split_once(':').unwrap_or_default();
         Self {
             key: value_key(name, value),
+            category: name.is_empty().then(|| category_hash(value)),
             spelling: Some(spelling),
             is_whole: true,
         }
@@ -92,7 +95,7 @@ pub(crate) struct Row {
     pub(crate) first: u32,
     pub(crate) name_length: u32,
     pub(crate) name_key: u32,
-    /// Hash of the key of its first category.
+    /// The [`category_hash`] of its first category, or 0 if it has none.
     pub(crate) main_category: u32,
 }
 
@@ -110,6 +113,16 @@ impl<'a> Doc<'a> {
         let rest = self.first()..self.segment.base + self.segment.columns.rows.len();
         let rest = rest.map(|number| self.segment.doc(number));
         rest.take_while(move |doc| doc.first() == self.first())
+    }
+
+    /// Iterates over [`Row::main_category`] and the hashes of all categories that list it, including their ancestors.
+    pub(crate) fn categories(self) -> impl Iterator<Item = u32> {
+        let columns = &self.segment.columns;
+        let (_, values) = columns.facets_of(self.number - self.segment.base);
+        let all = values
+            .iter()
+            .filter_map(|at| columns.values[*at as usize].category);
+        std::iter::once(self.row.main_category).chain(all)
     }
 
     /// Returns the number of the first document of its product.
@@ -488,6 +501,7 @@ impl Columns {
             }
             self.values.push(Value {
                 key,
+                category: None,
                 spelling: None,
                 is_whole: true,
             });

@@ -54,7 +54,9 @@ impl Analyzer {
         let mut all = self.collector(true);
         all.add_text(&words);
         let mut head = self.collector(true);
-        head.add_text(phrases::head(self.language, &words));
+        for at in phrases::heads(self.language, &words) {
+            head.add_text(phrases::between_spaces(&words, at));
+        }
         [all.terms, head.terms, all.weak]
     }
 

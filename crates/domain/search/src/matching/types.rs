@@ -12,8 +12,6 @@ use crate::snapshot::{Docs, Snapshot};
 
 /// A word names a type if it is the head of at least one in this many names that contain it.
 const NAMES_PER_HEAD: usize = 4;
-/// Number of additional words that a less likely type must keep. With one, a `red table lamp` would become a red table.
-const MIN_WORDS_GAINED: usize = 2;
 
 /// Finds the documents that have a word as their head, if it names a type.
 fn heads_of_type(index: &Snapshot, word: &Word) -> Result<Option<Docs>, SearchError> {
@@ -21,6 +19,10 @@ fn heads_of_type(index: &Snapshot, word: &Word) -> Result<Option<Docs>, SearchEr
     let names = index.count_products(word.up_to(Tier::Name));
     let is_type = names > 0 && index.count_products(&heads) * NAMES_PER_HEAD >= names;
     Ok(is_type.then_some(heads))
+}
+
+fn main_categories(index: &Snapshot, docs: &Docs) -> HashSet<u32> {
+    index.docs(docs).map(|doc| doc.row.main_category).collect()
 }
 
 impl Matches {
@@ -39,24 +41,44 @@ impl Matches {
         Ok(())
     }
 
-    /// Switches to a less likely type if its products have far more of the words. A `cordless 20v drill set` is no towel set.
+    /// Whether no product of the type has any other word of the text. The shop may then have another name for what the shopper wants: an
+    /// `acme stove` is more likely an "Acme range" that is described as a stove than a stove of any brand.
+    pub(super) fn is_type_isolated(&self) -> bool {
+        self.type_word().is_some_and(|word| {
+            let of_type = word.up_to(Tier::LabelPrefix);
+            let is_shared = |word: &&Word| !word.docs().is_disjoint(of_type);
+            self.words.iter().filter(is_shared).count() == 1
+        })
+    }
+
+    /// Switches to a less likely type if its products have more of the words.
+    ///
+    /// One more word is enough only if that type is in fewer categories. Sets are sold all over a shop, so a `cordless drill set` becomes
+    /// a cordless drill, but a `red table lamp` does not become a red table.
     pub(super) fn reconsider_type_word(
         &mut self,
         index: &Snapshot,
         tier: Tier,
     ) -> Result<(), SearchError> {
-        let mut needed = 0;
-        for at in &self.possible_types {
-            let word = &self.words[*at];
-            let Some(heads) = heads_of_type(index, word)? else {
-                continue;
-            };
-            let at_least = self.at_least(index, word.up_to(tier));
-            let kept = at_least.iter().rposition(|docs| !docs.is_clear());
-            if let Some(kept) = kept.filter(|kept| *kept >= needed) {
-                needed = kept + MIN_WORDS_GAINED;
+        let Some(first) = self.plan.type_word else {
+            return Ok(());
+        };
+        let count_words = |at: usize| {
+            let at_least = self.at_least(index, self.words[at].up_to(tier));
+            at_least[1..].iter().filter(|docs| !docs.is_clear()).count()
+        };
+        let spread = |heads: &Docs| main_categories(index, heads).len();
+        let words_of_first = count_words(first);
+        let from_first = self.possible_types.iter().skip_while(|at| **at != first);
+        for at in from_first.skip(1) {
+            let gained = count_words(*at).saturating_sub(words_of_first);
+            if gained > 0
+                && let Some(heads) = heads_of_type(index, &self.words[*at])?
+                && (gained > 1 || spread(&heads) < spread(&self.heads))
+            {
                 self.plan.type_word = Some(*at);
                 self.heads = heads;
+                break;
             }
         }
         Ok(())
@@ -97,10 +119,10 @@ impl Matches {
         let label_heads = index.analyzer.label_head_terms(&word.wanted.text);
         doubtful.difference_with(&index.with_any(FIELDS.head, &label_heads)?);
         // Grammar cannot tell a "Table lamp" from a "Table Oslo", but only one of them shares its category with other tables.
-        let heads = index.docs(&self.heads);
-        let categories: HashSet<u32> = heads.map(|doc| doc.row.main_category).collect();
+        let categories = main_categories(index, &self.heads);
         for doc in index.docs(&doubtful) {
-            docs.set(doc.number, categories.contains(&doc.row.main_category));
+            let is_beside = doc.categories().any(|hash| categories.contains(&hash));
+            docs.set(doc.number, is_beside);
         }
         Ok(())
     }

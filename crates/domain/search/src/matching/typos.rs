@@ -19,6 +19,10 @@ const SHORT: usize = 4;
 const MEDIUM: usize = 6;
 /// Length from which a word can have two typos.
 const LONG: usize = 8;
+/// Fewest letters that an abbreviation leaves out. `galv` is short for `galvanized`, but `rain` is not short for `rainbow`.
+const MIN_OMITTED: usize = 4;
+/// Groups of letters that can stand for the same sound.
+const SOUND_ALIKE: [&str; 5] = ["ckq", "csz", "fvw", "gj", "aeiouy"];
 /// Largest number of products with a word that may be the merchant's own typo.
 const MAX_MISSPELLED: usize = 3;
 /// Factor by which a correction must be more common than a word that may well be right.
@@ -74,6 +78,9 @@ struct Correction {
 
 impl Corrector<'_> {
     fn correct_unknown(&self, word: &Word) -> Result<Option<Correction>, SearchError> {
+        if let Some(completion) = self.complete(word)? {
+            return Ok(Some(completion));
+        }
         // The plural of a typo is two edits away from a catalog that has only the singular.
         for typo in &word.wanted.correctable {
             let max_edits = match typo.chars().count() {
@@ -82,11 +89,7 @@ impl Corrector<'_> {
                 _ => 2,
             };
             if let Some(correction) = self.closest(typo, max_edits)? {
-                // The `galv` of `galv pipe` is short for `galvanized`, and no typo of `gal`.
-                let longer = self.index.with_prefix(FIELDS.name, &word.wanted.text)?;
-                let longer = &longer & &self.context;
-                let is_typo = longer.is_clear() || !longer.is_disjoint(&correction.docs);
-                return Ok(is_typo.then_some(correction));
+                return Ok(Some(correction));
             }
         }
         let typo = &word.wanted.text;
@@ -98,6 +101,23 @@ impl Corrector<'_> {
         self.choose(candidates, |word| {
             is_misspelled_start(typo, word).then_some(1)
         })
+    }
+
+    /// Spells out an abbreviation if a product then has all the words. A word that lacks just its last letter is the better guess.
+    fn complete(&self, word: &Word) -> Result<Option<Correction>, SearchError> {
+        let start = &word.wanted.text;
+        if word.wanted.is_prefix || start.chars().count() < SHORT {
+            return Ok(None);
+        }
+        let query = FuzzyTermQuery::new_prefix(term(start), 0, true);
+        let completion = self.choose(self.index.similar_terms(&query)?, |word| {
+            match word.strip_prefix(start.as_str())?.chars().count() {
+                1 => Some(1),
+                MIN_OMITTED.. => Some(MIN_OMITTED),
+                _ => None,
+            }
+        })?;
+        Ok(completion.filter(|completion| !completion.docs.is_disjoint(&self.context)))
     }
 
     /// Corrects a word that a few `products` contain. The shorter it is, the more likely it is right, and the more evidence is needed.
@@ -114,9 +134,13 @@ impl Corrector<'_> {
             LONG.. => products,
             _ => return Ok(None),
         };
+        let min_hits = (FAR_MORE * hits).max(1);
+        if self.index.count_products(&self.context) < min_hits {
+            return Ok(None);
+        }
         let is_convincing = |correction: &Correction| {
             self.index.count_products(&correction.docs) >= min_products
-                && count_hits(&correction.docs) >= (FAR_MORE * hits).max(1)
+                && count_hits(&correction.docs) >= min_hits
         };
         Ok(self.closest(typo, 1)?.filter(is_convincing))
     }
@@ -164,10 +188,15 @@ fn term(text: &str) -> tantivy::Term {
 }
 
 /// Counts the edits between two words. Swapping two letters is one. A rhyme counts as two, because people rarely get the first letter
-/// wrong: a `couch` is no `pouch`.
+/// wrong: a `toaster` is no `coaster`. The exception is a longer word that is spelled by ear, such as `kabinet`.
 fn edits(typo: &str, word: &str) -> usize {
     let is_rhyme = typo != word && typo.chars().skip(1).eq(word.chars().skip(1));
-    osa_distance(typo, word) + usize::from(is_rhyme)
+    let starts_both = |letters: &&str| {
+        let is_member = |letter: char| letters.contains(letter);
+        typo.starts_with(is_member) && word.starts_with(is_member)
+    };
+    let is_by_ear = typo.chars().count() >= MEDIUM && SOUND_ALIKE.iter().any(starts_both);
+    osa_distance(typo, word) + usize::from(is_rhyme && !is_by_ear)
 }
 
 /// Whether `typo` is the start of `word` with one edit. Its last letter must be right, or `curtain` would become `curtailed`.

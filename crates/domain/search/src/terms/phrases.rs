@@ -58,13 +58,21 @@ pub(super) fn possible_heads(language: Language, words: &[Word]) -> Vec<usize> {
     heads
 }
 
-/// Returns the head of a name with the words that are attached to it, such as both parts of `T-shirt`.
-pub(super) fn head(language: Language, words: &[Word]) -> &[Word] {
-    let heads = possible_heads(language, words);
-    heads.first().map_or(&[], |at| between_spaces(words, *at))
+/// Returns the position of a name's head, and a second one if a dash is followed by a longer phrase. Grammar cannot tell which side names
+/// the product in "Acme - Step ladder" and "Hoodie - Navy blue".
+pub(super) fn heads(language: Language, words: &[Word]) -> Vec<usize> {
+    let follows_dash = |at: &usize| {
+        let symbol = words[at - 1].symbol;
+        words[*at].gap == Gap::Space && symbol.is_some_and(|symbol| "-–—|:".contains(symbol))
+    };
+    let dash = (1..words.len()).find(follows_dash).unwrap_or(words.len());
+    let before = possible_heads(language, &words[..dash]);
+    let after = possible_heads(language, &words[dash..]);
+    let second = (after.len() > before.len()).then(|| dash + after[0]);
+    before.into_iter().take(1).chain(second).collect()
 }
 
-/// Returns the words between the spaces around the word `at`.
+/// Returns the words between the spaces around the word `at`, such as both parts of `T-shirt`.
 pub(super) fn between_spaces(words: &[Word], at: usize) -> &[Word] {
     let start = words[..=at].iter().rposition(|word| word.gap == Gap::Space);
     let mut chunks = words[start.unwrap_or(0)..].chunk_by(|_, next| next.gap < Gap::Space);

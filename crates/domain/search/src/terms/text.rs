@@ -25,6 +25,8 @@ pub(crate) struct Text {
     pub(crate) words: Vec<Wanted>,
     /// The terms of each stop word, which affect only the ranking.
     pub(crate) stop_words: Vec<Vec<String>>,
+    /// A stop word at the end, which may be the start of another word, like the `an` of `concrete anchor`.
+    pub(crate) trailing_stop_word: Option<String>,
     /// Indexes of the `words` that can be the head of the text, the most likely one first.
     pub(crate) possible_heads: Vec<usize>,
     /// For each pair of neighbors, the terms of a name in which they are neighbors too.
@@ -104,7 +106,9 @@ impl Analyzer {
         let stop_words = optional
             .iter()
             .map(|at| with_derived(vec![all[*at].text.clone()]));
+        let trailing = optional.last().filter(|at| **at + 1 == all.len());
         Text {
+            trailing_stop_word: trailing.map(|at| all[*at].text.clone()),
             possible_heads: heads.collect(),
             stop_words: stop_words.take(MAX_WORDS).collect(),
             whole: whole_of(&text, &all),

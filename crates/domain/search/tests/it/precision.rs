@@ -4,11 +4,11 @@ use stanchion_search::{Analyzer, Attribute, Language, Product, Query, Snapshot, 
 
 use crate::index::{all_items, draft, index_with, items, product, query, similar};
 
-/// Reads a line `name | category | description | color`, of which only the name is required. The item is the name.
+/// Reads a line `name | categories | description | color`, of which only the name is required. The item is the name.
 fn parse((id, line): (usize, &&str)) -> Product {
     let field = |at| line.split('|').nth(at).unwrap_or_default().trim();
     let mut new = product(id, &format!("P{id}"), field(0), field(2));
-    new.categories = vec![field(1).to_owned()];
+    new.categories = field(1).split_terminator(',').map(str::to_owned).collect();
     field(0).clone_into(&mut new.variants[0].item);
     new.variants[0].attributes = vec![Attribute {
         name: "color".to_owned(),
@@ -350,7 +350,7 @@ fn a_shortened_word_need_not_come_last() {
     assert_eq!(search(&index, "dcd771 drill"), ["Acme cordless drill"]);
     assert_eq!(
         search(&index, "galv pipe"),
-        ["Galvanized pipe", "Pipe glue 1 gal.", "-galv"]
+        ["Galvanized pipe", "+galvanized"]
     );
     assert_eq!(search(&index, "hamme drill"), ["Hammer drill", "+hammer"]);
 }
@@ -415,5 +415,82 @@ fn the_head_can_follow_a_range() {
     assert_eq!(
         search(&index, "ladder"),
         ["Step ladder", "Attic ladder", "Acme 4 ft. to 6 ft. ladder"]
+    );
+}
+
+#[test]
+fn a_type_that_is_sold_all_over_the_shop_yields_to_a_specific_one() {
+    let index = shop(
+        "en",
+        &[
+            "Cordless drill | Tools",
+            "Hammer drill | Tools",
+            "Towel set | Bath",
+            "Knife set | Kitchen",
+        ],
+    );
+    assert_eq!(
+        search(&index, "cordless drill set"),
+        ["Cordless drill", "-set"]
+    );
+}
+
+#[test]
+fn a_description_gives_the_type_if_all_other_words_would_be_lost() {
+    let index = shop(
+        "en",
+        &[
+            "Acme range | | A stove with four burners",
+            "Acme mixer",
+            "Pellet stove",
+        ],
+    );
+    assert_eq!(search(&index, "acme stove"), ["Acme range"]);
+    assert_eq!(search(&index, "big acme stove"), ["Acme range", "-big"]);
+    assert_eq!(search(&index, "big stove"), ["Pellet stove", "-big"]);
+    assert_eq!(search(&index, "stove"), ["Pellet stove"]);
+}
+
+#[test]
+fn the_head_can_be_on_either_side_of_a_dash() {
+    let index = shop(
+        "en",
+        &[
+            "Delta - Kitchen faucet",
+            "Acme - Step ladder",
+            "Hoodie - Navy blue",
+            "Mug - red",
+        ],
+    );
+    assert_eq!(
+        search(&index, "delta ladder"),
+        ["Acme - Step ladder", "-delta"]
+    );
+    assert_eq!(search(&index, "hoodie red"), ["Hoodie - Navy blue", "-red"]);
+}
+
+#[test]
+fn any_category_of_a_product_can_confirm_its_type() {
+    let mut lines = vec!["Oak table | Living,Sale"; 3];
+    lines.extend(["Table Oslo | Sale,Living", "Table lamp | Lighting,Sale"]);
+    assert_eq!(search(&shop("en", &lines), "table")[3..], ["Table Oslo"]);
+    let uncategorized = shop("en", &["Oak table", "Pine table", "Table Oslo"]);
+    assert_eq!(search(&uncategorized, "table").len(), 3);
+}
+
+#[test]
+fn a_first_letter_is_corrected_if_it_sounds_alike() {
+    let index = shop("en", &["Wall cabinet", "Ceramic coaster"]);
+    assert_eq!(search(&index, "kabinet"), ["Wall cabinet", "+cabinet"]);
+    assert_eq!(search(&index, "seramic"), ["Ceramic coaster", "+ceramic"]);
+    assert!(search(&index, "toaster").is_empty());
+}
+
+#[test]
+fn a_trailing_stop_word_may_be_unfinished() {
+    let index = shop("en", &["Concrete anchor", "Fast concrete"]);
+    assert_eq!(
+        search(&index, "concrete an"),
+        ["Concrete anchor", "Fast concrete"]
     );
 }

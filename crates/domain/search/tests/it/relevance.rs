@@ -88,9 +88,11 @@ fn the_cheapest_hits_are_of_the_right_type() {
         let hits = index.search(&cheapest).unwrap().hits;
         assert!(hits.len() >= 4, "{text}");
         let found = hits.iter().map(|hit| &lines[hit.id.as_u128() as usize]);
-        right += found
+        let of_type = found
             .filter(|line| line["attributes"]["style"] == style)
             .count();
+        eprintln!("{text}: {of_type} of {}", hits.len());
+        right += of_type;
         all += hits.len();
     }
     eprintln!("{right} of {all} hits are of the right type");
