@@ -85,13 +85,24 @@ impl Matches {
         }
         for scope in Scope::ALL {
             let docs = matches.with_kept_words(index, scope);
-            if !docs.is_clear() {
+            let is_premature = scope == Scope::Descriptions && matches.is_unfinished(index, &docs);
+            if !docs.is_clear() && !is_premature {
                 matches.plan.scope = scope;
                 matches.plan.type_rule = matches.choose_type_rule(index, &docs);
                 break;
             }
         }
         Ok(matches)
+    }
+
+    /// Whether `docs` have the last word only in their description, while it starts a word in another match's name or labels. Any prose
+    /// has the `be` of `black belt`.
+    fn is_unfinished(&self, index: &Snapshot, docs: &Docs) -> bool {
+        let Some(last) = self.words(false).last() else {
+            return false;
+        };
+        let all = self.with_kept_words(index, Scope::Everything);
+        docs.is_disjoint(last.up_to(Tier::Label)) && !all.is_disjoint(last.up_to(Tier::LabelPrefix))
     }
 
     /// Looks up the words of the text.

@@ -39,6 +39,8 @@ async fn count_misses(first: &Server, second: &Server) {
         "q=ann@example.com",
         "q=555+123+4567",
         "q=kayak%00",
+        "q=kayak%E2%80%AE",
+        "q=ann%EF%BC%A0example.com",
         &too_long,
     ] {
         first.json(&format!("/v1/search?{uncounted}")).await;

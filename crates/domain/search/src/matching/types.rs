@@ -12,6 +12,8 @@ use crate::snapshot::{Docs, Snapshot};
 
 /// A word names a type if it is the head of at least one in this many names that contain it.
 const NAMES_PER_HEAD: usize = 4;
+/// Number of matches with a type as their head that is enough to set the other matches aside, however many those are.
+const ENOUGH_HEADS: usize = 3;
 
 /// Finds the documents that have a word as their head, if it names a type.
 fn heads_of_type(index: &Snapshot, word: &Word) -> Result<Option<Docs>, SearchError> {
@@ -90,7 +92,8 @@ impl Matches {
             return TypeRule::Anywhere;
         };
         let count = |others: &Docs| index.count_products(&(docs & others));
-        if 2 * count(&self.heads) > count(word.up_to(Tier::Name)) {
+        let heads = count(&self.heads);
+        if heads >= ENOUGH_HEADS || 2 * heads > count(word.up_to(Tier::Name)) {
             TypeRule::Head
         } else if docs.is_disjoint(word.up_to(Tier::Label)) {
             TypeRule::Anywhere

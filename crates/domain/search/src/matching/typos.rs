@@ -1,6 +1,7 @@
 //! Corrections of typos.
 //!
-//! A word is corrected only to one in a name or a label. Descriptions contain so much of a language that most words have a neighbor there.
+//! A word is corrected only to one in a name, a label or a synonym. Descriptions contain so much of a language that most words have a
+//! neighbor there.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use strsim::osa_distance;
 use tantivy::query::FuzzyTermQuery;
 
-use super::word::Word;
+use super::word::{Tier, Word};
 use crate::model::SearchError;
 use crate::schema::FIELDS;
 use crate::snapshot::{Docs, Snapshot};
@@ -92,6 +93,9 @@ impl Corrector<'_> {
                 return Ok(Some(correction));
             }
         }
+        if let Some(synonym) = self.closest_synonym(word)? {
+            return Ok(Some(synonym));
+        }
         let typo = &word.wanted.text;
         if !word.wanted.is_last || typo.chars().count() < MEDIUM {
             return Ok(None);
@@ -118,6 +122,32 @@ impl Corrector<'_> {
             }
         })?;
         Ok(completion.filter(|completion| !completion.docs.is_disjoint(&self.context)))
+    }
+
+    /// Corrects or completes a word to one of the shop's synonyms, if that finds a product.
+    fn closest_synonym(&self, word: &Word) -> Result<Option<Correction>, SearchError> {
+        let typo = word.wanted.text.as_str();
+        if typo.chars().count() < SHORT {
+            return Ok(None);
+        }
+        let is_close = |known: &&String| {
+            // Counting the edits for each of thousands of synonyms would be slow.
+            let is_candidate = known.chars().next() == typo.chars().next()
+                && known.chars().count().abs_diff(typo.chars().count()) <= 1;
+            (word.wanted.is_last && known.starts_with(typo))
+                || (is_candidate && edits(typo, known) == 1)
+        };
+        let analyzer = &self.index.analyzer;
+        let closest = analyzer.synonyms.first_words().filter(is_close).min();
+        let Some(wanted) =
+            closest.and_then(|text| analyzer.parse(text, &BTreeMap::new()).words.pop())
+        else {
+            return Ok(None);
+        };
+        let synonym = Word::find(self.index, wanted, self.visible)?;
+        let docs = synonym.up_to(Tier::Label).clone();
+        let text = synonym.wanted.text;
+        Ok((!docs.is_clear()).then_some(Correction { text, docs }))
     }
 
     /// Corrects a word that a few `products` contain. The shorter it is, the more likely it is right, and the more evidence is needed.

@@ -54,6 +54,9 @@ impl Word {
             let prefixed = |field| index.with_prefix(field, &wanted.text);
             tiers[Tier::NamePrefix as usize] = prefixed(FIELDS.name)?;
             tiers[Tier::LabelPrefix as usize] = prefixed(FIELDS.labels)?;
+            if wanted.is_last && unabridged.is_clear() {
+                tiers[Tier::LabelPrefix as usize] |= find_unfinished_compound(index, &wanted)?;
+            }
             if wanted.is_last && wanted.text.chars().count() >= MIN_DESCRIPTION_PREFIX {
                 tiers[Tier::DescriptionPrefix as usize] = prefixed(FIELDS.description)?;
             }
@@ -136,6 +139,21 @@ fn find_unabridged(
         }
     }
     Ok(found)
+}
+
+/// Finds the names and labels with the parts of a compound that is still being typed, such as "Jacke Leder" for `lederjac`.
+fn find_unfinished_compound(index: &Snapshot, wanted: &Wanted) -> Result<Docs, SearchError> {
+    let mut docs = index.none();
+    for (first, last) in &wanted.compound_parts {
+        let mut with_first = index.none();
+        let mut with_last = index.none();
+        for field in [FIELDS.name, FIELDS.labels] {
+            with_first.union_with(&index.with_any(field, first)?);
+            with_last.union_with(&index.with_prefix(field, last)?);
+        }
+        docs.union_with(&(&with_first & &with_last));
+    }
+    Ok(docs)
 }
 
 fn with_any_form(index: &Snapshot, field: Field, wanted: &Wanted) -> Result<Docs, SearchError> {

@@ -36,6 +36,9 @@ impl Synonyms {
                     "must have at most {MAX_LENGTH} characters in each phrase"
                 ));
             }
+            if text.contains(char::is_control) {
+                return Err("must not contain control characters".to_owned());
+            }
             let phrase: Phrase = split(text).into_iter().map(|word| word.text).collect();
             let first = phrase
                 .first()
@@ -62,6 +65,11 @@ impl Synonyms {
                 .extend_from_slice(&phrases);
         }
         Ok(())
+    }
+
+    /// Iterates over the first words of all phrases, in any order.
+    pub(crate) fn first_words(&self) -> impl Iterator<Item = &String> {
+        self.by_first_word.keys()
     }
 
     pub(super) fn is_empty(&self) -> bool {

@@ -44,6 +44,8 @@ pub(crate) struct Wanted {
     pub(crate) forms: Vec<String>,
     /// Synonyms, and the parts of a word like `iphone15pro` or `lederjacke`. A phrase matches if one term of each of its lists occurs.
     pub(crate) phrases: Vec<Vec<Vec<String>>>,
+    /// For each way to read it as a compound, the terms of the first part and the text of the last.
+    pub(crate) compound_parts: Vec<(Vec<String>, String)>,
     pub(crate) has_synonyms: bool,
     /// Whether it can be the start of a longer word.
     pub(crate) is_prefix: bool,
@@ -189,24 +191,24 @@ fn reversed_compounds(words: &[Word], at: usize, language: Language) -> Vec<Stri
         .collect()
 }
 
-/// Returns a phrase for each way to read a word as a compound of two. The catalog serves as the dictionary, since wrong parts match nothing.
-fn compound_phrases(word: &str, language: Language) -> Vec<Vec<Vec<String>>> {
+/// Lists the ways to read a word as a compound of two. The catalog serves as the dictionary, since wrong parts match nothing.
+fn compound_parts(word: &str, language: Language) -> Vec<(Vec<String>, String)> {
     let is_part = |part: &str| {
         (MIN_PART..=MAX_PART).contains(&part.chars().count())
             && !part.contains(char::is_numeric)
             && !language.is_stop_word(part)
     };
-    let phrase = |(first, last): (&str, &str)| {
+    let parts = |(first, last): (&str, &str)| {
         let mut forms = language.forms(first);
         // An `s` often links the parts, as in `arbeitshose`.
         let unlinked = first.strip_suffix('s').filter(|part| is_part(part));
         forms.extend(unlinked.map(str::to_owned));
-        vec![with_derived(forms), with_derived(language.forms(last))]
+        (with_derived(forms), last.to_owned())
     };
     word.char_indices()
         .map(|(at, _)| word.split_at(at))
         .filter(|(first, last)| is_part(first) && is_part(last))
-        .map(phrase)
+        .map(parts)
         .collect()
 }
 
@@ -296,8 +298,13 @@ impl Wanted {
         forms.retain(|form| form != text);
         let mut phrases = Vec::new();
         phrases.extend(parts.map(|parts| parts.into_iter().map(terms).collect()));
-        if forms_compounds {
-            phrases.extend(compound_phrases(text, language));
+        let compound_parts = if forms_compounds {
+            compound_parts(text, language)
+        } else {
+            Vec::new()
+        };
+        for (first, last) in &compound_parts {
+            phrases.push(vec![first.clone(), with_derived(language.forms(last))]);
         }
         // A shopper who types `12` does not want `120`, but a longer number can be the start of a barcode.
         let is_number =
@@ -310,6 +317,7 @@ impl Wanted {
             exact: vec![text.clone()],
             forms,
             phrases,
+            compound_parts,
             has_synonyms: false,
             is_prefix: may_continue && !is_number,
             is_last,

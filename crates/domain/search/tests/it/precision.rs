@@ -270,6 +270,7 @@ fn compounds_match_their_parts_in_any_order() {
     }
     assert_eq!(search(&index, "leder rom"), ["Lederjacke Rom"]);
     assert_eq!(search(&index, "wolljacke"), ["Jacke aus Wolle"]);
+    assert_eq!(search(&index, "wolljac"), ["Jacke aus Wolle"]);
     assert_eq!(search(&index, "arbeitshose"), ["Hose für die Arbeit"]);
     assert!(search(&shop("en", &["Pet seat for a car"]), "carpet").is_empty());
 }
@@ -493,4 +494,23 @@ fn a_trailing_stop_word_may_be_unfinished() {
         search(&index, "concrete an"),
         ["Concrete anchor", "Fast concrete"]
     );
+}
+
+#[test]
+fn table_lamps_are_no_tables_even_if_they_are_the_majority() {
+    let lines = [
+        &["Oak table | Living"; 3][..],
+        &["Table lamp | Lighting"; 6],
+    ]
+    .concat();
+    assert_eq!(search(&shop("en", &lines), "table"), ["Oak table"; 3]);
+}
+
+#[test]
+fn a_word_in_a_description_does_not_hide_the_names_that_it_starts() {
+    let index = shop(
+        "en",
+        &["Belt | | In black", "Guitar | | Black, made to be heard"],
+    );
+    assert_eq!(search(&index, "black be"), ["Belt", "Guitar"]);
 }

@@ -13,7 +13,7 @@ use crate::index::{all_items, found, index_with, items, product, query, similar}
 /// Successful queries of each shop at rank 1 and up to rank 10. Raise the numbers when the search improves.
 const REACHED: [(usize, usize); 5] = [(18, 19), (18, 18), (20, 20), (20, 20), (19, 20)];
 /// Share of the cheapest hits that are of the type that was searched for.
-const RIGHT_TYPE_PERCENT: usize = 80;
+const RIGHT_TYPE_PERCENT: usize = 85;
 
 /// Converts the lines of an import. The item of each product is its name.
 fn convert(lines: &[Value]) -> Vec<Product> {

@@ -2,7 +2,7 @@
 
 use stanchion_search::{Analyzer, Location, Synonyms, Writer};
 
-use crate::index::{found, product};
+use crate::index::{found, items, product, query};
 
 fn group(text: &str) -> Vec<String> {
     text.split(',').map(str::to_owned).collect()
@@ -49,6 +49,7 @@ fn an_invalid_group_is_told_its_rule() {
     for (text, rule) in [
         ("sofa", "2 to 20"),
         (&["a"; 21].join(","), "2 to 20"),
+        ("sofa,cou\0ch", "control characters"),
         ("sofa, ", "a letter or digit"),
         (&format!("sofa,{}", "a".repeat(51)), "50 characters"),
         ("light,Lamp", "contain `Lamp`"),
@@ -71,4 +72,21 @@ fn a_rare_word_with_a_synonym_is_not_corrected() {
     synonyms.add(&group("strainer,sieve")).unwrap();
     writer.set_synonyms(synonyms);
     assert_eq!(found(&writer.snapshot(), "strainer"), ["S0"]);
+}
+
+#[test]
+fn a_synonym_that_finds_products_can_be_misspelled_or_unfinished() {
+    let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();
+    writer.add(&product(0, "S0", "Sofa", "")).unwrap();
+    writer.commit("").unwrap();
+    let mut synonyms = Synonyms::default();
+    for text in ["sofa,couch,davenport", "secret,unreleased"] {
+        synonyms.add(&group(text)).unwrap();
+    }
+    writer.set_synonyms(synonyms);
+    let search = |text| writer.snapshot().search(&query(text)).unwrap();
+    for text in ["couc", "coutch", "daven"] {
+        assert_eq!(items(&search(text)), ["S0"], "{text}");
+    }
+    assert!(search("secre").corrected.is_empty());
 }

@@ -72,8 +72,14 @@ fn normalize(text: &str) -> String {
 /// Shoppers sometimes paste an email address or a phone number into the search box.
 fn may_be_stored(text: &str) -> bool {
     (1..=MAX_LENGTH).contains(&text.chars().count())
-        && !text.contains(|c: char| c == '@' || c.is_control())
+        && !text.contains(['@', '＠', '﹫'])
+        && !text.contains(|c: char| c.is_control() || changes_direction(c))
         && text.matches(char::is_numeric).count() <= MAX_DIGITS
+}
+
+/// Whether a character reorders the text after it, which could disguise an entry in the list.
+fn changes_direction(character: char) -> bool {
+    matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// Saves the counts periodically, forever. Those of a failed save are lost, because repeating it could count them twice.
