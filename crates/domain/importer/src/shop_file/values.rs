@@ -110,17 +110,24 @@ pub(super) fn losses(cell: &str) -> impl Iterator<Item = &'static str> + use<> {
         "<iframe <video <audio <embed <object <form [video [audio [embed [gallery [vc_video";
     let cell = cell.to_ascii_lowercase();
     let has_media = MEDIA.split(' ').any(|start| cell.contains(start));
-    let has_rule = |property: &str, value: &str| {
-        let mut rests = cell.split(property).skip(1);
-        rests.any(|rest| rest.trim_start().starts_with(value))
+    let values = |property: &'static str| {
+        let rests = cell.split(property).skip(1);
+        rests.filter_map(|rest| Some(rest.trim_start().strip_prefix(':')?.trim_start()))
+    };
+    let is_zero = |value: &str| {
+        value.starts_with('0')
+            && !value
+                .trim_start_matches(['0', '.'])
+                .starts_with(char::is_numeric)
     };
     let mut tags = cell
         .split('<')
         .skip(1)
         .filter_map(|rest| rest.split_once('>'));
     let has_style = cell.contains("line-through")
-        || has_rule("display:", "none")
-        || has_rule("visibility:", "hidden")
+        || values("display").any(|value| value.starts_with("none"))
+        || values("visibility").any(|value| value.starts_with("hidden"))
+        || values("opacity").chain(values("font-size")).any(is_zero)
         || tags.any(|(tag, _)| tag.split([' ', '=']).any(|word| word == "hidden"));
     let kinds = [
         has_media.then_some("removed_media"),
