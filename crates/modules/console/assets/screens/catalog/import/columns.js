@@ -1,5 +1,5 @@
 // The part of the import dialog in which the user says what each column means.
-import { fill, h } from "../../../lib/dom.js";
+import { h } from "../../../lib/dom.js";
 import { field, select } from "../../../lib/forms.js";
 import { button } from "../../../lib/ui.js";
 import { FORMATS } from "./report.js";
@@ -33,11 +33,12 @@ export function columnMapping(onChange) {
   const format = select("format", { "": "Detect it", ...FORMATS });
   const list = h("div", { class: "columns" });
   /** @type {(Column & { control: HTMLSelectElement })[]} */
-  let columns = [];
+  const columns = [];
   const accept = button("Use the proposed mapping", () => {
     propose();
     onChange();
   });
+  accept.hidden = true;
   const element = h(
     "details",
     { hidden: true },
@@ -59,21 +60,20 @@ export function columnMapping(onChange) {
 
   return {
     element,
-    /** Lists the columns from the server's first response. @param {Column[]} found @param {{ isRefused?: boolean }} [state] */
+    /** Lists the columns of a response, and keeps the user's choices. @param {Column[]} found @param {{ isRefused?: boolean }} [state] */
     show(found, { isRefused = false } = {}) {
       element.open ||= isRefused;
-      if (!element.hidden) return;
       element.hidden = false;
-      columns = found
-        .slice(0, MAX_SHOWN_COLUMNS)
-        .map((column) => ({ ...column, control: choices(column.header) }));
-      fill(
-        list,
-        columns.map(({ header, control }) =>
-          field(`Column “${header}”`, control),
-        ),
-      );
-      accept.hidden = !columns.some(({ proposal }) => proposal);
+      for (const { header, proposal } of found.slice(0, MAX_SHOWN_COLUMNS)) {
+        const known = columns.find((column) => column.header === header);
+        if (known) known.proposal = proposal;
+        else {
+          const control = choices(header);
+          columns.push({ header, proposal, control });
+          list.append(field(`Column “${header}”`, control));
+        }
+      }
+      if (columns.some(({ proposal }) => proposal)) accept.hidden = false;
       // Otherwise the controls would differ from the preview beside them.
       if (isRefused) propose();
     },

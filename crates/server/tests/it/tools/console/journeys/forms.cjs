@@ -194,15 +194,18 @@ exports.supplier = async (user) => {
   await user.open("catalog");
   await user.press("Import");
   await page.locator("[type=file]").setInputFiles(
-    ["A;Lamp;9,50;Acme", "B;Bowl;4;Acme"].map((row, index) => ({
+    ["A;Lamp;9,50;Acme;6", "B;Bowl;4;Acme;6"].map((row, index) => ({
       name: `${index}.csv`,
       mimeType: "text/csv",
-      buffer: Buffer.from(`Item no;Title;Retail;Maker\n${row}`),
+      buffer: Buffer.from(`Item no;Title;Retail;Maker;Pack\n${row}`),
     })),
   );
   await user.sees("columns are not known");
   const column = (header) => page.getByLabel(`Column “${header}”`);
   assert.equal(await column("Retail").inputValue(), "regular_price");
+  await user.press("Use the proposed mapping");
+  await user.sees("would be dropped");
+  assert.equal(await column("Pack").inputValue(), "ignore");
   await user.press("Use the proposed mapping");
   await user.row(/Lamp.*€9.50/).waitFor();
   await column("Maker").selectOption("Public attribute");
