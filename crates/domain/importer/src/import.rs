@@ -198,11 +198,23 @@ pub struct Importer {
     free_skus: Arc<Semaphore>,
 }
 
+/// What an import needs to know about its input. The default describes NDJSON.
+#[derive(Clone, Copy, Default)]
+struct Input {
+    /// Whether it can state quantities.
+    has_stock: bool,
+    /// Whether it is a CSV file that can create products. Only such a file can withdraw others.
+    has_products: bool,
+    /// Whether it is another shop's export, which has quantities whether the user wants them or not.
+    is_shop_export: bool,
+}
+
 /// What the batches of one import share.
 struct Run {
     importer: Importer,
     target: Arc<dyn ImportTarget>,
     options: ImportOptions,
+    input: Input,
     /// That of the shop, or else that of the options, or else the first that a new product states. The database also rejects another
     /// currency, but not in a dry run, and only by failing a whole batch.
     currency: OnceLock<String>,
@@ -248,7 +260,8 @@ impl Importer {
     ) -> Result<ImportReport, ImportError> {
         let replace = options.replace;
         let read = |batcher: Batcher| tokio::spawn(read_lines(input, replace, batcher));
-        self.run(read, None, target, options, events).await
+        self.run(read, Input::default(), target, options, events)
+            .await
     }
 
     /// Imports the export of a shop system like [`Importer::import`], and passes its stock and images to `target`.
@@ -262,6 +275,11 @@ impl Importer {
         options: ImportOptions,
         events: mpsc::Sender<ImportEvent>,
     ) -> Result<ImportReport, ImportError> {
+        let input = Input {
+            has_stock: true,
+            has_products: reader.has_products(),
+            is_shop_export: reader.has_products(),
+        };
         let read = |mut batcher: Batcher| {
             read_blocking(async move {
                 for product in &mut reader {
@@ -271,8 +289,7 @@ impl Importer {
                 Ok(reader.report())
             })
         };
-        let stock = Some(ImportedStock::default());
-        self.run(read, stock, target, options, events).await
+        self.run(read, input, target, options, events).await
     }
 
     /// Imports our own CSV like [`Importer::import`], and passes its quantities to `target`.
@@ -290,16 +307,20 @@ impl Importer {
     ) -> Result<ImportReport, ImportError> {
         let catalog = self.catalog.clone();
         let seen = SeenSkus::new(Arc::clone(&self.free_skus));
+        let input = Input {
+            has_stock: true,
+            has_products: sheet.has_products(),
+            is_shop_export: false,
+        };
         let set_stock = options.set_stock;
         let read = |batcher: Batcher| read_blocking(sheet.read(catalog, seen, set_stock, batcher));
-        let stock = Some(ImportedStock::default());
-        self.run(read, stock, target, options, events).await
+        self.run(read, input, target, options, events).await
     }
 
     async fn run(
         &self,
         read: impl FnOnce(Batcher) -> Reading,
-        stock: Option<ImportedStock>,
+        input: Input,
         target: Arc<dyn ImportTarget>,
         options: ImportOptions,
         events: mpsc::Sender<ImportEvent>,
@@ -318,12 +339,14 @@ impl Importer {
             seen: (!options.allow_duplicates).then(seen),
             listed: options.complete.then(|| Listed::new(self.ids.next())),
             options,
+            input,
             bundles: Bundles::default(),
             max_rows: AtomicUsize::new(batch::MAX_ROWS),
         });
         // The reader works while the database writes. It ends when the channel is closed.
         let (batcher, parsed) = Batcher::new(Arc::clone(&run));
         let reading = read(batcher);
+        let stock = input.has_stock.then(ImportedStock::default);
         let mut writer = Writer::new(Arc::clone(&run), events, stock);
         let written = writer.write_all(parsed).await;
         let read = reading.await.map_err(io::Error::other);
@@ -344,7 +367,7 @@ impl Importer {
             summary,
             warnings: writer.warnings.to_vec(),
             file,
-            missing: missing.map_err(failed)?,
+            missing,
             changes: Vec::new(),
         })
     }

@@ -13,6 +13,7 @@ mod product;
 mod reader;
 mod sheet;
 mod table;
+mod unread;
 mod values;
 mod variant;
 
@@ -25,7 +26,7 @@ use stanchion_kernel::Timestamp;
 use utoipa::ToSchema;
 
 pub use self::draft::ShopProduct;
-pub(crate) use self::edit::withdraw_variant;
+pub(crate) use self::edit::mark_withdrawn;
 pub use self::inventory::{Inventory, InventoryLevel, InventoryRow, match_inventory};
 pub use self::mapping::{Column, MappedColumn, Mapping};
 pub(crate) use self::prices::has_ended;

@@ -34,7 +34,7 @@ use crate::database;
                   Restore an export: stanchion import --replace products.ndjson"
 )]
 pub(crate) struct Arguments {
-    /// Input file, or - for standard input. Several CSV files with the same columns are one import
+    /// Input file, or - for standard input. Several CSV files, such as the parts of an export, are one import
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
     /// Create the SQLite database if it does not exist

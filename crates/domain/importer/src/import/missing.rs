@@ -15,10 +15,13 @@ use super::batch::Item;
 use super::bundles::Pass;
 use super::{ImportFailure, ImportSummary, Run, job};
 use crate::plan::{Context, Draft, Keys, Plan, Row, Stored};
-use crate::shop_file::{Report, withdraw_variant};
+use crate::shop_file::{Report, mark_withdrawn};
 
 /// Largest number of products and variants that a report names.
 const MAX_ITEMS: usize = 1_000;
+
+const ONLY_A_LIST: &str = "nothing was withdrawn, because a list of prices or quantities does not show what the shop sells: import an export with names and prices";
+const INTERRUPTED: &str = "the comparison was interrupted, so the list may be incomplete and some of it may still be on sale: repeat the import";
 
 /// What the catalog has and a complete file lacks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, ToSchema)]
@@ -139,10 +142,12 @@ fn doubt(summary: &ImportSummary, file: &Report) -> Option<&'static str> {
     let has_warning = |kind| file.warnings.iter().any(|warning| warning.kind == kind);
     if summary.failed > 0 {
         Some("some rows were rejected: correct them")
-    } else if summary.lines == 0 {
-        Some("the file has no rows: export it again")
+    } else if summary.lines == 0 || has_warning("empty_file") {
+        Some("a file has no rows: export it again")
     } else if has_warning("short_row") {
         Some("a file seems to be cut off: export it again")
+    } else if has_warning("joined_rows") {
+        Some("a cell seems to contain further rows: remove its stray quotes")
     } else if has_warning("missing_parent") {
         Some("some variants lack their product's row: import all parts of the export together")
     } else {
@@ -155,25 +160,39 @@ pub(super) async fn find(
     run: &Run,
     summary: &ImportSummary,
     file: Option<&Report>,
-) -> Result<Option<Missing>, ImportFailure> {
-    let Some((listed, file)) = run.listed.as_ref().zip(file) else {
-        return Ok(None);
-    };
+) -> Option<Missing> {
+    let (listed, file) = run.listed.as_ref().zip(file)?;
     let mut missing = Missing::default();
     if let Some(doubt) = doubt(summary, file) {
         missing.failure = Some(format!("nothing was listed or withdrawn, because {doubt}"));
-        return Ok(Some(missing));
+        return Some(missing);
     }
-    missing.withdrawn = run.options.withdraw;
+    missing.withdrawn = run.options.withdraw && run.input.has_products;
+    if run.options.withdraw && !missing.withdrawn {
+        missing.failure = Some(ONLY_A_LIST.to_owned());
+    }
+    // Earlier pages stay withdrawn, and no later import would name them.
+    if let Err(error) = compare_all(run, listed, &mut missing).await {
+        tracing::warn!(%error, "cannot finish comparing the catalog with a complete file");
+        missing.failure = Some(INTERRUPTED.to_owned());
+    }
+    Some(missing)
+}
+
+async fn compare_all(
+    run: &Run,
+    listed: &Listed,
+    missing: &mut Missing,
+) -> Result<(), ImportFailure> {
     let mut after = None;
     loop {
         let page = run.importer.catalog.scan(after, &[]).await?;
         let drafts = page
             .products
             .iter()
-            .filter_map(|product| listed.compare(product, &mut missing));
+            .filter_map(|product| listed.compare(product, missing));
         let items: Vec<_> = drafts.map(|draft| Item::new(run, draft, None)).collect();
-        if run.options.withdraw && !run.options.dry_run {
+        if missing.withdrawn && !run.options.dry_run {
             let outcome = job::write(run, items, Pass::Last).await;
             outcome.failure.map_or(Ok(()), Err)?;
             if let Some(bad) = outcome.rejected.first() {
@@ -182,7 +201,7 @@ pub(super) async fn find(
         }
         after = page.next;
         if after.is_none() {
-            return Ok(Some(missing));
+            return Ok(());
         }
     }
 }
@@ -218,11 +237,13 @@ impl Draft for Withdrawal {
             for (at, variant) in input.variants.iter_mut().enumerate() {
                 if variant.fields.enabled && variant.id.is_some_and(|id| ids.contains(&id)) {
                     variant.pointer = Some(format!("/variants/{at}"));
-                    withdraw_variant(&mut variant.fields);
+                    variant.fields.enabled = false;
+                    mark_withdrawn(&mut variant.fields.origin);
                 }
             }
-        } else {
+        } else if input.fields.status == Status::Active {
             input.fields.status = Status::Archived;
+            mark_withdrawn(&mut input.fields.origin);
         }
         Plan {
             product: Some(self.product),

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use stanchion_catalog::{CatalogError, VariantWrite, Write};
+use stanchion_catalog::{CatalogError, FieldError, VariantWrite, Write};
 use stanchion_kernel::Uuid;
 
 use super::batch::Item;
@@ -11,6 +11,8 @@ use super::{
 };
 use crate::plan::{Gallery, Plan, Row};
 use crate::shop_file::Warnings;
+
+const NEEDS_SET_STOCK: &str = "is not applied, unlike the row's other cells: choose to overwrite the stock (--set-stock), or map the column to `ignore`";
 
 /// Result of a batch. After a failure, the rows that were not committed are missing.
 #[derive(Default)]
@@ -173,6 +175,7 @@ impl Planned {
                 }
             }
             Err(error) => {
+                *stage = Stage::Skipped;
                 self.rows.retain(|(row, _)| row.line != line);
                 let reason = error.into();
                 self.rejected.push(BadLine { line, reason });
@@ -189,6 +192,9 @@ impl Outcome {
         mut plans: Vec<Planned>,
     ) -> Result<(), CatalogError> {
         let mut result = apply_later_stock(run, &mut plans).await;
+        if result.is_ok() && !run.options.set_stock && !run.input.is_shop_export {
+            result = reject_skipped_quantities(run, &mut plans).await;
+        }
         let mut galleries = Vec::new();
         for planned in &plans {
             if let (Some(gallery), Some(id)) = (&planned.gallery, planned.product) {
@@ -256,6 +262,31 @@ async fn apply_later_stock(run: &Run, plans: &mut [Planned]) -> Result<(), Catal
     let results = run.target.later_stock(&stocks).await?;
     for ((plan, at), result) in places.into_iter().zip(results) {
         plans[plan].record_stock(at, result, set_stock);
+    }
+    Ok(())
+}
+
+/// Fails the rows whose quantities would have changed the stock with `set_stock`, so that a list of counts cannot succeed without effect.
+async fn reject_skipped_quantities(run: &Run, plans: &mut [Planned]) -> Result<(), CatalogError> {
+    let mut stocks = Vec::new();
+    let mut places = Vec::new();
+    for (plan, planned) in plans.iter().enumerate() {
+        for (at, (_, stock, stage)) in planned.stocks.iter().enumerate() {
+            if *stage == Stage::Later && stock.quantity.is_some() {
+                stocks.push(stock);
+                places.push((plan, at));
+            }
+        }
+    }
+    if stocks.is_empty() {
+        return Ok(());
+    }
+    let results = run.target.has_quantities(&stocks).await?;
+    for ((plan, at), has_quantity) in places.into_iter().zip(results) {
+        if !has_quantity {
+            let error = CatalogError::Invalid(vec![FieldError::new("/quantity", NEEDS_SET_STOCK)]);
+            plans[plan].record_stock(at, Err(error), false);
+        }
     }
     Ok(())
 }

@@ -67,6 +67,9 @@ pub trait ImportTarget: Send + Sync {
         stocks: &[StatedStock],
     ) -> Result<Vec<Result<bool, CatalogError>>, CatalogError>;
 
+    /// Tells for each variant whether it is known to have its stated quantity already.
+    async fn has_quantities(&self, stocks: &[&StatedStock]) -> Result<Vec<bool>, CatalogError>;
+
     /// Records the images of committed products, each with the line of its first row and its id.
     async fn link_images(&self, galleries: &[(u64, Uuid, &Gallery)]) -> Result<(), CatalogError>;
 }

@@ -1,9 +1,10 @@
 //! The meaning of each column, from the header of a file.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::LazyLock;
 
-use super::mapping::{Column, IGNORE, Mapping, looks_like_amount, propose};
+use super::mapping::{Column, IGNORE, Mapping, propose, resembled_amount};
+use super::unread::Unread;
 use super::{Format, ShopFileError, sheet};
 
 /// Largest number of metafield columns. Further ones are ignored.
@@ -29,23 +30,27 @@ const VARIANT: [&str; 9] = [
     "taxable",
 ];
 
-/// The fields of an export that a column can be mapped to, besides attributes and WooCommerce's two prices.
-const MAPPABLE: &str = "sku name description seo_title seo_description price cost barcode quantity";
-
 const MIXED: &str = "the file mixes Shopify's `Handle` with our columns: choose the format `shopify`, or map the handle to `ignore`";
 
-/// Meanings by section and normalized text.
-static TABLE: LazyLock<HashMap<(&str, String), &str>> = LazyLock::new(|| {
-    let mut table = HashMap::new();
+/// The sections of `columns.txt`, each with its meanings and their normalized texts in order.
+static SECTIONS: LazyLock<HashMap<&str, Vec<(&str, String)>>> = LazyLock::new(|| {
+    let mut sections = HashMap::<_, Vec<_>>::new();
     for line in include_str!("columns.txt").lines() {
         let (key, texts) = line.split_once(':').unwrap_or_default();
         if let Some((section, meaning)) = key.split_once(' ') {
-            let keys = texts.split('|').map(|text| (section, letters(text)));
-            table.extend(keys.map(|key| (key, meaning)));
+            let entries = texts.split('|').map(|text| (meaning, letters(text)));
+            sections.entry(section).or_default().extend(entries);
         }
     }
-    table
+    sections
 });
+
+/// Lists the meanings in a section of `columns.txt`, once with each of their texts.
+pub(super) fn section(name: &str) -> impl Iterator<Item = (&'static str, &'static str)> {
+    SECTIONS[name]
+        .iter()
+        .map(|(meaning, text)| (*meaning, text.as_str()))
+}
 
 pub(super) fn letters(text: &str) -> String {
     text.to_lowercase()
@@ -53,8 +58,9 @@ pub(super) fn letters(text: &str) -> String {
 }
 
 /// Looks up a header or a word in a section of `columns.txt`.
-pub(super) fn meaning(section: &'static str, text: &str) -> Option<&'static str> {
-    TABLE.get(&(section, letters(text))).copied()
+pub(super) fn meaning(name: &str, text: &str) -> Option<&'static str> {
+    let text = Some(letters(text)).filter(|text| !text.is_empty())?;
+    section(name).find_map(|(meaning, known)| (known == text).then_some(meaning))
 }
 
 fn number(header: &str) -> Option<u32> {
@@ -81,10 +87,12 @@ pub(super) struct Columns {
     pub headers: Vec<String>,
     /// The field that the user has stated for each column. In our own CSV, also the one that its header names.
     pub stated: Vec<Option<String>>,
-    /// Column of each field. The number is that of an option, and otherwise 0.
+    /// Column of each field. The number is that of an option, or tells the columns of SEO plugins apart. Otherwise it is 0.
     pub fields: BTreeMap<(&'static str, u32), usize>,
     /// Metafields: the column, the name of the attribute, and its kind.
     pub custom: Vec<(usize, String, Custom)>,
+    /// What is known about each column that is not read.
+    pub unread: Vec<Option<Unread>>,
     pub milligrams_per_unit: i128,
     /// First column that was recognized only by its position.
     pub guessed: Option<usize>,
@@ -133,7 +141,10 @@ impl Columns {
                 .is_some_and(|at| !own.is_used(*at))
         };
         let is_woo_export = !woo.is_list() && (is_only_woo("price") || is_only_woo("parent"));
+        // A list of WooCommerce does not read names, so it would have nothing left to change.
+        let only_renames = woo.is_list() && woo.has(&["name"]) && woo.explained() == 2;
         let may_be_woo = (is_woo_export || !is_own_list)
+            && !only_renames
             && woo.has(&["id", "sku", "name"])
             && woo.explained() >= shopify.explained().max(2);
         let may_be_shopify = !shopify.is_list()
@@ -184,12 +195,39 @@ impl Columns {
         }])
     }
 
+    /// Whether the file has all that it takes to create products, unlike a list of prices or quantities.
+    pub(super) fn has_products(&self) -> bool {
+        if self.format == Format::Stanchion {
+            self.is_stated("name") && (self.is_stated("regular_price") || self.is_stated("price"))
+        } else {
+            !self.is_list() && self.has(&["name"]) && self.has(&["price"])
+        }
+    }
+
+    fn is_stated(&self, name: &str) -> bool {
+        self.stated.iter().flatten().any(|field| field == name)
+    }
+
+    /// Whether both can be parts of one export. Each part has only the attributes and metafields of its own products.
+    pub(super) fn is_same_export(&self, other: &Self) -> bool {
+        let fixed = |columns: &Self| -> Vec<&str> {
+            let fields = columns.fields.keys().map(|(field, _)| *field);
+            fields
+                .filter(|field| !OPTION.contains(field) && !field.starts_with("seo_"))
+                .collect()
+        };
+        matches!(self.format, Format::Shopify | Format::WooCommerce)
+            && self.format == other.format
+            && fixed(self) == fixed(other)
+    }
+
     /// Explains why the file cannot be read in this format.
     fn obstacle(&self) -> Option<String> {
-        let is_stated = |name: &str| self.stated.iter().flatten().any(|field| field == name);
         let has_attributes = self.fields.keys().any(|(field, _)| OPTION.contains(field));
         let reason = match self.format {
-            Format::Stanchion if self.explained() < 2 || !(is_stated("sku") || is_stated("id")) => {
+            Format::Stanchion
+                if self.explained() < 2 || !(self.is_stated("sku") || self.is_stated("id")) =>
+            {
                 "the file's columns are not known: map one to `sku`, and the others to fields such as `regular_price`"
             }
             Format::ShopifyInventory if self.stated.iter().any(Option::is_some) => {
@@ -229,72 +267,26 @@ impl Columns {
     }
 
     pub(super) fn refusal(&self, reason: String) -> ShopFileError {
-        let columns = self.described();
+        let columns = self.described(&BTreeSet::new());
         ShopFileError::Columns { reason, columns }
     }
 
-    /// Lists the columns for the user. Those of an export get no proposals, because our CSV would give them another meaning.
-    pub(super) fn described(&self) -> Vec<Column> {
-        let mut columns = propose(&self.headers, &self.stated);
-        columns.retain(|column| !column.header.is_empty());
-        if self.format == Format::Shopify
+    /// Lists the columns for the user, with a proposal for each `undecided` one. No field is proposed for an export, because our CSV would
+    /// give its columns another meaning.
+    pub(super) fn described(&self, undecided: &BTreeSet<usize>) -> Vec<Column> {
+        let is_export = self.format == Format::Shopify
             || !self.is_list()
-            || self.has(&["published", "visibility"])
-        {
-            for column in &mut columns {
-                column.proposal = None;
+            || self.has(&["published", "visibility"]);
+        // A column such as `Stock status` must not take the field of one that has the numbers.
+        let is_open = |at| undecided.is_empty() || undecided.contains(&at);
+        let mut columns = propose(&self.headers, &self.stated, is_open);
+        for (at, column) in columns.iter_mut().enumerate() {
+            if is_export || column.proposal.is_none() {
+                column.proposal = undecided.contains(&at).then(|| IGNORE.to_owned());
             }
         }
+        columns.retain(|column| !column.header.is_empty() || column.proposal.is_some());
         columns
-    }
-
-    /// Lists the columns that look like a price or a quantity, and that neither the format nor the user has explained.
-    pub(super) fn unexplained_amounts(&self) -> Vec<usize> {
-        let has_location = self
-            .headers
-            .iter()
-            .any(|header| letters(header) == "location");
-        let is_usual = |at: usize, header: &str| match self.format {
-            // The prices of other markets, and the measures for a price per unit.
-            Format::Shopify => {
-                let of_market = header
-                    .split_once(" / ")
-                    .and_then(|(label, _)| meaning("shopify", label));
-                self.has(&["price"])
-                    && (matches!(of_market, Some("price" | "compare_at"))
-                        || header.contains("measure"))
-            }
-            // A plugin's prices per unit of measure, which follow from the price.
-            Format::WooCommerce
-                if header.starts_with("unit price ") || header.contains("grundpreis") =>
-            {
-                self.has(&["price"])
-            }
-            // In any language, the threshold for low stock follows the quantity.
-            Format::WooCommerce => {
-                let [before, after] =
-                    ["quantity", "backorders"].map(|field| self.fields.get(&(field, 0)));
-                header == "low stock amount"
-                    || (before.is_some_and(|before| before + 1 == at) && after == Some(&(at + 1)))
-            }
-            Format::ShopifyInventory if has_location => {
-                let header = letters(header);
-                ["onhand", "available", "unavailable"]
-                    .iter()
-                    .any(|state| header.starts_with(state))
-            }
-            // A location can have any name.
-            Format::ShopifyInventory => true,
-            Format::Stanchion => false,
-        };
-        let is_unexplained = |&at: &usize| {
-            let header = self.headers[at].to_lowercase();
-            self.stated[at].is_none()
-                && !self.is_used(at)
-                && looks_like_amount(&header)
-                && !is_usual(at, &header)
-        };
-        (0..self.headers.len()).filter(is_unexplained).collect()
     }
 
     /// Lists the columns with fields that the variants of a product share, besides the name.
@@ -338,16 +330,21 @@ impl Columns {
             stated: stated.to_vec(),
             fields: BTreeMap::new(),
             custom: Vec::new(),
+            unread: Vec::new(),
             milligrams_per_unit: 1_000,
             guessed: None,
+        };
+        let section = if format == Format::WooCommerce {
+            "woocommerce"
+        } else {
+            "shopify"
         };
         for (at, header) in headers.iter().enumerate() {
             match (format, &stated[at]) {
                 (Format::Stanchion, Some(_)) => {}
                 (Format::Stanchion, None) => columns.stated[at] = sheet::column(header),
-                (_, Some(field)) => columns.add_mapped(at, field),
-                (Format::WooCommerce, None) => columns.add_named(at, "woocommerce", header),
-                (_, None) => columns.add_named(at, "shopify", header),
+                (_, Some(field)) => columns.add_mapped(at, section, field),
+                (_, None) => columns.add_named(at, section, header),
             }
         }
         columns.custom.truncate(MAX_CUSTOM);
@@ -374,10 +371,15 @@ impl Columns {
             self.custom.push((at, key.to_owned(), Custom::Private));
         } else if let Some((prefix, key)) = header.split_once(':')
             && !prefix.contains(char::is_numeric)
-            && !looks_like_amount(prefix)
+            && resembled_amount(prefix).is_none()
         {
-            if let Some(field) = meaning("meta", key).filter(|field| !self.has(&[field])) {
-                self.fields.insert((field, 0), at);
+            if let Some(field) = meaning("meta", key) {
+                let last = self
+                    .fields
+                    .range((field, 0)..=(field, u32::MAX))
+                    .next_back();
+                let number = last.map_or(0, |((_, number), _)| number + 1);
+                self.fields.insert((field, number), at);
             } else {
                 self.custom.push((at, key.to_owned(), Custom::Private));
             }
@@ -385,13 +387,15 @@ impl Columns {
     }
 
     /// Gives a column one of our fields, in place of the column that the format has for it.
-    fn add_mapped(&mut self, at: usize, field: &str) {
-        let known = match (self.format, field) {
-            (Format::WooCommerce, "regular_price") => Some("price"),
-            (Format::WooCommerce, "sale_price") => Some("sale_price"),
-            _ => MAPPABLE.split(' ').find(|known| *known == field),
+    fn add_mapped(&mut self, at: usize, format: &str, field: &str) {
+        let field = match (self.format, field) {
+            (Format::WooCommerce, "regular_price") => "price",
+            // In an export, these names stand for something else.
+            (_, "id" | "position" | "categories") => return,
+            _ => field,
         };
-        if let Some(field) = known {
+        let mut known = section(format).chain(section("meta"));
+        if let Some((field, _)) = known.find(|(known, _)| *known == field) {
             self.fields.insert((field, 0), at);
         } else if let Some(name) = field.strip_prefix("attribute:") {
             self.custom.push((at, name.to_owned(), Custom::Public));

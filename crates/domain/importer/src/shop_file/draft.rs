@@ -23,6 +23,8 @@ pub struct ShopProduct {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct ProductRows {
     pub is_shopify: bool,
+    /// Whether the rows put back on sale what an import has withdrawn. A price list does not show that the old shop still sells it.
+    pub restores: bool,
     pub shape: Shape,
     pub columns: KnownColumns,
     pub currency: String,

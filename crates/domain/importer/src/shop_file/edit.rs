@@ -16,8 +16,8 @@ use super::prices::{Cell, Pricing};
 
 /// Note with the columns that keep a product from being active, or a variant from being enabled.
 pub(super) const HIDDEN_BY: &str = "hidden_by";
-/// The cause in that note if a complete file lacked the variant.
-const MISSING: &str = "missing";
+/// Note that marks a product or a variant which is off sale only because a complete file lacked it.
+pub(super) const WITHDRAWN: &str = "withdrawn";
 
 impl ProductCells {
     /// Applies everything but the attributes, which depend on the options.
@@ -113,8 +113,6 @@ impl AttributeCell {
 #[derive(Clone, Copy)]
 pub(super) struct Reading {
     pub is_new: bool,
-    /// Whether the row is from a list, which does not show that the old shop still sells the variant.
-    pub is_list: bool,
     /// Whether it is a variation whose parent is not in the file. An empty cell then means "as the parent", which is unknown.
     pub lacks_parent: bool,
 }
@@ -160,9 +158,6 @@ impl VariantRow {
                 cell.apply(name, &mut fields.attributes, &mut fields.private_attributes);
             }
         }
-        if !reading.is_list {
-            vetoes.insert(MISSING, false);
-        }
         if repriced.is_priced || reading.is_new {
             vetoes.insert("price", !repriced.is_priced);
         }
@@ -171,10 +166,10 @@ impl VariantRow {
     }
 }
 
-/// Disables a variant until an export has it again.
-pub(crate) fn withdraw_variant(fields: &mut VariantFields) {
-    fields.enabled = false;
-    set_note(&mut fields.origin, HIDDEN_BY, Some(MISSING.to_owned()));
+/// Notes that a product or a variant is off sale until a file has it again.
+pub(crate) fn mark_withdrawn(origin: &mut Origin) {
+    origin.remove(HIDDEN_BY);
+    origin.insert(WITHDRAWN.to_owned(), "true".to_owned());
 }
 
 /// Tells whether any column hides a product or a variant. The note answers for the columns that the file lacks, and is updated.

@@ -10,8 +10,7 @@ use super::values::{last_mark, one_line};
 use super::{ShopFileError, Warnings};
 use crate::{BadLine, Reason};
 
-/// Largest number of rows of a file.
-pub(super) const MAX_ROWS: u32 = 2_000_000;
+const CUT_OFF: &str = "the file seems to be cut off in its last cell: export it again, or end the row with a line break";
 
 #[derive(Clone, Copy)]
 pub(super) struct Entry {
@@ -40,8 +39,6 @@ pub(super) struct Index {
     variants: HashSet<u64>,
     /// Decimal marks that the prices of the file use.
     pub marks: String,
-    /// Columns that have a value.
-    pub filled: Vec<bool>,
     pub rows: u64,
 }
 
@@ -99,26 +96,36 @@ fn damage(row: &Row, delimiter: u8) -> Option<&'static str> {
     }
 }
 
+/// Whether a file ends in the middle of an amount or a status, where `1` may have been `10`. A row `is_short` if all others have more cells.
+fn is_cut_off(row: &Row, is_short: bool) -> bool {
+    if row.has_line_break {
+        return false;
+    }
+    let ends_in = |field| row.columns.fields.get(&(field, 0)) == Some(&(row.cells.len() - 1));
+    if ends_in("status") {
+        let status = row.text("status").to_lowercase();
+        !matches!(&*status, "" | "active" | "draft" | "archived" | "unlisted")
+    } else {
+        is_short
+            && ["price", "sale_price", "compare_at", "quantity"]
+                .into_iter()
+                .any(ends_in)
+    }
+}
+
 impl Index {
     pub(super) fn read<R: Read + Seek>(
         table: &mut Table<R>,
         warnings: &mut Warnings,
     ) -> Result<Self, ShopFileError> {
-        let filled = vec![false; table.columns.headers.len()];
-        let mut index = Self {
-            filled,
-            ..Self::default()
-        };
+        let mut index = Self::default();
         let mut seen = HashSet::new();
         // Shopify omits empty cells at the end of a row, so only a last row that is shorter than all others points to damage.
-        let mut fewest_cells = index.filled.len();
+        let mut most_omitted = 0;
         let mut short_row: Option<Row> = None;
         while let Some(row) = table.next_row()? {
             index.rows += 1;
-            if table.row > MAX_ROWS {
-                let reason = "the file has more than 2,000,000 rows: export the products in parts";
-                return Err(ShopFileError::Invalid(reason.to_owned()));
-            }
+            let width = row.columns.headers.len();
             if row.cells.as_slice().trim().is_empty() {
                 continue;
             }
@@ -127,16 +134,13 @@ impl Index {
             {
                 warnings.add(&last, "short_row", last.text("name"));
             }
-            if let Some(reason) = damage(&row, table.delimiter()) {
+            let omitted = width.saturating_sub(row.cells.len());
+            let cut_off = is_cut_off(&row, omitted > most_omitted).then_some(CUT_OFF);
+            if let Some(reason) = damage(&row, table.delimiter()).or(cut_off) {
                 index.damaged.push_back((table.row, reason));
                 continue;
             }
-            let cells = row
-                .cells
-                .iter()
-                .take(index.filled.len())
-                .collect::<Vec<_>>()
-                .join("\0");
+            let cells = row.cells.iter().take(width).collect::<Vec<_>>().join("\0");
             // A row without a handle and a name continues the product above it, so it can equal a row of another product.
             let continues = row.is_shopify() && !row.columns.is_list() && handle(&row).is_empty();
             if !continues && !seen.insert(hash(cells)) {
@@ -147,8 +151,8 @@ impl Index {
                 warnings.add(&row, "encoding", row.text("name"));
             }
             index.add(&row);
-            if row.cells.len() < fewest_cells {
-                fewest_cells = row.cells.len();
+            if omitted > most_omitted {
+                most_omitted = omitted;
                 short_row = Some(row);
             }
         }
@@ -197,9 +201,6 @@ impl Index {
     }
 
     fn add(&mut self, row: &Row) {
-        for (filled, cell) in self.filled.iter_mut().zip(&row.cells) {
-            *filled |= !cell.is_empty();
-        }
         if let Some((mark, false)) = last_mark(row.text("price"))
             && !self.marks.contains(mark)
         {

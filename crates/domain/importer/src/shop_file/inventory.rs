@@ -11,7 +11,7 @@ use stanchion_catalog::limits::{MAX_ATTRIBUTE_TEXT, MAX_NAME};
 use stanchion_catalog::{Catalog, CatalogError, OptionValues, check_sku};
 
 use super::columns::letters;
-use super::index::{MAX_ROWS, bad_row, sku};
+use super::index::{bad_row, sku};
 use super::matching::HANDLE;
 use super::product::{option_name, possible_slugs};
 use super::table::{Row, Table};
@@ -189,10 +189,8 @@ impl<R: Read + Seek> Inventory<R> {
                     .flat_map(|row| row.levels)
                     .map(|(name, _)| name),
             );
-            if locations.len() > MAX_LOCATIONS || table.row > MAX_ROWS {
-                return invalid(
-                    "the file has more than 100 locations or 2,000,000 rows: export it in parts",
-                );
+            if locations.len() > MAX_LOCATIONS {
+                return invalid("the file has more than 100 locations: export it in parts");
             }
         }
         table.seek(start)?;
@@ -205,7 +203,12 @@ impl<R: Read + Seek> Inventory<R> {
 
     /// Reports on the files and their columns.
     pub fn report(&self) -> Report {
-        self.table.report()
+        // The table does not know which columns the layout reads.
+        Report {
+            private_columns: Vec::new(),
+            ignored_columns: Vec::new(),
+            ..self.table.report()
+        }
     }
 
     /// The names of the file's locations.

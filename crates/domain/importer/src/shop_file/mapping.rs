@@ -9,7 +9,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::columns::{letters, meaning};
+use super::columns::{letters, meaning, section};
 use super::{Format, sheet};
 
 /// The field of a column that the user leaves out.
@@ -18,32 +18,6 @@ pub(super) const IGNORE: &str = "ignore";
 const MAX_MAPPED: usize = 1_000;
 /// Length from which a hint also counts as a part of a word, as in `Verkaufspreis`.
 const MIN_PART: usize = 5;
-/// Fields with the words that hint at them. The first match counts.
-const HINTS: [(&str, &str); 8] = [
-    (
-        "cost",
-        "cost costs costprice unitcost wholesale purchaseprice ek einkaufspreis",
-    ),
-    (
-        "sale_price",
-        "saleprice specialprice offerprice angebotspreis aktionspreis",
-    ),
-    (
-        "regular_price",
-        "price msrp rrp retail preis vk uvp prix tarif precio pvp prezzo preço prijs pris cena цена eur usd gbp",
-    ),
-    (
-        "sku",
-        "sku itemno itemnumber itemcode productcode partno partnumber articleno articlenumber artnr artikelnr artikelnummer ref",
-    ),
-    (
-        "quantity",
-        "quantit qty stock inventory onhand available units bestand menge anzahl cantidad estoque voorraad aantal ilość остаток",
-    ),
-    ("barcode", "barcode ean gtin upc"),
-    ("description", "description beschreibung"),
-    ("name", "name productname title bezeichnung nom nombre"),
-];
 
 /// How to read a CSV file. By default, its headers decide.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -67,7 +41,7 @@ pub struct MappedColumn {
 pub struct Column {
     /// Its header.
     pub header: String,
-    /// The field that the header resembles. It has no effect until you map the column to it.
+    /// The field that the header resembles, or `ignore`. It has no effect until you map the column to it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proposal: Option<String>,
 }
@@ -137,7 +111,7 @@ fn resembled_field(header: &str) -> Option<&'static str> {
     let words: Vec<_> = lowercase.split(|c: char| !c.is_alphabetic()).collect();
     let fits =
         |hint: &str| words.contains(&hint) || (hint.len() >= MIN_PART && joined.contains(hint));
-    let (field, _) = HINTS.iter().find(|(_, hints)| hints.split(' ').any(fits))?;
+    let (field, _) = section("hint").find(|(_, hint)| fits(hint))?;
     Some(field)
 }
 
@@ -145,34 +119,36 @@ fn resembled_field(header: &str) -> Option<&'static str> {
 fn likely_field(header: &str) -> Option<&'static str> {
     match meaning("woocommerce", header) {
         Some("price") => Some("regular_price"),
-        Some(field) => HINTS
-            .iter()
-            .any(|(ours, _)| *ours == field)
+        Some(field) => section("hint")
+            .any(|(ours, _)| ours == field)
             .then_some(field),
         None => resembled_field(header),
     }
 }
 
-/// Whether a header looks like that of a price or a quantity.
-pub(super) fn looks_like_amount(header: &str) -> bool {
-    matches!(
-        likely_field(header).or_else(|| resembled_field(header)),
-        Some("cost" | "sale_price" | "regular_price" | "quantity")
-    )
+/// Returns the price or the quantity that a header resembles.
+pub(super) fn resembled_amount(header: &str) -> Option<&'static str> {
+    likely_field(header)
+        .filter(|field| matches!(*field, "cost" | "sale_price" | "regular_price" | "quantity"))
 }
 
-/// Proposes each field for at most one column. `known` has the fields that the columns have already.
-pub(super) fn propose(headers: &[String], known: &[Option<String>]) -> Vec<Column> {
+/// Proposes each field for at most one column that `is_open`. `known` has the fields that the columns have already.
+pub(super) fn propose(
+    headers: &[String],
+    known: &[Option<String>],
+    is_open: impl Fn(usize) -> bool,
+) -> Vec<Column> {
     let mut taken: HashSet<&str> = known.iter().flatten().map(String::as_str).collect();
     if taken.contains("price") {
         taken.insert("regular_price");
     }
-    let column = |(header, known): (&String, &Option<String>)| {
-        let proposal = likely_field(header).filter(|field| known.is_none() && taken.insert(field));
+    let column = |(at, header): (usize, &String)| {
+        let proposal = likely_field(header)
+            .filter(|field| is_open(at) && known[at].is_none() && taken.insert(field));
         Column {
             header: header.clone(),
             proposal: proposal.map(str::to_owned),
         }
     };
-    headers.iter().zip(known).map(column).collect()
+    headers.iter().enumerate().map(column).collect()
 }

@@ -9,7 +9,7 @@ use stanchion_catalog::{
 
 use super::MAX_GALLERY;
 use super::draft::{Claim, ProductCells, ProductRows, Shape, VariantRow};
-use super::edit::{HIDDEN_BY, Reading, set_note};
+use super::edit::{HIDDEN_BY, Reading, WITHDRAWN, set_note};
 use super::index::hash;
 use super::matching::{HANDLE, Matched, ORIGINAL_SKU, Skus, WOOCOMMERCE_ID, unmatched};
 use super::product::attribute_name;
@@ -209,6 +209,13 @@ impl<'a> Planner<'a> {
             self.plan.warnings.push((line, "changed_handle", example));
         }
         if let Some(cells) = &rows.cells {
+            let fields = &mut self.input.fields;
+            if (rows.restores || cells.hidden.contains_key("status"))
+                && fields.origin.remove(WITHDRAWN).is_some()
+                && fields.status == Status::Archived
+            {
+                fields.status = Status::Active;
+            }
             self.apply_identity();
             cells.apply(rows.is_shopify, &mut self.input.fields);
             self.apply_attributes(cells, &matched);
@@ -330,7 +337,6 @@ impl<'a> Planner<'a> {
         let rows = self.rows;
         let reading = Reading {
             is_new: at.is_none(),
-            is_list: rows.shape == Shape::List || !rows.columns.has_name,
             lacks_parent: !rows.is_shopify
                 && rows.cells.is_none()
                 && !self.current.is_some_and(is_simple),
@@ -376,6 +382,9 @@ impl<'a> Planner<'a> {
         }
         if row.source_id.is_some() {
             set_note(&mut fields.origin, WOOCOMMERCE_ID, row.source_id.clone());
+        }
+        if rows.restores && fields.origin.remove(WITHDRAWN).is_some() {
+            fields.enabled = true;
         }
         if let Some(kind) = row.apply(reading, fields) {
             warn(kind, sku.clone());

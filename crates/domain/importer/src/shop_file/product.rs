@@ -248,7 +248,11 @@ impl Mapper {
     }
 
     fn seo_text(&mut self, row: &Row, field: &'static str, max_length: usize) -> Cell<String> {
-        match row.get(field).map(|text| self.line(row, text, max_length)) {
+        // A shop that has changed its SEO plugin has the columns of both.
+        let columns = row.columns.fields.range((field, 0)..=(field, u32::MAX));
+        let texts = columns.map(|(_, at)| row.cell(*at));
+        let best = texts.min_by_key(|text| (text.is_empty(), values::has_placeholder(text)));
+        match best.map(|text| self.line(row, text, max_length)) {
             None => Cell::Unknown,
             Some(line) if line.is_empty() => Cell::Empty,
             Some(line) if !row.is_shopify() && values::has_placeholder(&line) => {

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use stanchion_catalog::currency;
 use stanchion_catalog::limits::{MAX_NAME, MAX_PRODUCT_BYTES, MAX_VARIANTS};
 
-use super::columns::Custom;
 use super::draft::{KnownColumns, ProductRows, Shape, ShopProduct};
 use super::index::{Entry, Index, bad_row, handle};
 use super::product::Mapper;
@@ -66,19 +65,7 @@ impl<R: Read + Seek> Reader<R> {
                 &columns.headers[at],
             );
         }
-        let ignored =
-            (0..index.filled.len()).filter(|at| index.filled[*at] && !columns.is_used(*at));
-        let private = columns
-            .custom
-            .iter()
-            .filter(|(at, _, kind)| *kind == Custom::Private && index.filled[*at]);
-        let report = Report {
-            private_columns: private
-                .map(|(at, ..)| one_line(&columns.headers[*at]))
-                .collect(),
-            ignored_columns: ignored.map(|at| one_line(&columns.headers[at])).collect(),
-            ..table.report()
-        };
+        let report = table.report();
         let file_skus = Arc::new(index.skus.keys().copied().collect());
         let mapper = Mapper {
             index,
@@ -103,10 +90,14 @@ impl<R: Read + Seek> Reader<R> {
 
     /// Reports on the products that were read so far.
     pub fn report(&self) -> Report {
-        Report {
-            warnings: self.mapper.warnings.to_vec(),
-            ..self.report.clone()
-        }
+        let mut report = self.report.clone();
+        report.warnings.extend(self.mapper.warnings.to_vec());
+        report
+    }
+
+    /// Whether the file can create products, unlike a list of prices or quantities.
+    pub(crate) fn has_products(&self) -> bool {
+        self.table.columns.has_products()
     }
 
     fn read(&mut self) -> Result<Option<ShopProduct>, ShopFileError> {
@@ -211,6 +202,7 @@ impl<R: Read + Seek> Reader<R> {
         let has_order = is_shopify || shape == Shape::Single || has_position;
         let rows = ProductRows {
             is_shopify,
+            restores: head.columns.has_products(),
             shape,
             columns: KnownColumns {
                 has_sku: head.get("sku").is_some(),

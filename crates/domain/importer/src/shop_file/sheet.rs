@@ -24,7 +24,6 @@ pub(super) use self::columns::column;
 pub use self::export::SheetColumns;
 use self::product::SheetProduct;
 use self::row::SheetRow;
-use super::index::MAX_ROWS;
 use super::mapping::IGNORE;
 use super::table::{OPEN_QUOTE, Place, Row, Table};
 use super::{Mapping, Report, ShopFileError};
@@ -129,15 +128,15 @@ impl<R: Read + Seek> Sheet<R> {
             return Err(ShopFileError::Invalid(reason.to_owned()));
         }
         let start = table.next_place();
-        while table.next_row()?.is_some() {
-            if table.row > MAX_ROWS {
-                let reason = "the file has more than 2,000,000 rows: import it in parts";
-                return Err(ShopFileError::Invalid(reason.to_owned()));
-            }
-        }
+        while table.next_row()?.is_some() {}
         table.seek(start)?;
         let columns = columns.into_iter().map(Option::unwrap_or_default).collect();
         Ok(Self { table, columns })
+    }
+
+    /// Whether the file can create products, unlike a list of prices or quantities.
+    pub(crate) fn has_products(&self) -> bool {
+        self.table.columns.has_products()
     }
 
     /// Passes the draft of each product to `batcher`, in the order of their first rows.
@@ -156,9 +155,10 @@ impl<R: Read + Seek> Sheet<R> {
             self.columns = self.columns.iter().map(keep).collect();
         }
         let entries = self.index(&catalog, seen, &batcher).await?;
+        let restores = self.has_products();
         let mut products = 0;
         for entries in entries.chunk_by(|a, b| a.first_row == b.first_row) {
-            let mut product = SheetProduct::new(entries[0].product, set_stock);
+            let mut product = SheetProduct::new(entries[0].product, set_stock, restores);
             for entry in entries {
                 let row = self.table.row_at(entry.place).map_err(io::Error::from)?;
                 let row = SheetRow::new(&self.columns, &row, product.last_row());
@@ -170,15 +170,9 @@ impl<R: Read + Seek> Sheet<R> {
             batcher.add(product, None).await?;
         }
         batcher.flush().await?;
-        let columns = &self.table.columns;
-        let headers = columns.headers.iter().enumerate();
-        let ignored = headers.filter(|(at, header)| !header.is_empty() && !columns.is_used(*at));
         Ok(Report {
             products,
             variants: entries.len() as u64,
-            ignored_columns: ignored
-                .map(|(_, header)| super::values::one_line(header))
-                .collect(),
             ..self.table.report()
         })
     }

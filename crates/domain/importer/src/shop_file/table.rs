@@ -1,15 +1,21 @@
-//! Rows of CSV files in any usual encoding and with any usual delimiter. Several files with the same header form one table.
+//! Rows of CSV files in any usual encoding and with any usual delimiter. Several files form one table.
 
+use std::collections::{BTreeSet, HashSet};
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
 use std::sync::Arc;
 
 use csv::{ByteRecord, Position, ReaderBuilder, StringRecord};
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 
-use super::columns::{Columns, OPTION, meaning};
-use super::values::{clip, join, number};
-use super::{DETECT_BYTES, Format, Mapping, Report, ShopFileError};
+use super::columns::{Columns, Custom, OPTION, meaning};
+use super::unread::Unread;
+use super::values::{clip, join, one_line};
+use super::{DETECT_BYTES, Format, Mapping, Report, ShopFileError, Warnings};
 
+/// Largest number of rows of all files.
+const MAX_ROWS: u32 = 2_000_000;
+/// Largest number of columns of a file whose header differs from the first file's, and so needs memory of its own.
+const MAX_OWN_COLUMNS: usize = 2_000;
 /// Largest size of a row. Descriptions can contain whole images.
 const MAX_ROW_BYTES: usize = 16 << 20;
 /// Largest number of delimiters in a row. The parser needs eight bytes for each cell, even an empty one.
@@ -154,6 +160,11 @@ impl Place {
 /// One file of a table.
 struct Part<R> {
     parser: csv::Reader<Source<R>>,
+    columns: Arc<Columns>,
+    /// Whether each column has had a value.
+    filled: Vec<bool>,
+    /// The unread columns that have had a price or a quantity.
+    undecided: BTreeSet<usize>,
     /// Number of rows up to the header, and the offset after it.
     header_rows: u32,
     header_end: u64,
@@ -163,11 +174,7 @@ struct Part<R> {
 
 impl<R: Read + Seek> Part<R> {
     /// Reads the header. A file in UTF-16 takes its size from `utf16_room`.
-    fn open(
-        mut file: R,
-        mapping: &Mapping,
-        utf16_room: &mut u64,
-    ) -> Result<(Self, Columns), ShopFileError> {
+    fn open(mut file: R, mapping: &Mapping, utf16_room: &mut u64) -> Result<Self, ShopFileError> {
         let invalid = |reason: &str| ShopFileError::Invalid(reason.to_owned());
         let mut bytes = Vec::new();
         file.rewind()?;
@@ -191,7 +198,13 @@ impl<R: Read + Seek> Part<R> {
             row_delimiters: 0,
             progress: Progress::Content,
         };
+        let mut columns = header.columns;
+        let width = columns.headers.len();
+        columns.unread = (0..width).map(|at| Unread::of(&columns, at)).collect();
         let mut part = Self {
+            columns: Arc::new(columns),
+            filled: vec![false; width],
+            undecided: BTreeSet::new(),
             parser: parser(source, header.delimiter),
             header_rows: header.row,
             header_end: 0,
@@ -201,7 +214,38 @@ impl<R: Read + Seek> Part<R> {
             part.read(row, &mut ByteRecord::new())?;
         }
         part.header_end = part.parser.position().byte();
-        Ok((part, header.columns))
+        Ok(part)
+    }
+
+    /// Records which columns a row fills.
+    fn inspect(&mut self, row: &Row) {
+        for (at, (cell, unread)) in row.cells.iter().zip(&self.columns.unread).enumerate() {
+            self.filled[at] |= !cell.is_empty();
+            if unread.is_some_and(|unread| unread.drops_amount(cell)) {
+                self.undecided.insert(at);
+            }
+        }
+    }
+
+    /// Refuses to drop a price or a quantity. Every reader passes all rows once before it imports the first.
+    fn check_amounts(&self) -> Result<(), ShopFileError> {
+        if self.undecided.is_empty() {
+            return Ok(());
+        }
+        let headers = self.undecided.iter().map(|at| &self.columns.headers[*at]);
+        let headers = join(headers, "`, `");
+        let headers = clip(&headers, 500);
+        let loss =
+            format!("the numbers in `{headers}` would be dropped, and may be prices or quantities");
+        if self.columns.format == Format::ShopifyInventory {
+            return Err(self.columns.refusal(format!(
+                "{loss}: move each such column to a file of its own"
+            )));
+        }
+        Err(ShopFileError::Columns {
+            reason: format!("{loss}: map each such column to a field, or to `ignore`"),
+            columns: self.columns.described(&self.undecided),
+        })
     }
 
     /// Reads the next record, and returns whether there was one.
@@ -222,9 +266,11 @@ pub(super) struct Table<R> {
     parts: Vec<Part<R>>,
     /// Index of the file that is being read.
     part: u32,
+    /// The columns of the first file.
     pub columns: Arc<Columns>,
-    /// See [`Columns::unexplained_amounts`].
-    unexplained: Vec<usize>,
+    /// Whether all rows have been read once.
+    is_inspected: bool,
+    warnings: Warnings,
     /// Number of the last row that was read.
     pub row: u32,
 }
@@ -235,29 +281,42 @@ impl<R: Read + Seek> Table<R> {
         let mut opened = files
             .into_iter()
             .map(|file| Part::open(file, mapping, &mut utf16_room));
-        let (first, columns) = opened
+        let first = opened
             .next()
             .ok_or_else(|| ShopFileError::Invalid("there is no file".to_owned()))??;
         let row = first.header_rows;
+        let columns = Arc::clone(&first.columns);
         let mut parts = vec![first];
         for (further, number) in opened.zip(2..) {
             let invalid = |reason: &str| ShopFileError::Invalid(format!("file {number}: {reason}"));
             match further {
-                Ok((part, own)) if own.headers == columns.headers => parts.push(part),
-                Ok(_) | Err(ShopFileError::Columns { .. }) => {
+                Ok(mut part) if part.columns.headers == columns.headers => {
+                    part.columns = Arc::clone(&columns);
+                    parts.push(part);
+                }
+                Ok(part)
+                    if columns.is_same_export(&part.columns)
+                        && part.filled.len() <= MAX_OWN_COLUMNS =>
+                {
+                    parts.push(part);
+                }
+                Ok(_) => {
                     return Err(invalid(
                         "its columns differ from those of the first file: import it separately, and do not declare either import complete",
                     ));
                 }
-                Err(ShopFileError::Invalid(reason)) => return Err(invalid(&reason)),
+                Err(ShopFileError::Invalid(reason) | ShopFileError::Columns { reason, .. }) => {
+                    return Err(invalid(&reason));
+                }
                 Err(error) => return Err(error),
             }
         }
         Ok(Self {
             parts,
             part: 0,
-            unexplained: columns.unexplained_amounts(),
-            columns: Arc::new(columns),
+            columns,
+            is_inspected: false,
+            warnings: Warnings::default(),
             row,
         })
     }
@@ -270,11 +329,32 @@ impl<R: Read + Seek> Table<R> {
             variants: 0,
             images: 0,
             first_rows: self.parts.iter().map(|part| part.first_row).collect(),
-            columns: self.columns.described(),
-            private_columns: Vec::new(),
-            warnings: Vec::new(),
-            ignored_columns: Vec::new(),
+            columns: self.columns.described(&BTreeSet::new()),
+            private_columns: self.filled_headers(|columns, at| {
+                let mut custom = columns.custom.iter();
+                custom.any(|(column, _, kind)| *column == at && *kind == Custom::Private)
+            }),
+            warnings: self.warnings.to_vec(),
+            ignored_columns: self.filled_headers(|columns, at| columns.unread[at].is_some()),
         }
+    }
+
+    /// Lists the headers of the chosen columns that have a value in any file.
+    fn filled_headers(&self, is_chosen: impl Fn(&Columns, usize) -> bool) -> Vec<String> {
+        let mut seen = HashSet::new();
+        let mut headers = Vec::new();
+        for Part {
+            columns, filled, ..
+        } in &self.parts
+        {
+            for (at, header) in columns.headers.iter().enumerate() {
+                if filled[at] && !seen.contains(header) && is_chosen(columns, at) {
+                    seen.insert(header);
+                    headers.push(one_line(header));
+                }
+            }
+        }
+        headers
     }
 
     pub(super) fn delimiter(&self) -> u8 {
@@ -285,7 +365,14 @@ impl<R: Read + Seek> Table<R> {
         let mut place = self.next_place();
         let mut record = ByteRecord::with_capacity(512, self.columns.headers.len());
         while !self.parts[self.part as usize].read(place.0, &mut record)? {
+            let ended = &self.parts[self.part as usize];
+            ended.check_amounts()?;
+            if !self.is_inspected && !ended.filled.contains(&true) {
+                self.warnings
+                    .add_line(ended.first_row.into(), "empty_file", "");
+            }
             let Some(next) = self.parts.get_mut(self.part as usize + 1) else {
+                self.is_inspected = true;
                 return Ok(None);
             };
             next.first_row = place.0;
@@ -293,40 +380,29 @@ impl<R: Read + Seek> Table<R> {
             self.seek(place)?;
         }
         self.row = place.0;
+        if self.row > MAX_ROWS {
+            let reason = "the file has more than 2,000,000 rows: import it in parts";
+            return Err(ShopFileError::Invalid(reason.to_owned()));
+        }
         let cells = StringRecord::from_byte_record(record);
-        let source = self.parts[self.part as usize].parser.get_ref();
+        let part = &mut self.parts[self.part as usize];
+        let source = part.parser.get_ref();
         let row = Row {
             place,
             is_utf8: cells.is_ok(),
+            has_line_break: source.progress == Progress::Content,
             has_open_quote: source.progress == Progress::End,
             cells: cells
                 .unwrap_or_else(|error| error.into_byte_record().iter().map(decode).collect()),
-            columns: Arc::clone(&self.columns),
+            columns: Arc::clone(&part.columns),
         };
-        self.check_amounts(&row)?;
-        Ok(Some(row))
-    }
-
-    /// Refuses to drop a price or a quantity. Every reader passes all rows once before it imports the first.
-    fn check_amounts(&self, row: &Row) -> Result<(), ShopFileError> {
-        let mut present = self
-            .unexplained
-            .iter()
-            .take_while(|at| **at < row.cells.len());
-        if !present.any(|at| number(row.cell(*at), ".,").is_some()) {
-            return Ok(());
+        if !self.is_inspected {
+            if row.has_joined_rows(source.delimiter) {
+                self.warnings.add(&row, "joined_rows", "");
+            }
+            part.inspect(&row);
         }
-        // Later rows may fill the other columns, so all are named at once.
-        let headers = self.unexplained.iter().map(|at| &self.columns.headers[*at]);
-        let headers = join(headers, "`, `");
-        let advice = match self.columns.format {
-            Format::ShopifyInventory => "move each such column to a file of its own",
-            _ => "map each such column to a field, or to `ignore`",
-        };
-        Err(self.columns.refusal(format!(
-            "prices or quantities in `{}` would be dropped: {advice}",
-            clip(&headers, 500)
-        )))
+        Ok(Some(row))
     }
 
     /// Returns the place of the row that will be read next.
@@ -358,12 +434,28 @@ pub(super) struct Row {
     pub place: Place,
     pub cells: StringRecord,
     pub is_utf8: bool,
+    pub has_line_break: bool,
     /// Whether the file ends inside the quotes of the last cell.
     pub has_open_quote: bool,
     pub columns: Arc<Columns>,
 }
 
 impl Row {
+    /// Whether the lines of a cell fit the columns, as they do when two stray quotes have enclosed the rows between them.
+    fn has_joined_rows(&self, delimiter: u8) -> bool {
+        let last_column = self.columns.headers.len() - 1;
+        let delimiters = |line: &str| line.matches(char::from(delimiter)).count();
+        self.cells.iter().enumerate().any(|(at, cell)| {
+            let mut lines = cell.split(['\r', '\n']);
+            let Some((first, last)) = lines.next().zip(lines.next_back()) else {
+                return false;
+            };
+            at + delimiters(first) == last_column
+                && delimiters(last) >= at
+                && lines.all(|line| line.is_empty() || delimiters(line) == last_column)
+        })
+    }
+
     /// Returns a cell without the apostrophe that protects a number or a formula from spreadsheets.
     pub(super) fn cell(&self, column: usize) -> &str {
         let cell = self.cells.get(column).unwrap_or_default().trim();

@@ -392,7 +392,9 @@ impl Mapper {
         let mut slots = Vec::new();
         // The lowercase names that this row has used.
         let mut names = Vec::<String>::new();
-        let columns = row.options().zip(family.head.options());
+        // The product's row can be in a file with fewer columns.
+        let of_head = family.head.options().chain(std::iter::repeat([""; 3]));
+        let columns = row.options().zip(of_head);
         for (([own, value, _], [shared, ..]), (number, has_column)) in
             columns.zip(row.option_numbers())
         {

@@ -25,6 +25,7 @@ macro_rules! on_both_databases {
 
 mod concurrency;
 mod imports;
+mod later_files;
 mod real_products;
 mod sheets;
 mod shop_files;

@@ -126,7 +126,7 @@ async fn an_edit_between_the_quotes_of_an_export_does_not_store_them() {
     assert_eq!(json!(fields.attributes), json!({"fit": "slim"}));
 }
 
-/// Texts made of the pieces that mean something in our CSV or to a spreadsheet.
+/// Texts made of the characters and words that mean something in our CSV or to a spreadsheet.
 fn text() -> impl Strategy<Value = String> {
     r#"([|"',;=:/\\ -]| \| |""|38|1\.5|007|true|null|a|é|\PC){0,4}"#
 }

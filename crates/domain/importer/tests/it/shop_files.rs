@@ -8,7 +8,9 @@ use std::iter::repeat;
 
 use serde_json::{Value, json};
 use stanchion_catalog::Product;
-use stanchion_importer::shop_file::{Inventory, Mapping, ShopFileError, ShopProduct, detect};
+use stanchion_importer::shop_file::{
+    Inventory, Mapping, Sheet, ShopFileError, ShopProduct, detect,
+};
 use stanchion_importer::{Plan, StatedQuantity};
 
 use self::checked::{read, save};
@@ -149,6 +151,7 @@ fn the_format_that_explains_the_most_columns_wins() {
         ("sku,name,regular_price,status,type", Some(Stanchion)),
         ("sku,regular_price,type", Some(Stanchion)),
         ("Handle,SKU,Price,Cost,Stock", None),
+        ("SKU,Name", Some(Stanchion)),
         ("SKU,Name,Categories", None),
         ("Title,SKU,Type,Tags", None),
     ] {
@@ -161,6 +164,14 @@ fn the_format_that_explains_the_most_columns_wins() {
 fn a_row_whose_quote_is_never_closed_is_rejected() {
     for (end, products) in [("", 0), ("\nb,B,9,x\n", 0), ("\"", 1), ("\"\r", 1)] {
         let file = format!("Handle,Title,Price,Tags\na,A,9,\"big{end}");
+        assert_eq!(created(&file).len(), products, "{file}");
+    }
+}
+
+#[test]
+fn a_row_that_is_cut_off_in_its_price_or_status_is_rejected() {
+    for (end, products) in [("1", 1), ("10,act", 1), ("10\n", 2), ("10,active", 2)] {
+        let file = format!("Handle,Title,Price,Status\na,A,9,active\nb,B,{end}");
         assert_eq!(created(&file).len(), products, "{file}");
     }
 }
@@ -193,8 +204,91 @@ fn no_price_or_quantity_is_dropped() {
     let file = "Handle,Title,Option1 Value,SKU,Location,On hand,New price\na,A,,A,Shop,1,9";
     let opened = Inventory::open(vec![std::io::Cursor::new(file)], &Mapping::default());
     assert!(opened.err().unwrap().to_string().contains("`New price`"));
-    let per_unit = "Type,SKU,Name,Regular price,Unit price regular\nsimple,A,Tea,9,90";
-    assert_eq!(created(per_unit).len(), 1);
+}
+
+#[test]
+fn a_full_export_reports_the_amounts_beside_its_own() {
+    let shopify = (
+        "Handle,Title,Body (HTML),Variant Price,Variant Inventory Qty",
+        "a,A,,9,1",
+    );
+    let woocommerce = (
+        "Typ,Artikelnummer,Name,Bilder,Regulärer Preis,Bestand",
+        "simple,A,A,,9,1",
+    );
+    for ((header, row), further) in [
+        (shopify, "Compare At Price / Canada"),
+        (shopify, "Unit Price Total Measure"),
+        (shopify, "Variant Inventory Adjust"),
+        (shopify, "Inventory Available: Shop"),
+        (woocommerce, "Unit price regular"),
+        (woocommerce, "Wholesale price"),
+        (woocommerce, "Geringe Lagermenge"),
+    ] {
+        let file = format!("{header},{further}\n{row},5");
+        let (_, report) = read(file.as_bytes(), "EUR").unwrap();
+        assert_eq!(report.ignored_columns, [further]);
+    }
+}
+
+#[test]
+fn each_column_with_unexplained_numbers_gets_a_proposal() {
+    for (file, expected) in [
+        (
+            "sku,price,Amount,Note,QOH,Code\nA,9,4.50 EUR,Shelf 3,,036000291452\nB,9,,2030-01-01,7,",
+            "Amount=ignore QOH=ignore",
+        ),
+        (
+            "sku,price,Stock status,Qty,Count\nA,9,low,4 boxes,2",
+            "Qty=quantity Count=ignore",
+        ),
+        ("sku,name,New\nA,Lamp,€5.00", "New=ignore"),
+        ("sku,name,\nA,Lamp,17.00", "=ignore"),
+        ("Handle,Title,Price,New price\na,A,9,8", "New price=ignore"),
+        ("Handle,Title,Body (HTML),Price,Qty\na,A,,9,8", "Qty=ignore"),
+    ] {
+        let error = if file.starts_with("sku") {
+            Sheet::open(vec![std::io::Cursor::new(file)], &Mapping::default()).err()
+        } else {
+            read(file.as_bytes(), "EUR").err()
+        };
+        let Some(ShopFileError::Columns { columns, .. }) = error else {
+            panic!("{file} is accepted");
+        };
+        let proposals: Vec<_> = columns
+            .into_iter()
+            .filter_map(|column| Some(format!("{}={}", column.header, column.proposal?)))
+            .collect();
+        assert_eq!(proposals.join(" "), expected);
+    }
+}
+
+#[test]
+fn text_that_a_style_hid_is_reported() {
+    for (style, hides) in [
+        ("opacity:0", true),
+        ("font-size: 0px", true),
+        ("DISPLAY : NONE", true),
+        ("font-size:0.8em", false),
+    ] {
+        let file = format!("Handle,Title,Price,Body\na,A,9,<p style='{style}'>Old</p>");
+        let (_, report) = read(file.as_bytes(), "EUR").unwrap();
+        let mut kinds = report.warnings.iter().map(|warning| &warning.kind);
+        assert_eq!(kinds.any(|kind| kind == "removed_style"), hides, "{style}");
+    }
+}
+
+#[test]
+fn an_seo_text_comes_from_the_plugin_that_has_one() {
+    for (cells, expected) in [
+        ("Old,New", "Old"),
+        (",New", "New"),
+        ("%%title%%,New", "New"),
+    ] {
+        let header = "Type,SKU,Name,Regular price,Meta: _yoast_wpseo_title,Meta: rank_math_title";
+        let products = created(&format!("{header}\nsimple,A,Lamp,9,{cells}"));
+        assert_eq!(products[0].fields.seo_title.as_deref(), Some(expected));
+    }
 }
 
 #[test]

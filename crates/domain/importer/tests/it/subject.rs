@@ -9,10 +9,10 @@ use serde_json::Value;
 use stanchion_catalog::{
     Audience, Catalog, CatalogError, EditKind, Precondition, Product, ProductEdit, Write,
 };
-use stanchion_importer::shop_file::{Mapping, Sheet};
+use stanchion_importer::shop_file::{Format, Mapping, Options, Reader, Sheet, detect};
 use stanchion_importer::{
-    ExportOptions, Gallery, ImportEvent, ImportOptions, ImportSummary, ImportTarget, Importer,
-    Preview, Reason, StatedStock,
+    ExportOptions, Gallery, ImportEvent, ImportOptions, ImportReport, ImportSummary, ImportTarget,
+    Importer, Preview, Reason, StatedQuantity, StatedStock,
 };
 use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::{Migrations, Store, StoreConfig, Tx};
@@ -95,6 +95,32 @@ impl Subject {
         (report.unwrap().summary, bad)
     }
 
+    /// Imports CSV files in any format of products.
+    pub(crate) async fn import_files(
+        &self,
+        texts: &[&str],
+        mut options: ImportOptions,
+    ) -> ImportReport {
+        let (events, _) = mpsc::channel(1);
+        let files = texts
+            .iter()
+            .map(|text| Cursor::new((*text).to_owned()))
+            .collect();
+        let mapping = Mapping::default();
+        let currency = "EUR".to_owned();
+        options.currency = Some(currency.clone());
+        let importer = &self.importer;
+        if detect(texts[0].as_bytes(), &mapping).unwrap() == Some(Format::Stanchion) {
+            let sheet = Sheet::open(files, &mapping).unwrap();
+            let import = importer.import_sheet(sheet, self.target(), options, events);
+            return import.await.unwrap();
+        }
+        let now = self.store.clock().now();
+        let reader = Reader::open(files, &mapping, &Options { currency, now }).unwrap();
+        let import = importer.import_shop_file(reader, self.target(), options, events);
+        import.await.unwrap()
+    }
+
     fn target(&self) -> Arc<dyn ImportTarget> {
         Arc::new(CatalogOnly(self.catalog.clone(), Preview::default()))
     }
@@ -170,6 +196,16 @@ impl ImportTarget for CatalogOnly {
         stocks: &[StatedStock],
     ) -> Result<Vec<Result<bool, CatalogError>>, CatalogError> {
         Ok(stocks.iter().map(|_| Ok(false)).collect())
+    }
+
+    async fn has_quantities(&self, stocks: &[&StatedStock]) -> Result<Vec<bool>, CatalogError> {
+        let is_zero = |stock: &&StatedStock| {
+            matches!(
+                stock.quantity,
+                Some(StatedQuantity::Available(0) | StatedQuantity::OnHand { units: 0, .. })
+            )
+        };
+        Ok(stocks.iter().map(is_zero).collect())
     }
 
     async fn link_images(&self, _: &[(u64, Uuid, &Gallery)]) -> Result<(), CatalogError> {

@@ -165,8 +165,16 @@ async fn check(header: &str, identifying: usize, product: Generator) {
             }
             let subset = file(header, &products, &columns);
             let rejection = rejection(&shop, &subset).await;
+            // Without prices the file is a list, which fails for a quantity that the whole export did not count.
+            let mut prices = ["Variant Price", "Regular price"]
+                .into_iter()
+                .filter_map(header_at);
+            let is_list = prices.all(|at| !columns.contains(&at));
+            let is_expected = |line: &Value| {
+                line["summary"].is_object() || (is_list && line.to_string().contains("--set-stock"))
+            };
             assert!(
-                rejection.is_none() || kept < identifying,
+                rejection.iter().flatten().all(is_expected) || kept < identifying,
                 "{whole}\n\n{subset}\n\n{rejection:?}"
             );
             assert_same(&subset).await;

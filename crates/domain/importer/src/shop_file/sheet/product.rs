@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use serde_json::{Value, json};
 use stanchion_catalog::limits::MAX_VARIANTS;
 use stanchion_catalog::{
-    CatalogError, EditKind, FieldError, Precondition, Product, ProductEdit, ProductInput, Variant,
-    is_slug,
+    CatalogError, EditKind, FieldError, Precondition, Product, ProductEdit, ProductInput, Status,
+    Variant, is_slug,
 };
 use stanchion_kernel::Uuid;
 
@@ -14,6 +14,7 @@ use super::columns::Field;
 use super::row::{Base, RowChange, SheetRow, error};
 use crate::import::explain_required;
 use crate::plan::{Context, Draft, Keys, Plan, Row, Stored};
+use crate::shop_file::edit::WITHDRAWN;
 use crate::{BadLine, Reason, StatedStock};
 
 /// Largest memory of the rows of a product.
@@ -24,15 +25,18 @@ pub(super) struct SheetProduct {
     /// Its id, if it was stored when the import began.
     id: Option<Uuid>,
     set_stock: bool,
+    /// Whether the rows put back on sale what an import has withdrawn.
+    restores: bool,
     rows: Vec<SheetRow>,
     bytes: usize,
 }
 
 impl SheetProduct {
-    pub(super) fn new(id: Option<Uuid>, set_stock: bool) -> Self {
+    pub(super) fn new(id: Option<Uuid>, set_stock: bool, restores: bool) -> Self {
         Self {
             id,
             set_stock,
+            restores,
             rows: Vec::new(),
             bytes: 0,
         }
@@ -87,6 +91,9 @@ impl SheetProduct {
                 None => row.id().and_then(|id| current?.variant(id)),
             };
             let mut change = row.compare(variant, &base);
+            if self.restores {
+                change.restore(current);
+            }
             if !skus.insert(change.sku) && change.errors.is_empty() {
                 change
                     .errors
@@ -261,7 +268,13 @@ fn apply(
     if changes.len() > 1 {
         FieldError::none_in(input.check(current))?;
     }
+    if input.fields.status != Status::Archived {
+        input.fields.origin.remove(WITHDRAWN);
+    }
     for variant in &mut input.variants {
+        if variant.pointer.is_some() && variant.fields.enabled {
+            variant.fields.origin.remove(WITHDRAWN);
+        }
         variant.pointer.iter_mut().for_each(String::clear);
     }
     Ok(input)

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use stanchion_catalog::{
-    CatalogError, FieldError, Product, Variant, VariantFields, currency, normalize_sku, pointer_to,
+    CatalogError, FieldError, Product, Status, Variant, VariantFields, currency, normalize_sku,
+    pointer_to,
 };
 use stanchion_kernel::{Timestamp, Uuid};
 
@@ -13,6 +14,7 @@ use super::cells;
 use super::columns::{Field, PRICE, Part};
 use crate::StatedQuantity;
 use crate::plan::Context;
+use crate::shop_file::edit::WITHDRAWN;
 use crate::shop_file::prices::{Cell, SaleCells, has_ended};
 use crate::shop_file::table::Row;
 
@@ -64,6 +66,23 @@ impl RowChange<'_> {
         self.row.get("version").is_none()
             && (can_clear || self.row.filled(column).is_some())
             && !self.product_cells.contains_key(column)
+    }
+
+    /// Puts back on sale what an import has withdrawn, unless the row's own cells decide that.
+    pub(super) fn restore(&mut self, product: Option<&Product>) {
+        if let Some(Product { fields, .. }) = product
+            && fields.status == Status::Archived
+            && fields.origin.contains_key(WITHDRAWN)
+            && self.row.filled("status").is_none()
+        {
+            self.product_cells.insert("status", json!(Status::Active));
+        }
+        if let Some(Variant { fields, .. }) = self.variant
+            && fields.origin.contains_key(WITHDRAWN)
+            && self.row.filled("enabled").is_none()
+        {
+            self.patch["enabled"] = true.into();
+        }
     }
 
     pub(super) fn changes_catalog(&self) -> bool {

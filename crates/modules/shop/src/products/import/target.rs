@@ -1,5 +1,6 @@
 //! Connects an import with the stock and the images.
 
+use std::collections::HashMap;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -7,7 +8,9 @@ use async_trait::async_trait;
 use stanchion_catalog::{CatalogError, ImportedImages, Write};
 use stanchion_guard::Switch;
 use stanchion_importer::shop_file::{Format, Warning};
-use stanchion_importer::{Gallery, ImportReport, ImportTarget, Preview, StatedStock};
+use stanchion_importer::{
+    Gallery, ImportReport, ImportTarget, Preview, StatedQuantity, StatedStock,
+};
 use stanchion_kernel::Uuid;
 use stanchion_store::Tx;
 
@@ -93,6 +96,26 @@ impl ImportTarget for Target {
         stocks: &[StatedStock],
     ) -> Result<Vec<Result<bool, CatalogError>>, CatalogError> {
         self.set_later_stock(stocks).await
+    }
+
+    async fn has_quantities(&self, stocks: &[&StatedStock]) -> Result<Vec<bool>, CatalogError> {
+        // The result would reveal the stock to a caller who may only edit the catalog.
+        if !self.can_write_stock {
+            return Ok(vec![false; stocks.len()]);
+        }
+        let skus: Vec<_> = stocks.iter().map(|stock| stock.sku.clone()).collect();
+        let rows = self.products.stock().rows(skus).await?;
+        let rows: HashMap<_, _> = rows.iter().map(|row| (&row.sku, row)).collect();
+        let results = stocks.iter().map(|stock| {
+            let row = rows.get(&stock.sku);
+            let on_hand = row.map_or(0, |row| row.on_hand);
+            let confirmed = row.map_or(0, |row| row.confirmed);
+            stock.quantity.is_none_or(|quantity| match quantity {
+                StatedQuantity::Available(units) => units == on_hand - confirmed,
+                StatedQuantity::OnHand { units, .. } => units.max(0) == on_hand,
+            })
+        });
+        Ok(results.collect())
     }
 
     async fn link_images(&self, galleries: &[(u64, Uuid, &Gallery)]) -> Result<(), CatalogError> {

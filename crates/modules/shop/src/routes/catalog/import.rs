@@ -82,7 +82,7 @@ pub(crate) struct JsonLines(Vec<u8>);
 #[derive(ToSchema)]
 #[expect(dead_code, reason = "it describes a form in the OpenAPI document")]
 pub(crate) struct ImportForm {
-    /// Up to 50 CSV files with the same columns.
+    /// Up to 50 CSV files: the parts of one export, or files with the same columns.
     file: Vec<JsonLines>,
 }
 
