@@ -161,7 +161,7 @@ async fn html_is_sanitized_on_each_write_and_follows_the_text(shop: Shop) {
             _ => drop(
                 shop.import(
                     "currency=EUR",
-                    &format!("Handle,Body (HTML),Variant SKU\na,{hostile},a"),
+                    &format!("Handle,Title,Body (HTML),Variant SKU\na,A,{hostile},a"),
                 )
                 .await,
             ),

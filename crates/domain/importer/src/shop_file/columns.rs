@@ -241,6 +241,14 @@ impl Columns {
             {
                 "the file looks like Shopify's, but does not say which rows belong together: add the column `Handle`, or map its columns"
             }
+            Format::Shopify if self.has_product_fields() && !self.has(&["name"]) => {
+                "the file has product columns such as `Status`, but does not mark each product's first row: add the column `Title`, or map them to `ignore`"
+            }
+            Format::WooCommerce
+                if self.has(&["type"]) && !(self.has(&["sku"]) && self.has(&["name"])) =>
+            {
+                "the file has only a part of WooCommerce's export: include both `SKU` and `Name`, or map `Type` to `ignore` for a list of prices or quantities"
+            }
             Format::WooCommerce
                 if self.is_list()
                     && (self.has_product_fields()
@@ -289,18 +297,9 @@ impl Columns {
         columns
     }
 
-    /// Lists the columns with fields that the variants of a product share, besides the name.
-    pub(super) fn product_fields(&self) -> impl Iterator<Item = usize> {
-        let named = PRODUCT
-            .split(' ')
-            .filter_map(|field| self.fields.get(&(field, 0)));
-        named
-            .copied()
-            .chain(self.custom.iter().map(|custom| custom.0))
-    }
-
+    /// Whether the file has a field that the variants of a product share, besides the name.
     fn has_product_fields(&self) -> bool {
-        self.product_fields().next().is_some()
+        !self.custom.is_empty() || PRODUCT.split(' ').any(|field| self.has(&[field]))
     }
 
     /// Whether the file has one of these fields.

@@ -23,8 +23,6 @@ pub struct ShopProduct {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct ProductRows {
     pub is_shopify: bool,
-    /// Whether the rows put back on sale what an import has withdrawn. A price list does not show that the old shop still sells it.
-    pub restores: bool,
     pub shape: Shape,
     pub columns: KnownColumns,
     pub currency: String,
@@ -65,7 +63,8 @@ pub(super) enum Shape {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct KnownColumns {
     pub has_sku: bool,
-    pub has_name: bool,
+    /// Whether the file has names and prices. Only then can it add products and variants, or restore withdrawn ones.
+    pub has_products: bool,
     /// Whether the file gives the order of the variants.
     pub has_order: bool,
 }

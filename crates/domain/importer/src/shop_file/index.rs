@@ -59,13 +59,6 @@ pub(super) fn handle(row: &Row) -> String {
     }
 }
 
-/// Whether a row of Shopify has a cell that only the first row of a product has.
-fn is_first_row(row: &Row) -> bool {
-    let images = row.columns.fields.get(&("images", 0));
-    let mut columns = row.columns.product_fields().filter(|at| Some(at) != images);
-    columns.any(|at| !row.cell(at).is_empty()) || row.options().any(|[name, ..]| !name.is_empty())
-}
-
 /// Explains why the cells of a row cannot be assigned to the columns.
 fn damage(row: &Row, delimiter: u8) -> Option<&'static str> {
     let width = row.columns.headers.len();
@@ -194,10 +187,7 @@ impl Index {
         cells.extend(row.options().map(|[_, value, _]| value));
         let identity = entry.key ^ hash(cells.join("\0"));
         entry.is_variant = entry.is_variant && self.variants.insert(identity);
-        entry.is_head = match row.get("name") {
-            Some(name) => !name.is_empty(),
-            None => is_first_row(row),
-        };
+        entry.is_head = !row.text("name").is_empty();
     }
 
     fn add(&mut self, row: &Row) {

@@ -28,8 +28,8 @@ const NEEDS_OPTIONS: &str = "the file does not tell the product's variants apart
     the other option columns, and include the product's first row";
 const NEEDS_ATTRIBUTES: &str = "the file does not tell the product's variations apart: add `ID`, `Type`, `Parent` and all \
     attribute columns, and include the parent's row";
-const NEEDS_PRICE: &str =
-    "it is not a known variant, and a new one needs a price: add the price column";
+pub(super) const NEEDS_EXPORT: &str = "it is not in the catalog, and only a file with names and prices can add it: include \
+    Shopify's `Title` and `Variant Price`, or WooCommerce's `Name` and `Regular price`";
 const NEEDS_SKU: &str =
     "it has no SKU of its own: add the columns `ID` and `SKU`, or give it a unique SKU";
 const OPTIONS_TAKEN: &str =
@@ -161,7 +161,7 @@ impl ProductRows {
                 }
                 Some(_) => None,
                 None if !have_all_options => Some(needs_options),
-                None => self.obstacle_to_new(row),
+                None => (!self.columns.has_products).then_some(NEEDS_EXPORT),
             };
             if let Some(reason) = problem {
                 plan.rejected.push(unmatched(row, reason));
@@ -190,16 +190,6 @@ impl ProductRows {
             !sku.is_empty()
         });
         matched
-    }
-
-    /// Explains why a row without a stored variant cannot become a new one.
-    fn obstacle_to_new(&self, row: &VariantRow) -> Option<&'static str> {
-        if !self.is_shopify && !self.columns.has_sku {
-            // The stored variant may have a SKU that this file cannot know.
-            Some(NEEDS_SKU)
-        } else {
-            (!row.prices.has_price() && !row.prices.has_column).then_some(NEEDS_PRICE)
-        }
     }
 }
 

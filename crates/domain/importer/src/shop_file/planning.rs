@@ -11,7 +11,9 @@ use super::MAX_GALLERY;
 use super::draft::{Claim, ProductCells, ProductRows, Shape, VariantRow};
 use super::edit::{HIDDEN_BY, Reading, WITHDRAWN, set_note};
 use super::index::hash;
-use super::matching::{HANDLE, Matched, ORIGINAL_SKU, Skus, WOOCOMMERCE_ID, unmatched};
+use super::matching::{
+    HANDLE, Matched, NEEDS_EXPORT, ORIGINAL_SKU, Skus, WOOCOMMERCE_ID, unmatched,
+};
 use super::product::attribute_name;
 use crate::plan::{Gallery, ImageColumns, Plan, Row, Stored};
 use crate::{StatedQuantity, StatedStock};
@@ -25,9 +27,7 @@ const NEW_HANDLE: &str = "handle";
 
 const NEEDS_HANDLE: &str =
     "its SKU is missing, unknown or repeated, or does not fit its title: add the column `Handle`";
-const NEEDS_TITLE: &str =
-    "no product has its handle: add the column `Title`, and include the product's first row";
-const NEEDS_NAME: &str = "no product has its SKU: to create one, add the column `Name`";
+const NEEDS_FIRST_ROW: &str = "no product has its handle: include the product's first row";
 const NEEDS_TYPE: &str = "no variant has its SKU: to create products, add WooCommerce's column `Type`, or map the columns";
 const NOT_SIMPLE: &str = "it is a simple product, but its SKU belongs to a variation: correct `Type` and `Parent`, or change one SKU";
 const NEEDS_ID: &str = "the file has none of its variations: add their rows, or the column `ID`";
@@ -83,23 +83,14 @@ impl ProductRows {
 
     /// Returns the fields that a new product starts from, or the reason why these rows cannot create one.
     fn new_fields(&self, stored: &Stored) -> Result<ProductFields, &'static str> {
-        let is_parent = self.shape == Shape::Parent;
-        if self.shape == Shape::List {
-            return Err(if self.is_shopify {
-                NEEDS_HANDLE
-            } else {
-                NEEDS_TYPE
-            });
-        } else if !self.is_shopify && self.shape == Shape::Orphans {
-            return Err(NEEDS_PARENT);
-        } else if !self.columns.has_name || (is_parent && self.cells.is_none()) {
-            return Err(if self.is_shopify {
-                NEEDS_TITLE
-            } else {
-                NEEDS_NAME
-            });
-        } else if is_parent && self.source_id.is_none() {
-            return Err(NEEDS_ID);
+        match self.shape {
+            Shape::List if self.is_shopify => return Err(NEEDS_HANDLE),
+            Shape::List => return Err(NEEDS_TYPE),
+            _ if !self.columns.has_products => return Err(NEEDS_EXPORT),
+            Shape::Orphans if !self.is_shopify => return Err(NEEDS_PARENT),
+            Shape::Parent if self.cells.is_none() => return Err(NEEDS_FIRST_ROW),
+            Shape::Parent if self.source_id.is_none() => return Err(NEEDS_ID),
+            _ => {}
         }
         let mut fields = ProductFields {
             name: self
@@ -183,8 +174,7 @@ impl<'a> Planner<'a> {
     fn finish(mut self) -> Result<Plan, &'static str> {
         let rows = self.rows;
         let line = rows.variants[0].line;
-        let has_other_variants =
-            |product: &Product| rows.is_shopify || rows.cells.is_none() || !is_simple(product);
+        let has_other_variants = |product: &Product| rows.is_shopify || !is_simple(product);
         let mut matched = Vec::new();
         let mut is_whole = true;
         if rows.shape == Shape::Parent && self.current.is_some_and(has_other_variants) {
@@ -210,7 +200,7 @@ impl<'a> Planner<'a> {
         }
         if let Some(cells) = &rows.cells {
             let fields = &mut self.input.fields;
-            if (rows.restores || cells.hidden.contains_key("status"))
+            if (rows.columns.has_products || cells.hidden.contains_key("status"))
                 && fields.origin.remove(WITHDRAWN).is_some()
                 && fields.status == Status::Archived
             {
@@ -383,7 +373,7 @@ impl<'a> Planner<'a> {
         if row.source_id.is_some() {
             set_note(&mut fields.origin, WOOCOMMERCE_ID, row.source_id.clone());
         }
-        if rows.restores && fields.origin.remove(WITHDRAWN).is_some() {
+        if rows.columns.has_products && fields.origin.remove(WITHDRAWN).is_some() {
             fields.enabled = true;
         }
         if let Some(kind) = row.apply(reading, fields) {

@@ -109,7 +109,6 @@ impl SaleCells {
 pub(super) struct Prices {
     pub now: Timestamp,
     pub is_shopify: bool,
-    pub has_column: bool,
     /// The price that is paid in Shopify, or the regular price of WooCommerce.
     pub price: Option<i64>,
     pub compare_at: Cell<i64>,

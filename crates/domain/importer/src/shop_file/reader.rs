@@ -181,16 +181,14 @@ impl<R: Read + Seek> Reader<R> {
             Vec::new()
         };
         let mapper = &mut self.mapper;
-        let has_name = head.get("name").is_some();
-        let slugs = if shape != Shape::List && (is_shopify || has_name) {
-            mapper.slugs(&head)
-        } else {
-            Vec::new()
+        let slugs = match shape {
+            Shape::List => Vec::new(),
+            _ => mapper.slugs(&head),
         };
         let slug = slugs.first().cloned().unwrap_or_default();
         let name =
             Some(mapper.line(&head, head.text("name"), MAX_NAME)).filter(|name| !name.is_empty());
-        if has_cells && has_name && name.is_none() {
+        if has_cells && name.is_none() {
             mapper.warnings.add(&head, "no_name", &slug);
         }
         let is_shared = head.is("variable")
@@ -202,11 +200,10 @@ impl<R: Read + Seek> Reader<R> {
         let has_order = is_shopify || shape == Shape::Single || has_position;
         let rows = ProductRows {
             is_shopify,
-            restores: head.columns.has_products(),
             shape,
             columns: KnownColumns {
                 has_sku: head.get("sku").is_some(),
-                has_name,
+                has_products: head.columns.has_products(),
                 has_order,
             },
             currency: mapper.currency.clone(),

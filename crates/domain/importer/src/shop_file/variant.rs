@@ -109,7 +109,7 @@ impl Mapper {
             options.clear();
         }
         let (claim, derived) = self.skus(family, row, &slots);
-        if is_orphan && (!row.is_shopify() || row.get("name").is_some()) {
+        if is_orphan && row.get("name").is_some() {
             self.warnings.add(row, "missing_parent", row.text("sku"));
         }
         if is_variation {
@@ -222,7 +222,6 @@ impl Mapper {
 
     fn prices(&mut self, row: &Row) -> Result<Prices, BadLine> {
         let text = row.text("price");
-        let has_column = row.get("price").is_some();
         let price = self.amount(row, text);
         if price.is_none() && text.contains(char::is_numeric) {
             let text = clip(text, 40);
@@ -232,12 +231,11 @@ impl Mapper {
         let prices = Prices {
             now: self.now,
             is_shopify: row.is_shopify(),
-            has_column,
             price,
             sale: self.sale(row),
             compare_at: self.optional(row, "compare-at price", row.get("compare_at")),
         };
-        if has_column && !prices.has_price() {
+        if row.get("price").is_some() && !prices.has_price() {
             self.warnings.add(row, "no_price", row.text("name"));
         }
         let compare_at = prices.compare_at.or(None);

@@ -161,6 +161,35 @@ fn the_format_that_explains_the_most_columns_wins() {
 }
 
 #[test]
+fn a_file_that_is_neither_an_export_nor_a_list_is_refused_until_it_is_mapped() {
+    for (header, advice, column) in [
+        ("Handle,Price,Status", "`Title`", "Status"),
+        ("Handle,Price,Image Src", "`Title`", "Image Src"),
+        ("Type,SKU,Regular price", "`Name`", "Type"),
+        ("ID,Type,Name,Regular price", "`SKU`", "Type"),
+    ] {
+        let mut mapping = Mapping::default();
+        let error = detect(header.as_bytes(), &mapping).unwrap_err();
+        assert!(error.to_string().contains(advice), "{error}");
+        mapping.columns = vec![format!("{column}=ignore").parse().unwrap()];
+        assert!(detect(header.as_bytes(), &mapping).is_ok(), "{header}");
+    }
+}
+
+#[test]
+fn a_list_changes_stored_variants_and_adds_none() {
+    let header = "Handle,Option1 Name,Option1 Value,Price";
+    let mut catalog = created(&format!("{header},Title\ntee,Size,S,9,Tee\ntee,,M,9,"));
+    let list = format!("{header}\ntee,Size,S,7\ntee,,M,8\ntee,,L,6");
+    let results = import(&mut catalog, &read(list.as_bytes(), "EUR").unwrap().0);
+    let rejected = json!(results[0].0.rejected).to_string();
+    assert!(rejected.contains("`Title`"), "{rejected}");
+    let variants = catalog[0].variants.iter();
+    let prices: Vec<_> = variants.map(|new| new.fields.regular_price).collect();
+    assert_eq!(prices, [700, 800]);
+}
+
+#[test]
 fn a_row_whose_quote_is_never_closed_is_rejected() {
     for (end, products) in [("", 0), ("\nb,B,9,x\n", 0), ("\"", 1), ("\"\r", 1)] {
         let file = format!("Handle,Title,Price,Tags\na,A,9,\"big{end}");
