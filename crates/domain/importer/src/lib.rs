@@ -4,6 +4,7 @@ mod export;
 mod import;
 mod plan;
 pub mod shop_file;
+mod withdrawn;
 
 pub use export::{ExportOptions, export, export_pages};
 pub use import::{

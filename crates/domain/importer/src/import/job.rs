@@ -23,6 +23,7 @@ use super::outcome::{Outcome, Planned};
 use super::round::Round;
 use super::{BadLine, ImportFailure, Run, snapshot, surprises};
 use crate::plan::{Context, Stored};
+use crate::withdrawn;
 
 /// Time for which SQLite's lock stays free before a batch with stock. Other processes poll for it, and would otherwise starve.
 const SQLITE_PAUSE: Duration = Duration::from_millis(5);
@@ -281,6 +282,9 @@ impl Job<'_> {
         let Some(mut write) = self.run.importer.catalog.prepare(current, input)? else {
             return Ok(None);
         };
+        if let Some(current) = current {
+            withdrawn::renew(current, &mut write);
+        }
         let slug = &write.fields.slug;
         let owner = stored.with_slug(slug).filter(|_| !slug.is_empty());
         if let Some(owner) = owner.filter(|owner| owner.id != write.id) {

@@ -10,6 +10,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 
 use super::outcome::Planned;
 use crate::plan::Stored;
+use crate::withdrawn;
 
 #[derive(Default)]
 pub(super) struct Round {
@@ -76,7 +77,11 @@ impl Round {
             let original = self.chains.remove(&first.id).map(|(_, product)| product);
             let merged = match (&original, stored.with_id(first.id)) {
                 (Some(original), Some(result)) if plans.len() > 1 => {
-                    catalog.prepare(Some(original), result.to_input())
+                    let mut merged = catalog.prepare(Some(original), result.to_input());
+                    if let Ok(Some(write)) = &mut merged {
+                        withdrawn::renew(original, write);
+                    }
+                    merged
                 }
                 _ => Ok(Some(first)),
             };

@@ -13,11 +13,10 @@ use stanchion_catalog::{
 
 use super::draft::{AttributeCell, Categories, ProductCells, VariantRow, Vetoes};
 use super::prices::{Cell, Pricing};
+use crate::withdrawn;
 
 /// Note with the columns that keep a product from being active, or a variant from being enabled.
 pub(super) const HIDDEN_BY: &str = "hidden_by";
-/// Note that marks a product or a variant which is off sale only because a complete file lacked it.
-pub(super) const WITHDRAWN: &str = "withdrawn";
 
 impl ProductCells {
     /// Applies everything but the attributes, which depend on the options.
@@ -166,10 +165,10 @@ impl VariantRow {
     }
 }
 
-/// Notes that a product or a variant is off sale until a file has it again.
+/// Notes that a product or a variant is off sale until a file has it again. [`withdrawn::renew`] fills in the version.
 pub(crate) fn mark_withdrawn(origin: &mut Origin) {
     origin.remove(HIDDEN_BY);
-    origin.insert(WITHDRAWN.to_owned(), "true".to_owned());
+    origin.insert(withdrawn::NOTE.to_owned(), "new".to_owned());
 }
 
 /// Tells whether any column hides a product or a variant. The note answers for the columns that the file lacks, and is updated.

@@ -9,14 +9,14 @@ use stanchion_catalog::{
 
 use super::MAX_GALLERY;
 use super::draft::{Claim, ProductCells, ProductRows, Shape, VariantRow};
-use super::edit::{HIDDEN_BY, Reading, WITHDRAWN, set_note};
+use super::edit::{HIDDEN_BY, Reading, set_note};
 use super::index::hash;
 use super::matching::{
     HANDLE, Matched, NEEDS_EXPORT, ORIGINAL_SKU, Skus, WOOCOMMERCE_ID, unmatched,
 };
 use super::product::attribute_name;
 use crate::plan::{Gallery, ImageColumns, Plan, Row, Stored};
-use crate::{StatedQuantity, StatedStock};
+use crate::{StatedQuantity, StatedStock, withdrawn};
 
 /// Note that marks the variant which holds the stock that the others share.
 const IS_POOL: &str = "holds_shared_stock";
@@ -201,9 +201,9 @@ impl<'a> Planner<'a> {
         if let Some(cells) = &rows.cells {
             let fields = &mut self.input.fields;
             if (rows.columns.has_products || cells.hidden.contains_key("status"))
-                && fields.origin.remove(WITHDRAWN).is_some()
-                && fields.status == Status::Archived
+                && self.current.is_some_and(withdrawn::applies_to_product)
             {
+                fields.origin.remove(withdrawn::NOTE);
                 fields.status = Status::Active;
             }
             self.apply_identity();
@@ -373,7 +373,9 @@ impl<'a> Planner<'a> {
         if row.source_id.is_some() {
             set_note(&mut fields.origin, WOOCOMMERCE_ID, row.source_id.clone());
         }
-        if rows.columns.has_products && fields.origin.remove(WITHDRAWN).is_some() {
+        let stored = variant.id.and_then(|_| self.current?.variants.get(at));
+        if rows.columns.has_products && stored.is_some_and(withdrawn::applies_to_variant) {
+            fields.origin.remove(withdrawn::NOTE);
             fields.enabled = true;
         }
         if let Some(kind) = row.apply(reading, fields) {

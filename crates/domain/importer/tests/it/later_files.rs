@@ -10,6 +10,7 @@ on_both_databases! {
     only_an_export_skips_quantities_without_failing
     neither_a_price_list_nor_a_damaged_export_withdraws_anything
     a_row_restores_only_what_an_import_has_withdrawn
+    a_withdrawal_outlasts_lists_but_not_the_merchants_edits
     the_parts_of_an_export_can_have_different_attributes
 }
 
@@ -62,6 +63,8 @@ async fn only_an_export_skips_quantities_without_failing(subject: Subject) {
         ("SKU,Stock\nMUG,4", 1),
         ("Handle,Title,SKU,Inventory quantity\nmug,Mug,MUG,4", 1),
         ("sku,price,stock\nMUG,9,0", 0),
+        ("sku,price,quantity,exported_quantity\nMUG,9,,4", 0),
+        ("sku,price,quantity,exported_quantity\nMUG,9,4,4", 0),
         (
             "Handle,Title,SKU,Price,Inventory quantity\nmug,Mug,MUG,9,4",
             0,
@@ -114,6 +117,34 @@ async fn a_row_restores_only_what_an_import_has_withdrawn(subject: Subject) {
         subject.patch(mug, json!({"status": "archived"})).await;
         assert_eq!(import(&subject, &whole).await.unchanged, 3);
         subject.patch(mug, json!({"status": "active"})).await;
+    }
+}
+
+async fn a_withdrawal_outlasts_lists_but_not_the_merchants_edits(subject: Subject) {
+    fill(&subject).await;
+    let mug = subject.stored("MUG").await.id;
+    let tee = subject.stored("M").await.id;
+    let sell = async |status: &str, enabled: bool| {
+        subject.patch(mug, json!({"status": status})).await;
+        let variants = json!({"variants": [{"sku": "M", "enabled": enabled}]});
+        subject.patch(tee, variants).await;
+    };
+    for header in HEADERS {
+        for (is_edited, expected) in [(false, &["M", "MUG", "S"][..]), (true, &["S"])] {
+            withdraw(&subject, &format!("{header}\ntee,Tee,S,S,9")).await;
+            let whole = format!("{header}\n{ROWS}");
+            if is_edited {
+                sell("active", true).await;
+                sell("archived", false).await;
+                assert_eq!(import(&subject, &whole).await.unchanged, 3, "{header}");
+            }
+            let prices = import(&subject, "Variant SKU,Variant Price\nS,8\nM,8").await;
+            let names = import(&subject, "sku,name\nMUG,Cup").await;
+            assert_eq!((prices.updated, names.updated), (2, 1));
+            import(&subject, &whole).await;
+            assert_eq!(on_sale(&subject).await, expected, "{header}");
+        }
+        sell("active", true).await;
     }
 }
 

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use serde_json::{Value, json};
 use stanchion_catalog::limits::MAX_VARIANTS;
 use stanchion_catalog::{
-    CatalogError, EditKind, FieldError, Precondition, Product, ProductEdit, ProductInput, Status,
-    Variant, is_slug,
+    CatalogError, EditKind, FieldError, Precondition, Product, ProductEdit, ProductInput, Variant,
+    is_slug,
 };
 use stanchion_kernel::Uuid;
 
@@ -14,7 +14,6 @@ use super::columns::Field;
 use super::row::{Base, RowChange, SheetRow, error};
 use crate::import::explain_required;
 use crate::plan::{Context, Draft, Keys, Plan, Row, Stored};
-use crate::shop_file::edit::WITHDRAWN;
 use crate::{BadLine, Reason, StatedStock};
 
 /// Largest memory of the rows of a product.
@@ -268,13 +267,7 @@ fn apply(
     if changes.len() > 1 {
         FieldError::none_in(input.check(current))?;
     }
-    if input.fields.status != Status::Archived {
-        input.fields.origin.remove(WITHDRAWN);
-    }
     for variant in &mut input.variants {
-        if variant.pointer.is_some() && variant.fields.enabled {
-            variant.fields.origin.remove(WITHDRAWN);
-        }
         variant.pointer.iter_mut().for_each(String::clear);
     }
     Ok(input)

@@ -12,11 +12,10 @@ use stanchion_kernel::{Timestamp, Uuid};
 
 use super::cells;
 use super::columns::{Field, PRICE, Part};
-use crate::StatedQuantity;
 use crate::plan::Context;
-use crate::shop_file::edit::WITHDRAWN;
 use crate::shop_file::prices::{Cell, SaleCells, has_ended};
 use crate::shop_file::table::Row;
+use crate::{StatedQuantity, withdrawn};
 
 /// The columns in which an empty cell changes nothing, because their fields cannot be empty.
 const REQUIRED: [&str; 5] = ["name", "slug", "status", "enabled", "track_stock"];
@@ -70,15 +69,11 @@ impl RowChange<'_> {
 
     /// Puts back on sale what an import has withdrawn, unless the row's own cells decide that.
     pub(super) fn restore(&mut self, product: Option<&Product>) {
-        if let Some(Product { fields, .. }) = product
-            && fields.status == Status::Archived
-            && fields.origin.contains_key(WITHDRAWN)
-            && self.row.filled("status").is_none()
+        if product.is_some_and(withdrawn::applies_to_product) && self.row.filled("status").is_none()
         {
             self.product_cells.insert("status", json!(Status::Active));
         }
-        if let Some(Variant { fields, .. }) = self.variant
-            && fields.origin.contains_key(WITHDRAWN)
+        if self.variant.is_some_and(withdrawn::applies_to_variant)
             && self.row.filled("enabled").is_none()
         {
             self.patch["enabled"] = true.into();
