@@ -187,7 +187,10 @@ impl Index {
         cells.extend(row.options().map(|[_, value, _]| value));
         let identity = entry.key ^ hash(cells.join("\0"));
         entry.is_variant = entry.is_variant && self.variants.insert(identity);
-        entry.is_head = !row.text("name").is_empty();
+        entry.is_head = match row.get("name") {
+            Some(name) => !name.is_empty(),
+            None => row.options().any(|[name, ..]| !name.is_empty()),
+        };
     }
 
     fn add(&mut self, row: &Row) {

@@ -188,7 +188,7 @@ impl<R: Read + Seek> Reader<R> {
         let slug = slugs.first().cloned().unwrap_or_default();
         let name =
             Some(mapper.line(&head, head.text("name"), MAX_NAME)).filter(|name| !name.is_empty());
-        if has_cells && name.is_none() {
+        if has_cells && head.get("name").is_some() && name.is_none() {
             mapper.warnings.add(&head, "no_name", &slug);
         }
         let is_shared = head.is("variable")

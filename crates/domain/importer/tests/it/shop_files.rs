@@ -180,13 +180,15 @@ fn a_file_that_is_neither_an_export_nor_a_list_is_refused_until_it_is_mapped() {
 fn a_list_changes_stored_variants_and_adds_none() {
     let header = "Handle,Option1 Name,Option1 Value,Price";
     let mut catalog = created(&format!("{header},Title\ntee,Size,S,9,Tee\ntee,,M,9,"));
-    let list = format!("{header}\ntee,Size,S,7\ntee,,M,8\ntee,,L,6");
+    let list = format!("{header}\ntee,,M,8\ntee,Size,S,7\ntee,,L,6");
     let results = import(&mut catalog, &read(list.as_bytes(), "EUR").unwrap().0);
     let rejected = json!(results[0].0.rejected).to_string();
     assert!(rejected.contains("`Title`"), "{rejected}");
     let variants = catalog[0].variants.iter();
-    let prices: Vec<_> = variants.map(|new| new.fields.regular_price).collect();
-    assert_eq!(prices, [700, 800]);
+    let prices: BTreeSet<_> = variants
+        .map(|new| (&*new.fields.sku, new.fields.regular_price))
+        .collect();
+    assert_eq!(prices, [("tee_S", 700), ("tee_M", 800)].into());
 }
 
 #[test]
