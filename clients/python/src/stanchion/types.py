@@ -2427,7 +2427,7 @@ class ShopFileColumn(TypedDict):
     """
     proposal: NotRequired[str | None]
     """
-    The field that the header resembles. It has no effect until you map the column to it.
+    The field that the header resembles, or `ignore`. It has no effect until you map the column to it.
     """
 
 
@@ -3575,7 +3575,7 @@ class ImportForm(TypedDict):
 
     file: list[JsonLines]
     """
-    Up to 50 CSV files with the same columns.
+    Up to 50 CSV files: the parts of one export, or files with the same columns.
     """
 
 

@@ -3262,7 +3262,7 @@ export interface components {
         ImageState: "pending" | "ready" | "failed";
         /** @description Form with the parts of an export. */
         ImportForm: {
-            /** @description Up to 50 CSV files with the same columns. */
+            /** @description Up to 50 CSV files: the parts of one export, or files with the same columns. */
             file: components["schemas"]["JsonLines"][];
         };
         /** @description A line of the response to an import. */
@@ -5224,7 +5224,7 @@ export interface components {
         ShopFileColumn: {
             /** @description Its header. */
             header: string;
-            /** @description The field that the header resembles. It has no effect until you map the column to it. */
+            /** @description The field that the header resembles, or `ignore`. It has no effect until you map the column to it. */
             proposal?: string | null;
         };
         /**
