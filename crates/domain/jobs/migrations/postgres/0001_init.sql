@@ -233,6 +233,11 @@ $$;
 -- Whether `enqueue` refuses a queue or a kind. A host with jobs of its own replaces this function in its migrations.
 CREATE FUNCTION stanchion_jobs.is_reserved(queue text, kind text) RETURNS boolean LANGUAGE sql STABLE AS 'SELECT false';
 
+-- Key in `uniques` that limits a transaction to one spare job for each unique key; see `drop_spare`.
+CREATE FUNCTION stanchion_jobs.spare_key(unique_key bytea) RETURNS bytea LANGUAGE sql STABLE AS $$
+    SELECT sha256(unique_key || xid8send(pg_current_xact_id()))
+$$;
+
 -- Enqueues a job in the caller's transaction, with the rules and defaults of `NewJob`. NULL selects the default of a parameter.
 -- It has the rights of its owner, so that its callers need none on the tables. It takes no lock except that of its own unique key.
 CREATE FUNCTION stanchion_jobs.enqueue(
@@ -300,8 +305,12 @@ BEGIN
         EXIT WHEN FOUND;
         SELECT u.job INTO holder FROM stanchion_jobs.uniques AS u WHERE u.key = key_hash;
         IF FOUND THEN
-            id := holder;
             duplicate := true;
+            IF unique_scope = 'unstarted' THEN
+                INSERT INTO stanchion_jobs.uniques (key, job) VALUES (stanchion_jobs.spare_key(key_hash), id) ON CONFLICT (key) DO NOTHING;
+                EXIT WHEN FOUND;
+            END IF;
+            id := holder;
             RETURN;
         ELSIF attempt = 5 THEN
             RAISE serialization_failure USING MESSAGE = 'cannot enqueue the job: its unique key was taken and freed repeatedly';
@@ -321,8 +330,36 @@ BEGIN
         'role:' || coalesce(nullif(current_setting('role'), 'none'), session_user),
         created, greatest(created, run_at, created + delay_seconds * interval '1 second')
     );
+    id := coalesce(holder, id);
 END
 $$;
+
+-- A duplicate in the scope `unstarted` relies on the waiting job to see its transaction's changes, but that job can start before the
+-- commit. So the duplicate is inserted too, as a spare. This trigger runs at the commit, and drops the spare if a job with its key still
+-- waits. It locks that job, so that claims skip it until the changes are visible.
+CREATE FUNCTION stanchion_jobs.drop_spare() RETURNS trigger
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+BEGIN
+    DELETE FROM stanchion_jobs.uniques WHERE key = stanchion_jobs.spare_key(NEW.unique_key) AND job = NEW.id;
+    IF NOT FOUND THEN
+        RETURN NULL;
+    END IF;
+    PERFORM FROM stanchion_jobs.uniques AS u
+    WHERE u.key = NEW.unique_key AND (
+        -- A job with a wider scope suppresses duplicates even after its start.
+        (SELECT j.unique_scope FROM stanchion_jobs.jobs AS j WHERE j.id = u.job) IS DISTINCT FROM 0
+        OR EXISTS (SELECT FROM stanchion_jobs.jobs AS j WHERE j.id = u.job AND j.lease IS NULL FOR SHARE SKIP LOCKED)
+    );
+    IF FOUND THEN
+        DELETE FROM stanchion_jobs.jobs WHERE id = NEW.id;
+    END IF;
+    RETURN NULL;
+END
+$$;
+-- The condition on the time excludes the jobs that a requeue or a restore inserts.
+CREATE CONSTRAINT TRIGGER drop_spare AFTER INSERT ON stanchion_jobs.jobs DEFERRABLE INITIALLY DEFERRED
+FOR EACH ROW WHEN (NEW.unique_scope = 0 AND NEW.created_at >= statement_timestamp())
+EXECUTE FUNCTION stanchion_jobs.drop_spare();
 
 -- Claims resume where the last one ended, so they would not see a job whose transaction stayed open while newer jobs were claimed.
 -- This trigger runs at the commit, and moves such a job to the present. Short transactions do not need the extra write.
@@ -343,4 +380,4 @@ CREATE CONSTRAINT TRIGGER due_at_commit AFTER INSERT ON stanchion_jobs.jobs DEFE
 FOR EACH ROW WHEN (NEW.created_at > statement_timestamp() AND starts_with(NEW.producer, 'role:'))
 EXECUTE FUNCTION stanchion_jobs.due_at_commit();
 
-REVOKE ALL ON FUNCTION stanchion_jobs.enqueue, stanchion_jobs.due_at_commit FROM PUBLIC;
+REVOKE ALL ON FUNCTION stanchion_jobs.enqueue, stanchion_jobs.drop_spare, stanchion_jobs.due_at_commit FROM PUBLIC;

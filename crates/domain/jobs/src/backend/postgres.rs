@@ -201,7 +201,7 @@ impl JobStore for PostgresJobs {
         tx: &mut dyn Transaction,
         jobs: Vec<NewJob>,
     ) -> Result<Vec<Enqueued>, StoreError> {
-        enqueue::enqueue(tx.postgres()?, &jobs, Wait::Usual).await
+        enqueue::enqueue_with_spares(tx.postgres()?, &jobs).await
     }
 
     async fn settle_in(

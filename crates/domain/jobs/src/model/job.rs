@@ -129,6 +129,8 @@ impl Unique {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum UniqueScope {
     /// Until its first attempt starts. A duplicate that arrives later runs after it.
+    ///
+    /// Only this scope guarantees that a job with the key starts after the enqueuing transaction has committed.
     Unstarted,
     /// Until the job has ended.
     Unfinished,

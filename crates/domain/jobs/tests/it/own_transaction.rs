@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use sqlx::PgPool;
+use stanchion_jobs::backend::{Claim, Holder, Quota};
 use stanchion_jobs::{
-    CancellationToken, Context, Enqueued, Failure, Handlers, Job, JobId, Jobs, JobsError, State,
-    UniqueScope,
+    CancellationToken, Context, Enqueued, Failure, Handlers, Job, JobId, Jobs, JobsError, LeaseId,
+    Priority, QueueName, State, UniqueScope, Uuid, Worker,
 };
 use stanchion_testkit::{Database, assert_matches, eventually};
 
@@ -111,4 +112,109 @@ async fn a_duplicate_leaves_the_transaction_usable() {
     assert_eq!(sign_up(&jobs, &mut tx, 7).await, Enqueued::Duplicate { of });
     tx.commit().await.unwrap();
     assert_eq!(credits(&pool).await, [0]);
+}
+
+/// Copies the current state of a user to another system.
+struct SyncUser;
+
+impl Job for SyncUser {
+    const KIND: &'static str = "sync";
+    type Args = i32;
+
+    fn queue() -> &'static str {
+        "syncs"
+    }
+
+    fn unique(user: &i32) -> Option<(Vec<u8>, UniqueScope)> {
+        Some((user.to_string().into(), UniqueScope::Unstarted))
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Api {
+    Rust,
+    Sql,
+}
+
+/// Opens a transaction that enqueues two duplicates of the job `of`.
+async fn duplicates(
+    jobs: &Jobs,
+    pool: &PgPool,
+    api: Api,
+    of: JobId,
+) -> sqlx::PgTransaction<'static> {
+    let mut tx = pool.begin().await.unwrap();
+    for _ in 0..2 {
+        match api {
+            Api::Rust => {
+                let enqueued = jobs.enqueue::<SyncUser>(Some(&mut tx), &7).await;
+                assert_eq!(enqueued.unwrap(), Enqueued::Duplicate { of });
+            }
+            Api::Sql => {
+                let sql = "SELECT * FROM stanchion_jobs.enqueue('sync', 'syncs', '7', unique_key => '7', unique_scope => 'unstarted')";
+                let row: (Uuid, bool) = sqlx::query_as(sql).fetch_one(&mut *tx).await.unwrap();
+                assert_eq!(row, (of.0, true));
+            }
+        }
+    }
+    tx
+}
+
+/// Starts the due jobs, and returns their number.
+async fn start_syncs(jobs: &Jobs) -> usize {
+    let claim = Claim {
+        quotas: vec![Quota {
+            queue: QueueName::new("syncs").unwrap(),
+            priority: Priority::NORMAL,
+            jobs: 10,
+        }],
+        holder: Holder {
+            worker: Worker::new("test").unwrap(),
+            lease: LeaseId(Uuid::from_u128(1)),
+            lease_for: Duration::from_mins(10),
+        },
+        starts: true,
+        max_jobs: 10,
+    };
+    jobs.job_store().claim(claim).await.unwrap().len()
+}
+
+/// Counts the waiting jobs and the unique keys that are taken.
+async fn waiting_and_keys(pool: &PgPool) -> (i64, i64) {
+    let sql = "SELECT count(*), (SELECT count(*) FROM stanchion_jobs.uniques) FROM stanchion_jobs.jobs WHERE state = 'waiting'";
+    sqlx::query_as(sql).fetch_one(pool).await.unwrap()
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_job_starts_after_the_commit_of_an_unstarted_duplicate() {
+    for api in [Api::Rust, Api::Sql] {
+        let (jobs, pool, _database) = application().await;
+        let first = jobs.enqueue::<SyncUser>(None, &7).await.unwrap().id();
+        let tx = duplicates(&jobs, &pool, api, first).await;
+        assert_eq!(start_syncs(&jobs).await, 1, "the transaction stalls no job");
+        tx.commit().await.unwrap();
+        assert_eq!(waiting_and_keys(&pool).await, (1, 0), "{api:?}");
+        let starts = || async { start_syncs(&jobs).await == 1 };
+        eventually("another job starts", Duration::from_secs(60), starts).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_job_that_still_waits_at_the_commit_stays_the_only_one() {
+    for api in [Api::Rust, Api::Sql] {
+        let (jobs, pool, _database) = application().await;
+        let first = jobs.enqueue::<SyncUser>(None, &7).await.unwrap().id();
+        let mut slow = duplicates(&jobs, &pool, api, first).await;
+        let fast = duplicates(&jobs, &pool, api, first).await;
+        // This runs the triggers, like a commit that is not visible yet.
+        let committing = sqlx::query("SET CONSTRAINTS ALL IMMEDIATE");
+        committing.execute(&mut *slow).await.unwrap();
+        fast.commit().await.unwrap();
+        assert_eq!(start_syncs(&jobs).await, 0, "{api:?}");
+        slow.commit().await.unwrap();
+        assert_eq!(waiting_and_keys(&pool).await, (1, 1), "{api:?}");
+        assert_eq!(start_syncs(&jobs).await, 1, "{api:?}");
+    }
 }

@@ -1,12 +1,14 @@
 use std::collections::{HashMap, HashSet};
 
-use sqlx::{PgConnection, Row as _};
+use sqlx::postgres::PgArguments;
+use sqlx::query::Query;
+use sqlx::{PgConnection, Postgres, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::{Statement, StoreError};
 
 use crate::backend::{jitter, micros};
 use crate::error::corrupt;
-use crate::model::{Enqueued, JobId, NewJob, RunAt};
+use crate::model::{Enqueued, JobId, NewJob, RunAt, UniqueScope};
 
 pub(super) static ENQUEUE: Statement = Statement::new("jobs_enqueue", include_str!("enqueue.sql"));
 pub(super) const OWNERS: &str =
@@ -56,6 +58,28 @@ pub(super) async fn enqueue(
     ))
 }
 
+/// Enqueues jobs in a transaction that has other changes too.
+///
+/// A waiting job can start before those are committed. So a duplicate in the scope `Unstarted` is inserted as a spare, which the trigger
+/// `drop_spare` removes at the commit unless it is needed.
+pub(super) async fn enqueue_with_spares(
+    connection: &mut PgConnection,
+    jobs: &[NewJob],
+) -> Result<Vec<Enqueued>, StoreError> {
+    let results = enqueue(connection, jobs, Wait::Usual).await?;
+    let mut spares = Vec::new();
+    for (job, result) in jobs.iter().zip(&results) {
+        let scope = job.unique.map(|unique| unique.scope);
+        if result.id() != job.id && scope == Some(UniqueScope::Unstarted) {
+            spares.push(job);
+        }
+    }
+    if !spares.is_empty() {
+        statement(&spares, &["spare"]).execute(connection).await?;
+    }
+    Ok(results)
+}
+
 async fn insert(
     connection: &mut PgConnection,
     jobs: &[&NewJob],
@@ -67,7 +91,19 @@ async fn insert(
         (true, Wait::Usual) => &["unique"],
         (true, Wait::Brief) => &["unique", "brief"],
     };
-    let query = sqlx::query(ENQUEUE.postgres(features).sql)
+    let query = statement(jobs, features);
+    if !unique {
+        // All jobs are inserted.
+        query.execute(connection).await?;
+        return Ok(jobs.iter().map(|job| job.id).collect());
+    }
+    let rows = query.fetch_all(connection).await?;
+    let ids = rows.iter().map(|row| Ok(JobId(row.try_get(0)?)));
+    ids.collect()
+}
+
+fn statement(jobs: &[&NewJob], features: &[&'static str]) -> Query<'static, Postgres, PgArguments> {
+    sqlx::query(ENQUEUE.postgres(features).sql)
         .bind(all(jobs, |job| job.id.0))
         .bind(all(jobs, |job| job.queue.as_str().to_owned()))
         .bind(all(jobs, |job| job.kind.as_str().to_owned()))
@@ -99,15 +135,7 @@ async fn insert(
         .bind(all(jobs, |job| {
             job.published_at.map(Timestamp::to_datetime)
         }))
-        .bind(all(jobs, |job| job.producer.clone()));
-    if !unique {
-        // All jobs are inserted.
-        query.execute(connection).await?;
-        return Ok(jobs.iter().map(|job| job.id).collect());
-    }
-    let rows = query.fetch_all(connection).await?;
-    let ids = rows.iter().map(|row| Ok(JobId(row.try_get(0)?)));
-    ids.collect()
+        .bind(all(jobs, |job| job.producer.clone()))
 }
 
 fn all<C>(jobs: &[&NewJob], of: impl Fn(&NewJob) -> C) -> Vec<C> {

@@ -18,6 +18,11 @@ WITH given AS (
     ORDER BY unique_key, n --? unique
     ON CONFLICT (key) DO NOTHING --? unique
     RETURNING job --? unique
+), spares AS ( --? spare
+    INSERT INTO stanchion_jobs.uniques (key, job) --? spare
+    SELECT stanchion_jobs.spare_key(unique_key), id FROM given ORDER BY n --? spare
+    ON CONFLICT (key) DO NOTHING --? spare
+    RETURNING job --? spare
 )
 INSERT INTO stanchion_jobs.jobs (
     id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
@@ -29,4 +34,5 @@ SELECT
     greatest(statement_timestamp(), run_at, statement_timestamp() + delay_us * interval '1 microsecond')
 FROM given
 WHERE unique_key IS NULL OR id IN (SELECT job FROM taken) --? unique
+WHERE id IN (SELECT job FROM spares) --? spare
 RETURNING id --? unique

@@ -63,6 +63,7 @@ fn batches() -> Vec<(&'static str, &'static str)> {
         (CANCEL.postgres(&[]).sql, "jobs_pkey"),
         (CANCEL.postgres(&["skip_locked"]).sql, "jobs_pkey"),
         (DISCARD, "history_pkey"),
+        (ENQUEUE.postgres(&["spare"]).sql, "Function Scan on g"),
         (ENQUEUE.postgres(&["unique"]).sql, "Function Scan on g"),
     ]
 }
