@@ -193,7 +193,7 @@ pub(super) fn state(text: &str) -> Result<State, StoreError> {
 
 pub(super) fn job(row: &impl Row) -> Result<JobRow, StoreError> {
     let mut columns = Columns::of(row);
-    Ok(JobRow {
+    let mut job = JobRow {
         id: JobId(columns.id()?),
         queue: columns.queue()?,
         kind: columns.kind()?,
@@ -223,7 +223,12 @@ pub(super) fn job(row: &impl Row) -> Result<JobRow, StoreError> {
             .next::<Option<_>>()?
             .map(Args::stored)
             .map(JobResult),
-    })
+    };
+    let earlier = job.attempts.iter_mut().map(|attempt| &mut attempt.worker);
+    earlier
+        .chain(&mut job.worker)
+        .for_each(Worker::remove_owner);
+    Ok(job)
 }
 
 pub(super) fn summary(row: &impl Row) -> Result<Summary, StoreError> {
@@ -317,7 +322,7 @@ pub(super) fn throughput(row: &impl Row) -> Result<Throughput, StoreError> {
 
 pub(super) fn holder(row: &impl Row) -> Result<(Worker, u64), StoreError> {
     let mut columns = Columns::of(row);
-    let worker = Worker::new(columns.text()?).map_err(corrupt)?;
+    let worker = Worker::stored(columns.text()?);
     Ok((worker, columns.next::<i64>()?.unsigned_abs()))
 }
 

@@ -9,6 +9,8 @@ use crate::error::Invalid;
 pub const MAX_NAME: usize = 64;
 /// Maximum length of the name of a worker, in characters.
 pub const MAX_WORKER: usize = 128;
+/// Separates a worker's name from its owner. It is not printable, so no name contains it.
+const OWNER_SEPARATOR: char = '\t';
 
 /// Name of a queue: 1 to [`MAX_NAME`] of `a`–`z`, `0`–`9`, `-`, `_` and `.`, starting with a letter.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -18,7 +20,7 @@ pub struct QueueName(Arc<str>);
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Kind(Arc<str>);
 
-/// Name of a worker: 1 to [`MAX_WORKER`] printable ASCII characters. It is only for display; the fence identifies the holder.
+/// Name of a worker: 1 to [`MAX_WORKER`] printable ASCII characters. Leases are counted by name to isolate suspected jobs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Worker(Arc<str>);
 
@@ -47,6 +49,25 @@ impl Kind {
         hasher.update(&[0]);
         hasher.update(bytes);
         *hasher.finalize().as_bytes()
+    }
+}
+
+impl Worker {
+    /// Makes the name private to `owner`, such as an API key. Another owner's worker with the same name is then a different worker, and
+    /// cannot block this one by holding a suspect. Jobs show only the name.
+    #[must_use]
+    pub fn owned_by(&self, owner: &str) -> Self {
+        let hash = blake3::hash(owner.as_bytes()).to_hex();
+        Self(format!("{self}{OWNER_SEPARATOR}{}", &hash[..32]).into())
+    }
+
+    pub(crate) fn stored(text: &str) -> Self {
+        Self(text.into())
+    }
+
+    /// Reduces a stored worker to its name.
+    pub(crate) fn remove_owner(stored: &mut String) {
+        stored.truncate(stored.find(OWNER_SEPARATOR).unwrap_or(stored.len()));
     }
 }
 

@@ -1,10 +1,13 @@
 use serde_json::json;
+use stanchion_web::auth::Scope;
 
 use super::client::Client;
+use crate::world::Pending as _;
 
 on_both_databases! {
     a_suspected_job_runs_alone_without_help_from_its_worker
     a_job_is_quarantined_after_two_dead_workers
+    a_suspect_does_not_block_another_keys_worker_with_the_same_name
 }
 
 async fn a_suspected_job_runs_alone_without_help_from_its_worker(client: Client) {
@@ -41,4 +44,21 @@ async fn a_job_is_quarantined_after_two_dead_workers(client: Client) {
         more,
         "the same arguments run again"
     );
+}
+
+async fn a_suspect_does_not_block_another_keys_worker_with_the_same_name(client: Client) {
+    let suspect = client.enqueue(json!({})).await;
+    client.take(json!({"lease_seconds": 1})).await;
+    client.rescued(&suspect, "waiting").await;
+    client.take(json!({})).await;
+
+    let invoice = client.enqueue(json!({"queue": "billing"})).await;
+    let other = client.world.key(&[Scope::JobsWork]).await;
+    let claim = json!({"worker": "test", "wait_seconds": 5});
+    let claimed = client.post_with(&other, "/v1/queues/billing/claim", claim);
+    assert_eq!(claimed.ok().await["jobs"][0]["id"], invoice);
+    let shown = client.job(&suspect).await;
+    assert_eq!(shown["worker"], "test");
+    assert_eq!(shown["attempts"][0]["worker"], "test");
+    assert_eq!(client.world.job_store.holders().await.unwrap().len(), 2);
 }

@@ -27,7 +27,7 @@ const LONGEST_LEASE_SECONDS: u64 = 3600;
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClaimInput {
     /// Name of the worker process, shown in the job. Give each process its own name and use it for all of that process's claims: the server
-    /// counts leases by name to find jobs that crash workers.
+    /// counts leases by name to find jobs that crash workers. Names are private to your credentials.
     #[schema(
         min_length = 1,
         max_length = 128,
@@ -122,9 +122,10 @@ pub(crate) async fn claim_jobs(
     }
     let input = input.value;
     let lease = lease_for(input.lease_seconds)?;
+    let worker = Worker::new(&input.worker).map_err(to_problem)?;
     let mut order = ClaimRequest {
         queue,
-        worker: Worker::new(&input.worker).map_err(to_problem)?,
+        worker: worker.owned_by(&caller.key()),
         max_jobs: bounded("/max", input.max.unwrap_or(1), 1, MAX_CLAIM)?,
         lease,
         wait: wait_for(input.wait_seconds)?.min(api.host.http.max_wait()),
