@@ -4,6 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use serde::Serialize;
+use serde_json::Value;
 use serde_json::value::RawValue;
 use stanchion_jobs::backend::{MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, ScheduleRow};
 use stanchion_jobs::{Args, QueueName};
@@ -73,7 +74,8 @@ pub(crate) async fn list_schedules(
 /// Create or replace a schedule
 ///
 /// Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same scopes as for
-/// `POST /v1/jobs`. Repeating the request is safe.
+/// `POST /v1/jobs`. Repeating the request is safe. If the schedule has `job.unique`, its replacement must have that field too; set it to
+/// `null` to let runs overlap.
 #[utoipa::path(put, path = "/v1/schedules/{name}", tag = "jobs", request_body = ScheduleDefinition,
     params(("name" = String, Path, description = "Name of the schedule", pattern = "^[a-z][a-z0-9._-]{0,63}$")),
     responses((status = 200, description = "The schedule", body = ScheduleView), PutScheduleProblems))]
@@ -97,6 +99,7 @@ pub(crate) async fn put_schedule(
     };
     parse(row.clone(), &api.own_kinds, &caller.scopes)?;
     caller.require_queue(&queue_of(&row))?;
+    require_explicit_unique(&api, &caller, &row).await?;
     if is_in_other_queue(&api, &caller, &name).await?
         || job_store.put_schedule(row.clone()).await?.is_none()
     {
@@ -161,6 +164,29 @@ async fn is_in_other_queue(
     }
     let mut rows = api.schedules.stored().await?.into_iter();
     Ok(rows.any(|row| row.name == name.as_str() && !is_in_queues(caller, &row)))
+}
+
+/// Refuses a replacement that would let a schedule's runs overlap just because it omits a field.
+async fn require_explicit_unique(
+    api: &JobsApi,
+    caller: &Caller,
+    new: &ScheduleRow,
+) -> Result<(), Problem> {
+    const POINTER: &str = "/job/unique";
+    let unique_of = |row: &ScheduleRow| {
+        let definition: Value = serde_json::from_str(&row.definition).ok()?;
+        definition.pointer(POINTER).cloned()
+    };
+    let stored = api.schedules.stored().await?;
+    let old = stored.iter().find(|old| {
+        old.name == new.name && old.producer == new.producer && is_in_queues(caller, old)
+    });
+    let was_unique = old.and_then(unique_of).is_some_and(|old| !old.is_null());
+    if was_unique && unique_of(new).is_none() {
+        let message = "is required because the schedule has it; set it to null to let runs overlap";
+        return Err(Problem::invalid(POINTER, message));
+    }
+    Ok(())
 }
 
 fn require_unconfigured(api: &JobsApi, name: &QueueName) -> Result<(), Problem> {

@@ -15,6 +15,7 @@ use crate::world::{Fetch as _, FromWorld as _, Options, Pending as _, SOON, Worl
 on_both_databases! {
     a_producer_reads_the_result_of_its_own_job_only
     a_schedule_belongs_to_its_key_and_enqueues_its_job
+    a_schedule_loses_its_unique_key_only_on_request
 }
 
 async fn a_producer_reads_the_result_of_its_own_job_only(client: Client) {
@@ -57,6 +58,15 @@ async fn missed(client: &Client, mut row: ScheduleRow) -> Value {
     let has_job = async || client.count("/v1/jobs").await == 1;
     eventually("a job is enqueued", SOON, has_job).await;
     client.take(json!({})).await
+}
+
+async fn a_schedule_loses_its_unique_key_only_on_request(client: Client) {
+    let own = &client.worker;
+    let with = |unique: Value| json!({"job": {"kind": "greet", "queue": "mail", "unique": unique}});
+    put(&client, own, with(json!({"key": "all"}))).ok().await;
+    put(&client, own, json!({})).invalid_at("/job/unique").await;
+    put(&client, own, with(Value::Null)).ok().await;
+    put(&client, own, json!({})).ok().await;
 }
 
 async fn a_schedule_belongs_to_its_key_and_enqueues_its_job(client: Client) {
