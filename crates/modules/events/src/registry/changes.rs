@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 use super::Registry;
 use crate::cloud_event::Types;
 use crate::problems::conflict;
-use crate::settings::{DEFAULT_WINDOW, MAX_WINDOW};
+use crate::settings::MAX_WINDOW;
 use crate::subscription::{Definition, Record, Secrets};
 
 /// Largest number of subscriptions of the API. Each one reads the change feed, and keeps events in memory.
@@ -44,7 +44,7 @@ pub(crate) struct WebhookInput {
     /// Event types, or patterns such as `product.*`. `feed.gap` is always sent.
     #[schema(min_items = 1, example = json!(["product.*", "stock.out"]))]
     types: Vec<String>,
-    /// Maximum number of concurrent requests; default 8.
+    /// Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one keeps its window.
     #[schema(minimum = 1, maximum = 128)]
     window: Option<u16>,
 }
@@ -59,83 +59,60 @@ impl Registry {
     ) -> Result<(bool, Option<String>), Problem> {
         let host = &self.services.host;
         let name = name.to_string();
-        let (new_origin, types, window) = self.validate(&input)?;
+        let (origin, types) = self.validate(&input)?;
         types.authorize(caller)?;
         let start = host.store.newest_change().await?;
         let (mut tx, records) = self.lock(&name).await?;
-        let record = records.iter().find(|record| record.name == name);
-        let old = record.and_then(|record| Some((record.id.clone(), record.definition()?)));
-        let is_new = old.is_none();
-        let origin = new_origin.or_else(|| Some(old.as_ref()?.1.origin.clone()));
-        let (id, created_by, kept, reveals_drafts) = match old {
-            Some((id, old)) => {
-                Types::known(&old.types).authorize(caller)?;
-                let kept = old.secrets(&host.store, &id);
-                let is_same = old.types == types.names() && old.window == window;
-                let keeps_url =
-                    |secrets: &Secrets| input.url.as_ref().is_none_or(|url| *url == secrets.url);
-                let has_same_url = kept.as_ref().is_some_and(keeps_url);
-                if is_same && has_same_url {
-                    return Ok((false, None));
-                }
-                let reveals_drafts = still_reveals_drafts(&old, has_same_url, caller)?;
-                (id, old.created_by, kept, reveals_drafts)
-            }
-            None if record.is_some_and(|record| record.is_held) => {
-                return Err(conflict(CONFIGURED));
-            }
+        let existing = find(&records, &name).ok();
+        let is_new = existing.is_none();
+        let (id, old) = match existing {
+            Some((id, old)) => (id.to_owned(), old),
             None => {
-                require_room(&records, &caller.key())?;
-                let is_editor = caller.scopes.allows(Scope::CatalogWrite);
-                (host.ids.next().to_string(), caller.key(), None, is_editor)
+                require_room(&records, &name, &caller.key())?;
+                (host.ids.next().to_string(), Definition::new(caller))
             }
         };
-        let url = input.url.or_else(|| Some(kept.as_ref()?.url.clone()));
-        let (url, origin) = url
-            .zip(origin)
-            .ok_or_else(|| Problem::invalid("/url", NO_URL))?;
-        let has_new_url = kept.as_ref().is_none_or(|secrets| secrets.url != url);
-        let has_new_secret = kept.is_none();
-        let generated = || (Secrets::generate(&host.store), Vec::new());
-        let (current, old) = kept.map_or_else(generated, |secrets| (secrets.current, secrets.old));
-        let secrets = Secrets { url, current, old };
-        let definition = Definition {
-            types: types.names(),
-            window,
-            created_by,
-            reveals_drafts,
-            origin,
-            sealed: secrets.seal(&host.store, &id),
-        };
+        Types::known(&old.types).authorize(caller)?;
+        let kept = old.secrets(&host.store, &id);
+        let mut secrets = kept.clone().unwrap_or_else(|| Secrets::new(&host.store));
+        let mut definition = old.clone();
+        definition.types = types.names();
+        definition.window = input.window.unwrap_or(old.window);
+        let new_url = input.url.filter(|url| *url != secrets.url);
+        let has_new_url = new_url.is_some();
+        if let Some((url, origin)) = new_url.zip(origin) {
+            authorize_new_url(&old, caller)?;
+            secrets.url = url;
+            definition.origin = origin;
+        } else if kept.is_none() {
+            return Err(Problem::invalid("/url", NO_URL));
+        }
+        if definition == old && kept.as_ref() == Some(&secrets) {
+            return Ok((false, None));
+        }
+        definition.sealed = secrets.seal(&host.store, &id);
         if is_new {
             Record::insert(&mut tx, &name, &id, &definition, start).await?;
         } else {
             Record::update(&mut tx, host, &name, &definition, has_new_url).await?;
         }
         tx.commit().await?;
-        Ok((is_new, has_new_secret.then_some(secrets.current)))
+        Ok((is_new, kept.is_none().then_some(secrets.current)))
     }
 
-    /// Returns the origin, the types and the window of an input, or all its errors.
-    fn validate(&self, input: &WebhookInput) -> Result<(Option<String>, Types, u16), Problem> {
+    /// Returns the origin and the types of an input, or all its errors.
+    fn validate(&self, input: &WebhookInput) -> Result<(Option<String>, Types), Problem> {
+        let mut errors = Vec::new();
+        let mut report = |field: &str, why: String| errors.push((field.to_owned(), why));
         let origin = input.url.as_deref().map(|url| self.origin(url));
-        let origin = origin.transpose();
-        let types = Types::new(&input.types);
-        let window = Some(input.window.unwrap_or(DEFAULT_WINDOW))
-            .filter(|window| (1..=MAX_WINDOW).contains(window))
-            .ok_or_else(|| format!("must be from 1 to {MAX_WINDOW}"));
-        match (origin, types, window) {
-            (Ok(origin), Ok(types), Ok(window)) => Ok((origin, types, window)),
-            (origin, types, window) => {
-                let errors = [
-                    ("/url", origin.err()),
-                    ("/types", types.err()),
-                    ("/window", window.err()),
-                ];
-                let errors = errors.into_iter();
-                let errors = errors.filter_map(|(field, why)| Some((field.to_owned(), why?)));
-                Err(Problem::new(ProblemKind::VALIDATION).errors(errors))
-            }
+        let origin = origin.transpose().map_err(|why| report("/url", why));
+        let types = Types::new(&input.types).map_err(|why| report("/types", why));
+        if !matches!(input.window, None | Some(1..=MAX_WINDOW)) {
+            report("/window", format!("must be from 1 to {MAX_WINDOW}"));
+        }
+        match (origin, types) {
+            (Ok(origin), Ok(types)) if errors.is_empty() => Ok((origin, types)),
+            _ => Err(Problem::new(ProblemKind::VALIDATION).errors(errors)),
         }
     }
 
@@ -210,22 +187,14 @@ impl Registry {
     }
 }
 
-/// Decides whether a changed subscription names the slugs of drafts. It never gains them, because whoever has chosen its URL reads the
-/// events, whatever the scopes of later callers.
-fn still_reveals_drafts(
-    old: &Definition,
-    has_same_url: bool,
-    caller: &Caller,
-) -> Result<bool, Problem> {
-    if has_same_url || caller.scopes.allows(Scope::CatalogWrite) {
-        return Ok(old.reveals_drafts);
-    }
+/// Checks that the caller may choose who reads the events.
+fn authorize_new_url(old: &Definition, caller: &Caller) -> Result<(), Problem> {
     // Events that were set aside already contain their slugs, and would go to the new URL, whatever the types are by now.
-    if old.reveals_drafts {
+    if old.reveals_drafts && !caller.scopes.allows(Scope::CatalogWrite) {
         let detail = "the webhook may get the slugs of drafts, so changing its URL requires the scope catalog:write";
         return Err(forbidden(Scope::CatalogWrite).detail(detail));
     }
-    Ok(false)
+    Ok(())
 }
 
 /// Returns the id and the definition of a subscription of the API.
@@ -235,7 +204,14 @@ fn find<'a>(records: &'a [Record], name: &str) -> Result<(&'a str, Definition), 
     found.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))
 }
 
-fn require_room(records: &[Record], creator: &str) -> Result<(), Problem> {
+fn require_room(records: &[Record], name: &str, creator: &str) -> Result<(), Problem> {
+    // Only another server's configuration has the name.
+    if records
+        .iter()
+        .any(|record| record.name == name && record.is_held)
+    {
+        return Err(conflict(CONFIGURED));
+    }
     let all: Vec<_> = records.iter().filter_map(Record::definition).collect();
     let own = all
         .iter()

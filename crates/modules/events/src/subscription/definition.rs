@@ -6,6 +6,7 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundK
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
 use stanchion_store::Store;
+use stanchion_web::auth::{Caller, Scope};
 
 use crate::cloud_event::Types;
 use crate::settings::DEFAULT_WINDOW;
@@ -13,7 +14,7 @@ use crate::settings::DEFAULT_WINDOW;
 /// Purpose of the key that is derived from `auth.secret`.
 const CONTEXT: &str = "stanchion 2026-12 webhook secrets";
 
-#[derive(Deserialize, Serialize)]
+#[derive(Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct Definition {
     /// Names without patterns, so that a later release adds no type whose scope was never checked.
     pub(crate) types: Vec<String>,
@@ -29,7 +30,7 @@ pub(crate) struct Definition {
 }
 
 /// The secret part of a definition. The URL belongs to it, because its path or query is often a password.
-#[derive(Deserialize, Serialize)]
+#[derive(Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct Secrets {
     pub(crate) url: String,
     pub(crate) current: String,
@@ -38,15 +39,23 @@ pub(crate) struct Secrets {
 }
 
 impl Definition {
+    /// Returns the defaults of a new webhook, without types or a URL.
+    pub(crate) fn new(creator: &Caller) -> Self {
+        Self {
+            window: DEFAULT_WINDOW,
+            created_by: creator.key(),
+            reveals_drafts: creator.scopes.allows(Scope::CatalogWrite),
+            ..Self::default()
+        }
+    }
+
     /// Parses a stored definition. An unreadable one has no secrets, so that its events wait until it is replaced.
     pub(crate) fn parse(json: &str) -> Self {
         serde_json::from_str(json).unwrap_or_else(|_| Self {
             types: Types::all().names(),
             window: DEFAULT_WINDOW,
             created_by: "unknown".to_owned(),
-            reveals_drafts: false,
-            origin: String::new(),
-            sealed: String::new(),
+            ..Self::default()
         })
     }
 
@@ -65,6 +74,14 @@ impl Definition {
 }
 
 impl Secrets {
+    /// Returns a new signing secret, without a URL.
+    pub(crate) fn new(store: &Store) -> Self {
+        Self {
+            current: Self::generate(store),
+            ..Self::default()
+        }
+    }
+
     /// Creates a secret in the format of Standard Webhooks.
     pub(crate) fn generate(store: &Store) -> String {
         let bytes: [u8; 32] = store.entropy().bytes();

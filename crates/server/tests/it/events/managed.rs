@@ -102,6 +102,8 @@ async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(
             .iter()
             .all(|request| is_signed(request, &secret))
     );
+    let kept = other.put(ERP, json!({"types": wider["types"]})).await;
+    assert_eq!(kept["subscription"]["window"], 2);
     other.set_switch("subscription.erp", false).await;
     succeed(
         shop.command()
