@@ -34,7 +34,7 @@ pub struct Event {
     pub r#type: String,
     /// Key whose events keep their order: the key of a Kafka record, and the group in a FIFO queue of SQS.
     pub key: String,
-    /// The body, with the media type [`CONTENT_TYPE`].
+    /// The body. A broker gets it with the media type [`CONTENT_TYPE`], and a webhook as `application/json`.
     pub body: String,
 }
 

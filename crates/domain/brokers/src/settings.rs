@@ -12,7 +12,7 @@ pub struct Settings {
     pub name: String,
     /// Environment variables. SQS takes its credentials from those that start with `AWS_`.
     pub variables: Vec<(String, String)>,
-    /// Keys that sign webhooks. Without any, a webhook gets its bodies as plain `application/json`, as chat servers expect.
+    /// Keys that sign webhooks. Without any, requests are unsigned, as for a chat server.
     pub signing_keys: Vec<SigningKey>,
     /// Clock for timestamps and signatures.
     pub clock: Clock,

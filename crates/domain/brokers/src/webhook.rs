@@ -9,7 +9,7 @@ use stanchion_kernel::Clock;
 use stanchion_kernel::settings::Secret;
 use url::Url;
 
-use crate::{BrokerError, CONTENT_TYPE, Event, Settings, SigningKey};
+use crate::{BrokerError, Event, Settings, SigningKey};
 
 /// Size up to which a response is read, so that its connection can be used again.
 const MAX_RESPONSE_BYTES: usize = 64 * 1024;
@@ -96,11 +96,12 @@ impl Webhook {
         let content = format!("{}.{timestamp}.{}", event.id, event.body);
         let signatures = self.keys.iter().filter_map(|key| key.sign(&content, now));
         let request = self.client.post(self.url.clone()).timeout(timeout);
+        // Common web frameworks reject or skip a body with the media type of CloudEvents.
+        let request = request.header(header::CONTENT_TYPE, "application/json");
         let request = if self.keys.is_empty() {
-            request.header(header::CONTENT_TYPE, "application/json")
+            request
         } else {
             request
-                .header(header::CONTENT_TYPE, CONTENT_TYPE)
                 .header("webhook-id", &event.id)
                 .header("webhook-timestamp", timestamp)
                 .header(

@@ -70,7 +70,7 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
         .into_iter()
         .find(|request| request.event == event);
     let headers = request.expect("a request").headers;
-    assert_eq!(headers["content-type"], "application/cloudevents+json");
+    assert_eq!(headers["content-type"], "application/json");
     assert_eq!(headers["webhook-id"], id_of(&event));
 
     stock_changes_its_level(&shop, &all, &stock).await;
