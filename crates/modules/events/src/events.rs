@@ -221,6 +221,8 @@ fn subscription(
         drop_unroutable: section.drop_unroutable,
         policy: None,
         created_by: None,
+        updated_by: None,
+        url_set_by: None,
         defect: None,
     })
 }

@@ -192,6 +192,8 @@ impl Registry {
             drop_unroutable: false,
             policy: self.rules.policy_for(&url).cloned(),
             created_by: Some(definition.created_by),
+            updated_by: definition.updated_by,
+            url_set_by: definition.url_set_by,
             defect,
         })
     }

@@ -47,6 +47,10 @@ pub struct SubscriptionStatus {
     pub window: Option<u16>,
     /// Credentials that created it; `null` for a subscription from the configuration, which the API cannot change.
     pub created_by: Option<String>,
+    /// Credentials that last changed it or rotated its secret; `null` for a subscription from the configuration.
+    pub updated_by: Option<String>,
+    /// Credentials that chose its current URL; `null` for a subscription from the configuration.
+    pub url_set_by: Option<String>,
     /// Whether the switch `subscription.NAME` or `subscriptions` is disabled.
     pub paused: bool,
     /// Whether the receiver has responded with `410 Gone`. Events then wait until the subscription is resumed or gets another URL.

@@ -63,6 +63,8 @@ pub(crate) struct Spec {
     pub(crate) policy: Option<AddressPolicy>,
     /// `None` for a configured subscription.
     pub(crate) created_by: Option<String>,
+    pub(crate) updated_by: Option<String>,
+    pub(crate) url_set_by: Option<String>,
     /// Reason why nothing can be sent. The events then wait as in an outage.
     pub(crate) defect: Option<String>,
 }
@@ -319,6 +321,8 @@ impl Subscription {
             types: spec.types.names(),
             window: spec.endpoint.is_webhook().then_some(spec.window),
             created_by: spec.created_by.clone(),
+            updated_by: spec.updated_by.clone(),
+            url_set_by: spec.url_set_by.clone(),
             paused: self.is_paused(services),
             gone: self.is_gone(),
             retry_at: wait.map(|wait| now.saturating_add(wait)),

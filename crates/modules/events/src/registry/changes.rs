@@ -84,6 +84,7 @@ impl Registry {
             authorize_new_url(&old, caller)?;
             secrets.url = url;
             definition.origin = origin;
+            definition.url_set_by = Some(caller.key());
         } else if kept.is_none() {
             return Err(Problem::invalid("/url", NO_URL));
         }
@@ -91,6 +92,7 @@ impl Registry {
             return Ok((false, None));
         }
         definition.sealed = secrets.seal(&host.store, &id);
+        definition.updated_by = Some(caller.key());
         if is_new {
             Record::insert(&mut tx, &name, &id, &definition, start).await?;
         } else {
@@ -162,6 +164,7 @@ impl Registry {
             )));
         }
         definition.sealed = secrets.seal(&host.store, id);
+        definition.updated_by = Some(caller.key());
         Record::update(&mut tx, host, name, &definition, false).await?;
         tx.commit().await?;
         Ok(secrets.current)

@@ -20,6 +20,9 @@ pub(crate) struct Definition {
     pub(crate) types: Vec<String>,
     pub(crate) window: u16,
     pub(crate) created_by: String,
+    pub(crate) updated_by: Option<String>,
+    /// Separate from `updated_by`, so that a later change does not hide who has redirected the events.
+    pub(crate) url_set_by: Option<String>,
     /// Whether events name the slugs of drafts. The creator, and everyone who has set the URL since, had `catalog:write`.
     #[serde(default)]
     pub(crate) reveals_drafts: bool,

@@ -407,3 +407,26 @@ async fn a_restored_webhook_is_paused_and_needs_its_auth_secret(start: impl Asyn
         &repaired["secret"]
     ));
 }
+
+#[tokio::test]
+async fn a_later_change_does_not_hide_who_redirected_a_webhook() {
+    let shop = Shop::on_sqlite("").await;
+    shop.put(ERP, input("https://erp.example/", "job.dead"))
+        .await;
+    let stolen = new_key(
+        shop.command(),
+        "subscriptions:admin,jobs:read,catalog:read,catalog:write",
+    )
+    .await;
+    let request = shop.with(&stolen, Method::PUT, ERP);
+    let request = request.json(&input("https://erp.example/thief", "job.dead"));
+    assert_eq!(request.status_and_json().await.0, 200);
+    let redirected = shop.get(ERP).await;
+    assert_contains(&redirected["updated_by"].to_string(), "key:");
+    assert_ne!(redirected["updated_by"], redirected["created_by"]);
+
+    action(&shop, "rotate-secret", Value::Null).await;
+    let rotated = shop.get(ERP).await;
+    assert_eq!(rotated["updated_by"], redirected["created_by"]);
+    assert_eq!(rotated["url_set_by"], redirected["updated_by"]);
+}
