@@ -1,6 +1,7 @@
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ring::hmac;
+use stanchion_kernel::settings::Secret;
 use stanchion_kernel::{Clock, Timestamp};
 
 use crate::BrokerError;
@@ -22,6 +23,8 @@ pub struct Settings {
 #[derive(Clone, Debug)]
 pub struct SigningKey {
     key: hmac::Key,
+    /// Kept to hide it in responses.
+    pub(crate) secret: Secret,
     expires_at: Option<Timestamp>,
 }
 
@@ -33,6 +36,7 @@ impl SigningKey {
         match bytes.filter(|bytes| (24..=64).contains(&bytes.len())) {
             Some(bytes) => Ok(Self {
                 key: hmac::Key::new(hmac::HMAC_SHA256, &bytes),
+                secret: Secret::new(secret),
                 expires_at: None,
             }),
             None => Err(BrokerError::Config(

@@ -1,20 +1,22 @@
 //! Webhooks, as the Standard Webhooks specification defines them: <https://www.standardwebhooks.com>.
 
+mod excerpt;
+
 use std::error::Error;
 use std::time::Duration;
 
+use reqwest::header::HeaderMap;
 use reqwest::{Client, Response, header, redirect};
 use stanchion_http_client::AddressPolicy;
 use stanchion_kernel::Clock;
-use stanchion_kernel::settings::Secret;
 use url::Url;
 
+use self::excerpt::excerpt;
 use crate::{BrokerError, Event, Settings, SigningKey};
 
 /// Size up to which a response is read, so that its connection can be used again.
 const MAX_RESPONSE_BYTES: usize = 64 * 1024;
-/// Number of characters at the start of a response that a [`Reply`] keeps.
-const KEPT_CHARS: usize = 500;
+const SIGNATURE: &str = "webhook-signature";
 
 pub(crate) fn parse(url: &str) -> Result<Url, BrokerError> {
     Url::parse(url).map_err(|error| BrokerError::Config(format!("the URL is invalid: {error}")))
@@ -35,7 +37,7 @@ pub struct Reply {
     pub status: u16,
     /// The wait that a `Retry-After` header asks for, at most an hour.
     pub retry_after: Option<Duration>,
-    /// The first 500 characters of the body, without the path, the query and the password of the URL.
+    /// The first 500 characters of the body, without the secrets of the request.
     pub body: String,
 }
 
@@ -104,23 +106,23 @@ impl Webhook {
             request
                 .header("webhook-id", &event.id)
                 .header("webhook-timestamp", timestamp)
-                .header(
-                    "webhook-signature",
-                    signatures.collect::<Vec<_>>().join(" "),
-                )
+                .header(SIGNATURE, signatures.collect::<Vec<_>>().join(" "))
         };
-        let response = request.body(event.body.clone()).send().await;
-        let response = response.map_err(unavailable)?;
+        let request = request.body(event.body.clone()).build();
+        let request = request.map_err(unavailable)?;
+        // These include the credentials of the URL, in Base64.
+        let sent = request.headers().clone();
+        let response = self.client.execute(request).await.map_err(unavailable)?;
         let now = self.clock.now().to_datetime().into();
         Ok(Reply {
             status: response.status().as_u16(),
             retry_after: stanchion_http_client::retry_after(response.headers(), now),
-            body: self.start_of(response).await,
+            body: self.start_of(response, &sent).await,
         })
     }
 
-    /// Reads a response. Error pages often repeat the URL, as in `Cannot POST /hooks/SECRET`.
-    async fn start_of(&self, mut response: Response) -> String {
+    /// Reads the response to a request with the headers `sent`.
+    async fn start_of(&self, mut response: Response, sent: &HeaderMap) -> String {
         let mut bytes = Vec::new();
         while bytes.len() < MAX_RESPONSE_BYTES
             && let Ok(Some(chunk)) = response.chunk().await
@@ -128,14 +130,16 @@ impl Webhook {
             bytes.extend_from_slice(&chunk);
         }
         let url = &self.url;
-        let secrets = [url.query(), Some(url.path()), url.password()];
-        let secrets = secrets
-            .into_iter()
-            .flatten()
-            .filter(|secret| secret.len() > 1);
-        let text = String::from_utf8_lossy(&bytes).into_owned();
-        let text = secrets.fold(text, |text, secret| text.replace(secret, Secret::HIDDEN));
-        text.chars().take(KEPT_CHARS).collect()
+        let mut secrets = vec![url.path(), url.username()];
+        secrets.extend(url.query());
+        secrets.extend(url.password());
+        secrets.extend(self.keys.iter().map(|key| key.secret.reveal()));
+        for (name, value) in sent {
+            if value.is_sensitive() || name == SIGNATURE {
+                secrets.extend(value.to_str());
+            }
+        }
+        excerpt(&String::from_utf8_lossy(&bytes), &secrets)
     }
 }
 
