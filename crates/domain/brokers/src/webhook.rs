@@ -27,6 +27,7 @@ pub struct Webhook {
     client: Client,
     url: Url,
     keys: Vec<SigningKey>,
+    headers: HeaderMap,
     clock: Clock,
 }
 
@@ -79,8 +80,18 @@ impl Webhook {
             client: client.build().map_err(unavailable)?,
             url: url.clone(),
             keys: settings.signing_keys.clone(),
+            headers: HeaderMap::new(),
             clock: settings.clock.clone(),
         })
+    }
+
+    /// Adds headers to every event. Their values are treated as secrets.
+    #[must_use]
+    pub fn with_headers(self, mut headers: HeaderMap) -> Self {
+        for value in headers.values_mut() {
+            value.set_sensitive(true);
+        }
+        Self { headers, ..self }
     }
 
     pub(crate) async fn reach(&self) -> Result<(), BrokerError> {
@@ -98,6 +109,7 @@ impl Webhook {
         let content = format!("{}.{timestamp}.{}", event.id, event.body);
         let signatures = self.keys.iter().filter_map(|key| key.sign(&content, now));
         let request = self.client.post(self.url.clone()).timeout(timeout);
+        let request = request.headers(self.headers.clone());
         // Common web frameworks reject or skip a body with the media type of CloudEvents.
         let request = request.header(header::CONTENT_TYPE, "application/json");
         let request = if self.keys.is_empty() {

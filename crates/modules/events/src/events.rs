@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::http::HeaderMap;
 use futures_util::future::join_all;
 use stanchion_brokers::{BrokerError, Settings, SigningKey};
 use stanchion_guard::{Name, Switch};
@@ -210,6 +211,7 @@ fn subscription(
             signing_keys,
             ..settings
         },
+        headers: HeaderMap::new(),
         types: Types::new(&section.types).map_err(|why| SettingsError::new("types", why))?,
         encoder: Encoder {
             format: section.format,

@@ -4,11 +4,13 @@
 //! most, and polling needs no special case for a restore or a failover.
 
 mod changes;
+mod headers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
+use axum::http::HeaderMap;
 use stanchion_brokers::{BrokerError, Endpoint, Settings, SigningKey};
 use stanchion_http_client::AddressPolicy;
 use stanchion_store::StoreError;
@@ -168,10 +170,11 @@ impl Registry {
             let keys = [(&secrets.current, None)].into_iter().chain(old);
             let keys = keys.map(|(secret, end)| Ok(SigningKey::parse(secret)?.until(end)));
             let keys = keys.collect::<Result<Vec<_>, BrokerError>>().ok()?;
-            Some((secrets.url, keys))
+            Some((secrets.url, keys, headers::parse(&secrets.headers).ok()?))
         });
         let defect = usable.is_none().then(|| UNREADABLE.to_owned());
-        let (url, signing_keys) = usable.unwrap_or((definition.origin, Vec::new()));
+        let (url, signing_keys, headers) =
+            usable.unwrap_or((definition.origin, Vec::new(), HeaderMap::new()));
         let endpoint = Endpoint::parse(&url).ok().filter(Endpoint::is_webhook);
         Some(Spec {
             name: record.name.parse().ok()?,
@@ -182,6 +185,7 @@ impl Registry {
                 signing_keys,
                 clock: store.clock().clone(),
             },
+            headers,
             types: Types::known(&definition.types),
             encoder: Encoder {
                 format: EventFormat::CloudEvents,

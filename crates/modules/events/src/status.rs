@@ -41,6 +41,8 @@ pub struct SubscriptionStatus {
     pub name: String,
     /// URL without its password. For a webhook, only the origin is shown.
     pub url: String,
+    /// Names of its custom headers, in lowercase.
+    pub header_names: Vec<String>,
     /// Event types that it gets.
     pub types: Vec<String>,
     /// Maximum number of concurrent requests; `null` for a broker.

@@ -13,6 +13,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use axum::http::HeaderMap;
 use futures_util::FutureExt as _;
 use metrics::{counter, gauge};
 use stanchion_brokers::{BrokerError, Endpoint, Settings, Webhook};
@@ -55,6 +56,7 @@ pub(crate) struct Spec {
     pub(crate) name: Name,
     pub(crate) endpoint: Endpoint,
     pub(crate) settings: Settings,
+    pub(crate) headers: HeaderMap,
     pub(crate) types: Types,
     pub(crate) encoder: Encoder,
     pub(crate) window: u16,
@@ -318,6 +320,7 @@ impl Subscription {
         Ok(Some(SubscriptionStatus {
             name: spec.name.to_string(),
             url: spec.endpoint.to_string(),
+            header_names: spec.headers.keys().map(ToString::to_string).collect(),
             types: spec.types.names(),
             window: spec.endpoint.is_webhook().then_some(spec.window),
             created_by: spec.created_by.clone(),

@@ -1,5 +1,6 @@
 //! The rules for creating, changing and deleting the subscriptions of the API.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -11,7 +12,7 @@ use stanchion_web::json::not_null;
 use stanchion_web::{Problem, ProblemKind};
 use utoipa::ToSchema;
 
-use super::Registry;
+use super::{Registry, headers};
 use crate::cloud_event::Types;
 use crate::problems::conflict;
 use crate::settings::MAX_WINDOW;
@@ -27,6 +28,7 @@ const MAX_OLD_SECRETS: usize = 4;
 pub(crate) const MAX_OVERLAP: Duration = Duration::from_hours(7 * 24);
 const CONFIGURED: &str = "the subscription is defined in a server's configuration; change it there";
 const NO_URL: &str = "is required for a new webhook, and after a change of `auth.secret`";
+const NO_HEADERS: &str = "is required with a new URL, because the webhook has secret headers; send them again, or {} to remove them";
 
 /// A webhook.
 #[derive(Deserialize, ToSchema)]
@@ -47,6 +49,11 @@ pub(crate) struct WebhookInput {
     /// Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one keeps its window.
     #[schema(minimum = 1, maximum = 128)]
     window: Option<u16>,
+    /// Up to five headers for every request, such as a gateway's token. Responses show only their names. Without this field, a webhook
+    /// keeps its headers; `{}` removes them. If it has any, a change of the URL requires this field.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false, example = json!({"X-Api-Key": "gateway-token"}))]
+    headers: Option<BTreeMap<String, String>>,
 }
 
 impl Registry {
@@ -88,6 +95,13 @@ impl Registry {
         } else if kept.is_none() {
             return Err(Problem::invalid("/url", NO_URL));
         }
+        if let Some(headers) = input.headers {
+            definition.has_headers = !headers.is_empty();
+            secrets.headers = headers;
+        } else if has_new_url && old.has_headers {
+            // Otherwise a caller could read the headers by pointing the webhook at its own URL.
+            return Err(Problem::invalid("/headers", NO_HEADERS));
+        }
         if definition == old && kept.as_ref() == Some(&secrets) {
             return Ok((false, None));
         }
@@ -111,6 +125,9 @@ impl Registry {
         let types = Types::new(&input.types).map_err(|why| report("/types", why));
         if !matches!(input.window, None | Some(1..=MAX_WINDOW)) {
             report("/window", format!("must be from 1 to {MAX_WINDOW}"));
+        }
+        if let Some(Err(why)) = input.headers.as_ref().map(headers::parse) {
+            report("/headers", why);
         }
         match (origin, types) {
             (Ok(origin), Ok(types)) if errors.is_empty() => Ok((origin, types)),

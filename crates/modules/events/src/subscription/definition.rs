@@ -1,5 +1,7 @@
 //! A subscription of the API, as the database stores it.
 
+use std::collections::BTreeMap;
+
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
@@ -28,6 +30,8 @@ pub(crate) struct Definition {
     pub(crate) reveals_drafts: bool,
     /// The part of the URL that responses show.
     pub(crate) origin: String,
+    /// Whether the secrets include headers. It is still known when they can no longer be decrypted.
+    pub(crate) has_headers: bool,
     /// The encrypted [`Secrets`].
     pub(crate) sealed: String,
 }
@@ -36,6 +40,7 @@ pub(crate) struct Definition {
 #[derive(Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct Secrets {
     pub(crate) url: String,
+    pub(crate) headers: BTreeMap<String, String>,
     pub(crate) current: String,
     /// Earlier secrets, with the times until which they sign too.
     pub(crate) old: Vec<(String, Timestamp)>,

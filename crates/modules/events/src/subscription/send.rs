@@ -60,7 +60,10 @@ impl Subscription {
         let clock = self.clock();
         let webhook = self.webhook.get_or_init(|| match &spec.defect {
             Some(defect) => Err(BrokerError::Config(defect.clone())),
-            None => spec.endpoint.webhook(&spec.settings, spec.policy.as_ref()),
+            None => spec
+                .endpoint
+                .webhook(&spec.settings, spec.policy.as_ref())
+                .map(|webhook| webhook.with_headers(spec.headers.clone())),
         });
         let time = clock.now();
         let start = clock.monotonic();

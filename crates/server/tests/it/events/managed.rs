@@ -430,3 +430,38 @@ async fn a_later_change_does_not_hide_who_redirected_a_webhook() {
     assert_eq!(rotated["updated_by"], redirected["created_by"]);
     assert_eq!(rotated["url_set_by"], redirected["updated_by"]);
 }
+
+#[tokio::test]
+async fn secret_headers_reach_only_the_url_that_they_were_set_for() {
+    let shop = Shop::on_sqlite(ALLOWED).await;
+    let hook = Webhook::start().await;
+    let other = Webhook::start().await;
+    let with =
+        |url: &str, headers: Value| json!({"url": url, "types": ["job.dead"], "headers": headers});
+    // The receiver's error page starts with this value.
+    shop.put(ERP, with(&hook.url, json!({"X-Api-Key": "Cannot"})))
+        .await;
+    hook.respond(|_| Some(404));
+    let kept = shop.put(ERP, input(&hook.url, "stock.out")).await;
+    assert_eq!(kept["subscription"]["header_names"], json!(["x-api-key"]));
+    assert_lacks(&kept.to_string(), "Cannot");
+    let attempt = action(&shop, "test", Value::Null).await;
+    assert_eq!(attempt["response"], "*** POST ***");
+    assert_eq!(hook.requests()[0].headers["x-api-key"], "Cannot");
+
+    for body in [
+        input(&other.url, "job.dead"),
+        with(&hook.url, json!({"Host": "internal"})),
+        with(&hook.url, json!({"Webhook-Id": "1"})),
+        with(&hook.url, json!({"a": "1\r\nb: 2"})),
+        with(&hook.url, json!({"a": "1", "A": "2"})),
+        with(&hook.url, json!({"a": "x".repeat(2_001)})),
+    ] {
+        let (status, problem) = shop.call(Method::PUT, ERP, &body).await;
+        assert_eq!(status, 422, "{body}");
+        assert_eq!(problem["errors"][0]["pointer"], "/headers");
+    }
+    shop.put(ERP, with(&other.url, json!({}))).await;
+    action(&shop, "test", Value::Null).await;
+    assert!(!other.requests()[0].headers.contains_key("x-api-key"));
+}
