@@ -39,6 +39,14 @@ groups:
           summary: Events of the subscription {{ $labels.subscription }} have waited for {{ $value | humanizeDuration }}
           runbook_url: https://stanchion.example/handbook/operations.html#a-subscription-lags
 
+      - alert: SubscriptionEventsFailing
+        expr: max by (subscription) (stanchion_subscription_failed_events) > 0 unless on (subscription) stanchion_subscription_paused == 1
+        for: 1h
+        labels: {severity: ticket, owner: backend}
+        annotations:
+          summary: The subscription {{ $labels.subscription }} has {{ $value }} failed events
+          runbook_url: https://stanchion.example/handbook/operations.html#a-subscription-has-failed-events
+
       - alert: SourceOrSubscriptionPaused
         expr: max by (source) (stanchion_source_paused) == 1 or max by (subscription) (stanchion_subscription_paused) == 1
         for: 1h

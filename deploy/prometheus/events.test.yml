@@ -155,3 +155,19 @@ tests:
             exp_annotations:
               summary: The subscription storefront has been paused for more than an hour
               runbook_url: https://stanchion.example/handbook/operations.html#a-source-or-subscription-is-paused
+
+  - name: failed events raise an alert unless a retry delivers them within an hour
+    interval: 1m
+    input_series:
+      - {series: 'stanchion_subscription_failed_events{instance="a", subscription="erp"}', values: '3x70'}
+      - {series: 'stanchion_subscription_failed_events{instance="b", subscription="erp"}', values: '3x70'}
+      - {series: 'stanchion_subscription_failed_events{instance="a", subscription="storefront"}', values: '1x50 0x20'}
+    alert_rule_test:
+      - {eval_time: 59m, alertname: SubscriptionEventsFailing}
+      - eval_time: 1h
+        alertname: SubscriptionEventsFailing
+        exp_alerts:
+          - exp_labels: {severity: ticket, owner: backend, subscription: erp}
+            exp_annotations:
+              summary: The subscription erp has 3 failed events
+              runbook_url: https://stanchion.example/handbook/operations.html#a-subscription-has-failed-events

@@ -14,7 +14,7 @@ use stanchion_web::auth::{Caller, Scope, forbidden};
 use crate::status::clip;
 use crate::{EventFormat, slack};
 
-pub(crate) const JOB_DEAD: &str = "job.dead";
+const JOB_DEAD: &str = "job.dead";
 const GAP: &str = "feed.gap";
 const TEST: &str = "subscription.test";
 

@@ -24,7 +24,7 @@ use crate::handlers::EVENTS_QUEUE;
 use crate::registry::{Registry, Rules};
 use crate::settings::{DEFAULT_WINDOW, endpoint};
 use crate::source::Source;
-use crate::subscription::Spec;
+use crate::subscription::{Spec, prune_failed};
 use crate::{
     Decoder, EventFormat, SettingsError, SourceSection, SourceStatus, SubscriptionSection,
     WebhooksSection,
@@ -34,6 +34,7 @@ use crate::{
 pub(crate) const PAUSE_POLL: Duration = Duration::from_millis(100);
 /// Time after a stop in which a source may acknowledge its last batch, and a subscription may save its cursor.
 const STOP_GRACE: Duration = Duration::from_secs(3);
+const PRUNE_INTERVAL: Duration = Duration::from_hours(1);
 
 /// Sources and subscriptions whose settings are valid.
 pub struct Plan {
@@ -291,19 +292,21 @@ impl Events {
         self.plan.sources.is_empty() && self.registry.all().is_empty()
     }
 
-    /// Starts the worker for the jobs of this module.
+    /// Starts the worker for the jobs of this module, which only sources create.
     pub(crate) fn start_worker(&self) -> anyhow::Result<()> {
+        if self.plan.sources.is_empty() {
+            return Ok(());
+        }
         let work = Work {
             handlers: self.handlers()?,
             queues: vec![QueueName::new(EVENTS_QUEUE)?],
         };
         let jobs_api = &self.services.jobs_api;
-        jobs_api.start_in_background("events", Duty::Calls, work)
+        jobs_api.start_in_background("events", Duty::Work, work)
     }
 
     /// Runs each source and subscription in a task of its own. Returns within three seconds of `stop`, even if a broker hangs.
-    /// Without a worker, it starts one for the first subscription.
-    pub(crate) async fn run(self, mut has_worker: bool, stop: CancellationToken) {
+    pub(crate) async fn run(self, stop: CancellationToken) {
         let mut tasks = JoinSet::new();
         for index in 0..self.plan.sources.len() {
             let events = self.clone();
@@ -322,14 +325,8 @@ impl Events {
         }
         let until = stop.clone();
         tasks.spawn(async move {
-            let ensure_worker = || {
-                if !std::mem::replace(&mut has_worker, true)
-                    && let Err(error) = self.start_worker()
-                {
-                    tracing::error!(%error, "cannot start the worker for `event.deliver`");
-                }
-            };
-            self.registry.run(&until, ensure_worker).await;
+            let prune = every(PRUNE_INTERVAL, || prune_failed(&self.services.host.store));
+            tokio::join!(self.registry.run(&until), until.run_until_cancelled(prune));
         });
         stop.cancelled().await;
         let _ended_or_aborted = tokio::time::timeout(STOP_GRACE, tasks.join_all()).await;

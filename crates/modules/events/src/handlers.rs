@@ -1,21 +1,14 @@
-//! The internal jobs `event.deliver` and `message.invalid`.
-
-use std::time::Duration;
+//! The internal job `message.invalid`.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde::{Deserialize, Serialize};
-use serde_json::value::RawValue;
-use stanchion_brokers::{BrokerError, Event, Message};
-use stanchion_jobs::{
-    Context, Failure, Handlers, Invalid, Job, JobId, JobsError, NewJob, UniqueScope,
-};
+use stanchion_brokers::Message;
+use stanchion_jobs::{Context, Failure, Handlers, Invalid, Job, NewJob};
 use stanchion_jobs_api::OwnKind;
 
-use crate::cloud_event::JOB_DEAD;
 use crate::source::Source;
 use crate::status::clip;
-use crate::subscription::Subscription;
 use crate::{Events, Services};
 
 /// Queue of the jobs of this module.
@@ -23,49 +16,11 @@ pub(crate) const EVENTS_QUEUE: &str = "stanchion.events";
 
 /// Returns the kinds of jobs of this module.
 pub fn job_kinds() -> Vec<OwnKind> {
-    vec![
-        OwnKind::internal::<DeliverEvent>(),
-        OwnKind::internal::<InvalidMessage>(),
-    ]
+    vec![OwnKind::internal::<InvalidMessage>()]
 }
 
 /// Part of an invalid message that its dead letter keeps.
 const KEPT_BYTES: usize = 32 * 1024;
-/// Delay of an event whose subscription is paused, or busy with other retries.
-const SNOOZE: Duration = Duration::from_secs(10);
-/// Longest delay while the receiver has asked for a pause, which a caller can end early.
-const MAX_SNOOZE: Duration = Duration::from_mins(1);
-
-struct DeliverEvent;
-
-#[derive(Deserialize, Serialize)]
-struct DeliverArgs {
-    subscription: String,
-    /// Empty for a configured subscription.
-    #[serde(default)]
-    subscription_id: String,
-    id: String,
-    r#type: String,
-    key: String,
-    event: Box<RawValue>,
-}
-
-impl Job for DeliverEvent {
-    const KIND: &'static str = "event.deliver";
-    type Args = DeliverArgs;
-
-    fn queue() -> &'static str {
-        EVENTS_QUEUE
-    }
-
-    fn unique(args: &DeliverArgs) -> Option<(Vec<u8>, UniqueScope)> {
-        Some((
-            format!("{} {} {}", args.subscription, args.subscription_id, args.id).into(),
-            // A replayed event can need a job again.
-            UniqueScope::UnfinishedOrDead,
-        ))
-    }
-}
 
 struct InvalidMessage;
 
@@ -95,43 +50,6 @@ impl Job for InvalidMessage {
     fn queue() -> &'static str {
         EVENTS_QUEUE
     }
-}
-
-/// Hands an event that keeps failing to the job queue.
-pub(crate) async fn set_aside(
-    subscription: &Subscription,
-    services: &Services,
-    event: &Event,
-) -> Result<(), JobsError> {
-    // Otherwise each undeliverable `job.dead` would die and cause the next one.
-    if event.r#type == JOB_DEAD
-        && let Ok(id) = event.key.parse()
-        && let Some(job) = services.jobs.job_store().job(JobId(id)).await?
-        && job
-            .args
-            .read()
-            .is_ok_and(|args: DeliverArgs| args.r#type == JOB_DEAD)
-        && job.kind.as_str() == "event.deliver"
-    {
-        tracing::warn!(subscription = %subscription.spec.name, job = %id, "dropped the `job.dead` of an undeliverable `job.dead`");
-        return Ok(());
-    }
-    let args = DeliverArgs {
-        subscription: subscription.spec.name.to_string(),
-        subscription_id: subscription.id().to_owned(),
-        id: event.id.clone(),
-        r#type: event.r#type.clone(),
-        key: event.key.clone(),
-        event: RawValue::from_string(event.body.clone()).unwrap_or_default(),
-    };
-    let job = services
-        .jobs
-        .enqueue::<DeliverEvent>(None, &args)
-        .await?
-        .id();
-    tracing::warn!(subscription = args.subscription, event = args.id, %job, "an event keeps failing, so a job now retries it");
-    subscription.count("set_aside", 1);
-    Ok(())
 }
 
 /// Creates the job that becomes the dead letter of an invalid message.
@@ -169,61 +87,11 @@ pub(crate) fn dead_letter(
 }
 
 impl Events {
-    /// Returns the handlers for the queue `stanchion.events`. Run them in a worker of their own, so that a hanging webhook takes no
-    /// capacity from images.
+    /// Returns the handlers for the queue `stanchion.events`.
     pub(crate) fn handlers(&self) -> Result<Handlers, Invalid> {
-        let deliver = self.clone();
         let decode = self.clone();
         Handlers::new()
-            .with::<DeliverEvent>(move |args, _: Context| deliver.clone().deliver(args))?
             .with::<InvalidMessage>(move |args, context| decode.clone().decode_again(args, context))
-    }
-
-    async fn deliver(self, args: DeliverArgs) -> Result<(), Failure> {
-        let find = || {
-            let found = self.registry.get(&args.subscription);
-            found.filter(|subscription| subscription.id() == args.subscription_id)
-        };
-        // Another server may just have created or changed the subscription.
-        if find().is_none_or(|subscription| !subscription.spec.types.contains(&args.r#type)) {
-            self.registry.refresh().await?;
-        }
-        let subscription = match find() {
-            Some(subscription) if subscription.spec.types.contains(&args.r#type) => subscription,
-            None if args.subscription_id.is_empty() => {
-                return Err(Failure::Error(
-                    "this server does not have the subscription".into(),
-                ));
-            }
-            // The subscription was deleted, or no longer wants the type.
-            _ => return Ok(()),
-        };
-        if let Some(wait) = subscription.wait() {
-            return Err(Failure::Snooze(wait.min(MAX_SNOOZE)));
-        }
-        let permit = subscription.retries.try_acquire();
-        if permit.is_err() || subscription.is_paused(&self.services) {
-            return Err(Failure::Snooze(SNOOZE));
-        }
-        let event = Event {
-            id: args.id,
-            r#type: args.r#type,
-            key: args.key,
-            body: args.event.get().to_owned(),
-        };
-        let sent = if subscription.spec.endpoint.is_webhook() {
-            Some(subscription.send_to_webhook(&event).await)
-        } else {
-            subscription.send_to_broker(&mut None, &[event]).await.pop()
-        };
-        match (sent.and_then(|sent| sent.error), subscription.wait()) {
-            (None, _) => Ok(()),
-            // A request for a pause costs no attempt, unless the receiver also blames the event.
-            (Some(BrokerError::Unavailable(_)), Some(wait)) => {
-                Err(Failure::Snooze(wait.min(MAX_SNOOZE)))
-            }
-            (Some(error), _) => Err(error.into()),
-        }
     }
 
     /// Fails with the reason, unless the settings have changed. So a retry of the dead letter repairs a wrong `kinds`, for example.

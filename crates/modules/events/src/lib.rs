@@ -25,5 +25,7 @@ pub use settings::{
     Destination, EventFormat, Format, SettingsError, SourceSection, SubscriptionSection,
     WebhooksSection,
 };
-pub use status::{Attempt, ConnectionState, LastError, SourceStatus, SubscriptionStatus};
+pub use status::{
+    Attempt, ConnectionState, FailedEvent, LastError, SourceStatus, SubscriptionStatus,
+};
 pub use subscription::{MIGRATIONS, is_stored, resume};

@@ -22,8 +22,7 @@ impl Module for Events {
     /// Starts the sources and subscriptions, with a worker for their own jobs.
     async fn start(&self) -> anyhow::Result<()> {
         let host = self.host();
-        let is_used = !self.is_empty();
-        if is_used {
+        if !self.is_empty() {
             for switch in self.switches().chain(ALL_SWITCHES) {
                 if !host.guard.mitigations.switch(&switch).is_enabled {
                     tracing::warn!(%switch, "a source or subscription is paused; see `stanchion events resume --help`");
@@ -32,7 +31,7 @@ impl Module for Events {
             self.start_worker()?;
         }
         host.background
-            .finish(self.clone().run(is_used, host.stop.child_token()));
+            .finish(self.clone().run(host.stop.child_token()));
         Ok(())
     }
 }

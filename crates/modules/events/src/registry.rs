@@ -202,8 +202,8 @@ impl Registry {
         })
     }
 
-    /// Runs each subscription in a task of its own, and returns when they have ended after `stop`. Calls `on_start` for each.
-    pub(crate) async fn run(&self, stop: &CancellationToken, mut on_start: impl FnMut()) {
+    /// Runs each subscription in a task of its own, and returns when they have ended after `stop`.
+    pub(crate) async fn run(&self, stop: &CancellationToken) {
         let mut tasks = JoinSet::new();
         let mut started = Vec::<Arc<Subscription>>::new();
         let follow = async {
@@ -215,7 +215,6 @@ impl Registry {
                         .iter()
                         .any(|other| Arc::ptr_eq(other, &subscription))
                     {
-                        on_start();
                         started.push(Arc::clone(&subscription));
                         tasks.spawn(subscription.run(Arc::clone(&self.services), stop.clone()));
                     }

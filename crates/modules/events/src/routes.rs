@@ -37,6 +37,7 @@ pub(crate) fn all() -> Vec<Route<Arc<Events>>> {
             admin,
             Reads,
         ),
+        Route::new(routes!(subscriptions::list_failed_events), admin, Lists),
         Route::new(routes!(subscriptions::replay_events), admin, Lists),
         Route::new(routes!(subscriptions::resume_subscription), either, Writes),
         Route::new(routes!(subscriptions::skip_events), Operator, Control),

@@ -66,8 +66,29 @@ pub struct SubscriptionStatus {
     pub backlog: u64,
     /// Age of the oldest of these events; `null` if they have left the change feed.
     pub lag_seconds: Option<f64>,
+    /// Number of undelivered events that were set aside because they kept failing, counted up to 10,000. They are not in `backlog`.
+    pub failed_events: u64,
     /// Last failure, even if it has since been resolved.
     pub last_error: Option<LastError>,
+}
+
+/// An event that was set aside because it kept failing while others were delivered.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct FailedEvent {
+    /// Id of the event.
+    pub event_id: String,
+    /// Type of the event.
+    pub event_type: String,
+    /// Subject of the event.
+    pub subject: String,
+    /// Result of the last attempt.
+    pub error: String,
+    /// Time at which it was set aside. It is deleted 30 days later.
+    #[schema(value_type = String, format = DateTime)]
+    pub failed_at: Timestamp,
+    /// Time of the next attempt; `null` if the automatic retries have ended. Resume the subscription to send it again.
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub retry_at: Option<Timestamp>,
 }
 
 /// A request to a webhook.

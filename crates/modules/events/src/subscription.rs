@@ -2,6 +2,7 @@
 
 mod definition;
 mod delivery;
+mod failed;
 mod log;
 mod row;
 mod scout;
@@ -33,6 +34,7 @@ use crate::problems::conflict;
 use crate::{Attempt, ConnectionState, LastError, Services, SubscriptionStatus};
 pub(crate) use definition::{Definition, Secrets};
 use delivery::Delivery;
+pub(crate) use failed::prune_failed;
 pub(crate) use row::Record;
 use row::{Cursor, Row, State};
 pub use row::{MIGRATIONS, is_stored, resume};
@@ -48,8 +50,6 @@ const COUNTED_CHANGES: usize = 10_000;
 const OBSERVE_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval at which new attempts are stored.
 const LOG_INTERVAL: Duration = Duration::from_secs(1);
-/// Number of concurrent `event.deliver` jobs of a subscription on one server, unless its window is smaller.
-const MAX_RETRIES: u16 = 8;
 
 /// What a subscription sends, and where.
 pub(crate) struct Spec {
@@ -85,8 +85,6 @@ pub(crate) struct Subscription {
     label: String,
     /// Cancelled when the subscription is changed or deleted.
     pub(crate) retired: CancellationToken,
-    /// One permit for each running `event.deliver`, so that a hanging destination leaves the worker to the others.
-    pub(crate) retries: Semaphore,
     /// The permit for a test event.
     tests: Semaphore,
     webhook: OnceLock<Result<Webhook, BrokerError>>,
@@ -107,7 +105,6 @@ impl Subscription {
             },
             label: label.to_owned(),
             retired: CancellationToken::new(),
-            retries: Semaphore::new(spec.window.min(MAX_RETRIES).into()),
             tests: Semaphore::new(1),
             webhook: OnceLock::new(),
             wait_ends_ms: AtomicU64::new(0),
@@ -118,11 +115,6 @@ impl Subscription {
             subscription.count(outcome, 0);
         }
         subscription
-    }
-
-    /// Returns the id that tells it from a deleted subscription with the same name; empty for a configured one.
-    pub(crate) fn id(&self) -> &str {
-        &self.row.id
     }
 
     /// Whether this is the revision in the database.
@@ -136,6 +128,7 @@ impl Subscription {
         let labels = [("subscription", self.label.clone())];
         gauge!("stanchion_subscription_paused", &labels).set(0);
         gauge!("stanchion_subscription_backlog", &labels).set(0);
+        gauge!("stanchion_subscription_failed_events", &labels).set(0);
         gauge!("stanchion_subscription_lag_seconds", &labels).set(0);
     }
 
@@ -191,6 +184,7 @@ impl Subscription {
             biased;
             () = self.keep_lease(fence, &state, asked_at) => {}
             () = services.interrupted(stop, || self.is_paused(services)) => {}
+            _panic = AssertUnwindSafe(self.retry_failed()).catch_unwind() => {}
             _gap_or_panic = delivery.catch_unwind() => {}
         }
         let last = state.borrow().clone();
@@ -336,6 +330,7 @@ impl Subscription {
                 1
             },
             lag_seconds: page.is_some().then_some(lag.as_secs_f64()),
+            failed_events: self.count_failed().await?,
             last_error: state.last_error,
         }))
     }
@@ -350,6 +345,8 @@ impl Subscription {
             Ok(None) => {}
             Ok(Some(status)) => {
                 gauge!("stanchion_subscription_backlog", &labels).set(status.backlog as f64);
+                gauge!("stanchion_subscription_failed_events", &labels)
+                    .set(status.failed_events as f64);
                 // Changes that have left the feed are at least as old as its retention, or were lost with the database.
                 let retention = services.host.store.config().feed_retention;
                 lag.set(status.lag_seconds.unwrap_or(retention.as_secs_f64()));

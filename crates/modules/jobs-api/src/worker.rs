@@ -26,8 +26,6 @@ pub struct Work {
 pub enum Duty {
     /// Runs jobs. It leaves the leases of workers over HTTP to servers, because it cannot notice their outage.
     Work,
-    /// Like `Work`, for jobs that wait for other systems. They are given back a second after a stop, so that they do not delay it.
-    Calls,
     /// Runs jobs, and maintains the queue for all workers: retries the jobs of dead workers, deletes old jobs and collects metrics.
     WorkAndMaintenance,
 }
@@ -66,16 +64,12 @@ impl JobsApi {
         work: Work,
     ) -> anyhow::Result<JoinHandle<()>> {
         let name = Worker::new(name).context("the worker name is invalid")?;
-        let mut config = WorkerConfig {
+        let config = WorkerConfig {
             paused: paused_queues(self.host.guard.mitigations.clone(), self.own_kinds.clone()),
             link_trace: self.link_trace,
             rescues_all_queues: duty == Duty::WorkAndMaintenance,
             ..self.settings.worker_config(name, work.queues)
         };
-        if duty == Duty::Calls {
-            config.grace = Duration::from_secs(1);
-            config.cancel_grace = Duration::ZERO;
-        }
         let job_store = self.jobs.job_store().clone();
         let host = self.host.clone();
         let runner = move || {

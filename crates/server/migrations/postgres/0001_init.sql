@@ -13,5 +13,5 @@ CREATE TABLE stanchion_server.last_backup (
 -- The SQL function `stanchion_jobs.enqueue` refuses the server's own queues and kinds. A test compares these lists with `job_kinds()`.
 CREATE OR REPLACE FUNCTION stanchion_jobs.is_reserved(queue text, kind text) RETURNS boolean LANGUAGE sql STABLE AS $$
     SELECT queue IN ('images', 'renditions', 'stanchion.events')
-        OR kind IN ('event.deliver', 'image.download', 'image.import', 'image.render', 'message.invalid')
+        OR kind IN ('image.download', 'image.import', 'image.render', 'message.invalid')
 $$;

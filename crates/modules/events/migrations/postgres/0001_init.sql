@@ -26,3 +26,22 @@ CREATE TABLE stanchion_events.attempts (
     -- A JSON array, the newest attempt first.
     entries text NOT NULL
 );
+
+-- Events that were set aside because they kept failing while others passed.
+CREATE TABLE stanchion_events.failed_events (
+    name text NOT NULL,
+    event_id text COLLATE "C" NOT NULL,
+    event_type text NOT NULL,
+    subject text NOT NULL,
+    body text NOT NULL,
+    -- Result of the last attempt.
+    error text NOT NULL,
+    -- Number of failed retries since the event was set aside or the subscription was resumed.
+    retries bigint NOT NULL,
+    failed_at timestamptz NOT NULL,
+    -- NULL after the last automatic retry.
+    retry_at timestamptz,
+    PRIMARY KEY (name, event_id)
+);
+CREATE INDEX failed_events_due ON stanchion_events.failed_events (name, retry_at) WHERE retry_at IS NOT NULL;
+CREATE INDEX failed_events_by_age ON stanchion_events.failed_events (failed_at);

@@ -26,3 +26,22 @@ CREATE TABLE stanchion_events_attempts (
     -- A JSON array, the newest attempt first.
     entries TEXT NOT NULL
 ) STRICT;
+
+-- Events that were set aside because they kept failing while others passed.
+CREATE TABLE stanchion_events_failed_events (
+    name TEXT NOT NULL,
+    event_id TEXT NOT NULL,
+    event_type TEXT NOT NULL,
+    subject TEXT NOT NULL,
+    body TEXT NOT NULL,
+    -- Result of the last attempt.
+    error TEXT NOT NULL,
+    -- Number of failed retries since the event was set aside or the subscription was resumed.
+    retries INTEGER NOT NULL,
+    failed_at_us INTEGER NOT NULL,
+    -- NULL after the last automatic retry.
+    retry_at_us INTEGER,
+    PRIMARY KEY (name, event_id)
+) STRICT;
+CREATE INDEX stanchion_events_failed_events_due ON stanchion_events_failed_events (name, retry_at_us) WHERE retry_at_us IS NOT NULL;
+CREATE INDEX stanchion_events_failed_events_by_age ON stanchion_events_failed_events (failed_at_us);

@@ -50,7 +50,7 @@ fn mail() -> Decoder {
 #[test]
 fn no_source_enqueues_internal_jobs_or_jobs_without_a_worker() {
     for section in [
-        json!({"queue": "mail", "kinds": ["mail", "event.deliver"]}),
+        json!({"queue": "mail", "kinds": ["mail", "message.invalid"]}),
         json!({"queue": "renditions", "format": "json", "kind": "image.render"}),
         json!({"queue": "stanchion.events", "kinds": ["mail"]}),
         json!({"queue": "mail", "format": "s3"}),
@@ -79,7 +79,7 @@ fn a_job_has_the_queue_and_priority_of_its_source() {
             "unknown field `queue`",
         ),
         (
-            json!({"kind": "event.deliver"}),
+            json!({"kind": "message.invalid"}),
             "not in `sources.uploads.kinds`",
         ),
         (json!({"kind": "mail", "id": ""}), "`id` must be"),

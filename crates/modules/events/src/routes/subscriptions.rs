@@ -12,14 +12,14 @@ use serde::{Deserialize, Serialize};
 use stanchion_guard::Name;
 use stanchion_kernel::Timestamp;
 use stanchion_web::auth::{Caller, Scope, forbidden};
-use stanchion_web::extract::{Named, Optional, Strict};
+use stanchion_web::extract::{Named, Optional, PageSize, Query, QueryParameters, Strict};
 use stanchion_web::{Problem, ProblemKind};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::problems::{ActionProblems, ChangeProblems, FindProblems, ReplayProblems};
 use crate::registry::{MAX_OVERLAP, WebhookInput};
 use crate::subscription::Subscription;
-use crate::{Attempt, Events, SubscriptionStatus};
+use crate::{Attempt, Events, FailedEvent, SubscriptionStatus};
 
 const DEFAULT_OVERLAP: Duration = Duration::from_hours(24);
 
@@ -68,6 +68,28 @@ pub(crate) struct DeliveryAttemptList {
     /// The last 50 successes and the last 50 failures, the newest first.
     items: Vec<Attempt>,
 }
+
+/// Page of failed events.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct FailedEventPage {
+    /// Events, sorted by id as text.
+    items: Vec<FailedEvent>,
+    /// `cursor` for the next page; `null` on the last page.
+    next_cursor: Option<String>,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct FailedEventsQuery {
+    /// Maximum number of events; default 50
+    #[serde(default)]
+    #[param(inline)]
+    limit: PageSize,
+    /// `next_cursor` of the previous page
+    cursor: Option<String>,
+}
+
+impl QueryParameters for FailedEventsQuery {}
 
 /// Start of a replay.
 #[derive(Deserialize, ToSchema)]
@@ -262,6 +284,30 @@ pub(crate) async fn list_subscription_attempts(
     Ok(Json(DeliveryAttemptList { items }))
 }
 
+/// List a subscription's failed events
+///
+/// These events kept failing while others were delivered. They are retried for a day and kept for 30 days. Resume the subscription to send
+/// them again. You also need the scopes for the subscription's event types.
+#[utoipa::path(get, path = "/v1/subscriptions/{name}/failed-events", tag = "events", params(InPath, FailedEventsQuery),
+    responses((status = 200, description = "Page of results", body = FailedEventPage), FindProblems))]
+pub(crate) async fn list_failed_events(
+    State(events): State<Arc<Events>>,
+    caller: Caller,
+    Named(name): Named<String>,
+    Query(query): Query<FailedEventsQuery>,
+) -> Result<Json<FailedEventPage>, Problem> {
+    let subscription = find(&events, &name).await?;
+    subscription.spec.types.authorize(&caller)?;
+    let limit = query.limit.get();
+    let cursor = query.cursor.unwrap_or_default();
+    let mut items = subscription.list_failed(cursor, limit + 1).await?;
+    let has_more = items.len() > limit as usize;
+    items.truncate(limit as usize);
+    let last = items.last().filter(|_| has_more);
+    let next_cursor = last.map(|event| event.event_id.clone());
+    Ok(Json(FailedEventPage { items, next_cursor }))
+}
+
 /// Replay events
 ///
 /// Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are still
@@ -284,8 +330,9 @@ pub(crate) async fn replay_events(
 
 /// Resume a subscription
 ///
-/// Ends a pause that the receiver requested with `410` or `Retry-After`, and retries failed events immediately. It does not change any
-/// switch, so a pause set by an operator remains. Without `ops`, you also need the scopes for the event types.
+/// Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those whose
+/// automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you also need the
+/// scopes for the event types.
 #[utoipa::path(post, path = "/v1/subscriptions/{name}/resume", tag = "events", params(InPath),
     responses((status = 200, description = "The subscription", body = SubscriptionStatus), FindProblems))]
 pub(crate) async fn resume_subscription(
@@ -304,7 +351,7 @@ pub(crate) async fn resume_subscription(
 
 /// Skip a subscription's waiting events
 ///
-/// The waiting events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
+/// The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
 /// subscription stays paused.
 #[utoipa::path(post, path = "/v1/subscriptions/{name}/skip", tag = "events", params(InPath),
     responses((status = 200, description = "The subscription", body = SubscriptionStatus), FindProblems))]
@@ -315,6 +362,7 @@ pub(crate) async fn skip_events(
 ) -> Result<Json<SubscriptionStatus>, Problem> {
     let subscription = find(&events, &name).await?;
     subscription.skip().await?;
+    subscription.drop_failed().await?;
     tracing::info!(subscription = %name, by = caller.key(), "skipped a subscription's waiting events");
     status(&events, &subscription).await.map(Json)
 }

@@ -20,7 +20,7 @@ use super::scout::Scout;
 use super::send::Sent;
 use super::window::{Item, Outcome, Window};
 use crate::status::clip;
-use crate::{ConnectionState, LastError, Services, handlers};
+use crate::{ConnectionState, LastError, Services};
 
 /// Number of changes in one read.
 const PAGE: usize = 500;
@@ -270,11 +270,10 @@ impl<'a> Delivery<'a> {
                 self.latency.record(now.since(item.committed_at));
                 continue;
             }
-            // The cursor passes this event only after it is a job.
-            while let Err(error) =
-                handlers::set_aside(self.subscription, self.services, &item.event).await
-            {
-                self.report(format_args!("cannot enqueue `event.deliver`: {error}"));
+            // The cursor passes this event only after it is stored.
+            let reason = sent.error.map(clip).unwrap_or_default();
+            while let Err(error) = self.subscription.set_aside(&item.event, &reason).await {
+                self.report(format_args!("cannot set an event aside: {error}"));
                 sleep(TICK).await;
             }
         }

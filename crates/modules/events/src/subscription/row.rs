@@ -9,8 +9,8 @@ use stanchion_store::query::{self, Query};
 use stanchion_store::{Migration, Migrations, Store, StoreError, Tx};
 use stanchion_web::Host;
 
-use super::Definition;
 use super::send::is_gone;
+use super::{Definition, failed};
 use crate::{Attempt, ConnectionState, LastError};
 
 /// Tables of this crate.
@@ -137,7 +137,9 @@ impl Record {
             .bind(id.to_owned())
             .bind(definition.to_json())
             .bind(State::starting(start).to_json());
-        insert.run_in(tx, |_| Ok(())).await.map(drop)
+        insert.run_in(tx, |_| Ok(())).await?;
+        let inherited = Query::new("failed_event_drop", failed::DROP_ALL).bind(name.to_owned());
+        inherited.run_in(tx, |_| Ok(())).await.map(drop)
     }
 
     /// Replaces a definition. From then on, no server can move the cursor past an event of a type that it does not know yet.
@@ -162,6 +164,7 @@ impl Record {
         for sql in [
             "DELETE FROM stanchion_events.subscriptions WHERE name = $1",
             "DELETE FROM stanchion_events.attempts WHERE name = $1",
+            failed::DROP_ALL,
         ] {
             let delete = Query::new("subscription_delete", sql).bind(name.to_owned());
             delete.run_in(tx, |_| Ok(())).await?;
@@ -184,7 +187,8 @@ pub async fn resume(host: &Host, name: &str) -> Result<(), StoreError> {
         "UPDATE stanchion_events.subscriptions SET retry_at = NULL, revision = $2 WHERE name = $1";
     let resume = Query::new("subscription_resume", sql).bind(name.to_owned());
     let resume = resume.bind(host.ids.next().to_string());
-    resume.execute(&host.store).await
+    resume.execute(&host.store).await?;
+    failed::restart_retries(&host.store, name).await
 }
 
 /// The row of a subscription, as one process uses it.
@@ -312,7 +316,7 @@ impl Row {
     }
 
     /// Creates a query whose `$1` is the name of this subscription.
-    fn query(&self, name: &'static str, sql: &'static str) -> Query {
+    pub(super) fn query(&self, name: &'static str, sql: &'static str) -> Query {
         Query::new(name, sql).bind(self.name.clone())
     }
 

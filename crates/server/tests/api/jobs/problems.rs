@@ -39,7 +39,7 @@ async fn each_error_has_its_status_and_problem_type(client: Client) {
         (get("/v1/jobs?state=done"), 400, "bad-request"),
         (get("/v1/jobs?cursor=x"), 400, "invalid-cursor"),
         (enqueue("Greet", 1), 422, "validation"),
-        (enqueue("event.deliver", 1), 403, "forbidden"),
+        (enqueue("message.invalid", 1), 403, "forbidden"),
         (enqueue("greet", 70_000), 413, "payload-too-large"),
         (late_completion, 409, "lease-lost"),
         (manage("cancel"), 409, "job-ended"),

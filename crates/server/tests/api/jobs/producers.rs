@@ -83,7 +83,7 @@ async fn a_schedule_belongs_to_its_key_and_enqueues_its_job(client: Client) {
     ] {
         put(&client, own, more).invalid_at(pointer).await;
     }
-    for kind in ["event.deliver", "image.import"] {
+    for kind in ["message.invalid", "image.import"] {
         let response = put(&client, own, job(json!({"kind": kind})));
         response.refused(403, "forbidden").await;
     }
@@ -125,7 +125,10 @@ async fn schedules_of_the_configuration_are_checked_and_cannot_be_replaced() {
         .refused(409, "schedule-conflict")
         .await;
     for (text, expected) in [
-        (settings.replace("greet", "event.deliver"), "internal kind"),
+        (
+            settings.replace("greet", "message.invalid"),
+            "internal kind",
+        ),
         (settings.replace("cron", "crone"), "/crone"),
         (format!("{settings}\n{settings}"), "must be unique"),
     ] {

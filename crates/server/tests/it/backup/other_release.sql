@@ -5,4 +5,5 @@ CREATE TABLE stanchion_web.teams (id integer);
 INSERT INTO stanchion_web.teams VALUES (7);
 DROP TABLE stanchion_events.subscriptions;
 DROP TABLE stanchion_events.attempts;
+DROP TABLE stanchion_events.failed_events;
 DELETE FROM stanchion_events.migrations;

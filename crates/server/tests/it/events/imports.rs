@@ -108,7 +108,7 @@ async fn missing_stores_are_outages_that_name_their_settings() {
 async fn callers_cannot_reach_internal_jobs_or_import_without_the_scope() {
     let shop = Shop::on_sqlite("media.inbox = 'file:inbox'").await;
     let post = async |path: &str, body: Value| shop.call(Method::POST, path, &body).await;
-    for kind in "event.deliver message.invalid image.render image.download".split(' ') {
+    for kind in "message.invalid image.render image.download".split(' ') {
         let job = json!({"kind": kind, "queue": "default"});
         assert_eq!(post("/v1/jobs", job.clone()).await.0, 403, "{kind}");
         let (_, bulk) = post("/v1/jobs/bulk", json!({"jobs": [job]})).await;

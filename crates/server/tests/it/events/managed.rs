@@ -7,6 +7,8 @@ use base64::prelude::BASE64_STANDARD;
 use reqwest::Method;
 use ring::hmac;
 use serde_json::{Value, json};
+use stanchion_store::query::Query;
+use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{Clock, TempDir, assert_contains, assert_lacks, eventually, hold};
 
 use super::shop::{Request, Shop, Webhook};
@@ -20,6 +22,7 @@ const ERP: &str = "/v1/subscriptions/erp";
 on_both!(
     a_webhook_is_created_changed_and_deleted_while_two_servers_run,
     a_replay_sends_events_again_and_skips_none,
+    failed_events_outlast_their_retries_and_are_sent_again_on_request,
     the_number_of_subscriptions_is_bounded,
     a_restored_webhook_is_paused_and_needs_its_auth_secret
 );
@@ -156,6 +159,63 @@ async fn old_secrets_sign_until_the_overlap_ends() {
     }
 }
 
+async fn failed_events_outlast_their_retries_and_are_sent_again_on_request(
+    start: impl AsyncFn(&str) -> Shop,
+) {
+    let shop = start(ALLOWED).await;
+    let hook = Webhook::start().await;
+    hook.respond(|event| Some(if event["subject"] == "A" { 204 } else { 400 }));
+    let both = json!({"url": hook.url, "types": ["product.created", "stock.*"]});
+    shop.put(ERP, both.clone()).await;
+    let products = [shop.product("A").await, shop.product("B").await];
+    shop.adjust("A", 1).await;
+    let is_set_aside = |status: &Value| status["failed_events"] == 2 && status["backlog"] == 0;
+    shop.until(ERP, is_set_aside).await;
+
+    // A day later, the last automatic retry fails.
+    let file = format!("sqlite:{}", shop.directory.path().join("shop.db").display());
+    let url = shop
+        .database
+        .as_ref()
+        .map_or(&*file, |database| database.url());
+    let store = Store::connect(StoreConfig::from(url))
+        .await
+        .expect("the database");
+    let sql = "UPDATE stanchion_events.failed_events SET retries = 35, retry_at = now()";
+    Query::new("test", sql)
+        .execute(&store)
+        .await
+        .expect("an update");
+    let has_ended = |page: &Value| page["items"][0]["retry_at"].is_null();
+    let path = format!("{ERP}/failed-events?limit=1");
+    let first = shop.until(&path, has_ended).await;
+    let cursor = first["next_cursor"].as_str().expect("a cursor");
+    let second = shop
+        .until(&format!("{path}&cursor={cursor}"), has_ended)
+        .await;
+    assert_ne!(first["items"][0]["subject"], second["items"][0]["subject"]);
+    assert_contains(&second["items"][0]["error"].to_string(), "400");
+    assert_eq!(second["next_cursor"], Value::Null);
+
+    // With other types, callers who may not see products can read the list.
+    shop.put(ERP, input(&hook.url, "stock.*")).await;
+    assert_eq!(shop.get(&path).await["items"], json!([]));
+    shop.put(ERP, both).await;
+
+    hook.respond(|_| Some(204));
+    let owner = new_key(
+        shop.command(),
+        "subscriptions:admin,catalog:read,stock:read",
+    )
+    .await;
+    let resume = shop.with(&owner, Method::POST, &format!("{ERP}/resume"));
+    assert_eq!(resume.status_and_json().await.0, 200);
+    for id in &products {
+        hook.event("product.created", id).await;
+    }
+    shop.until(ERP, |status| status["failed_events"] == 0).await;
+}
+
 async fn a_replay_sends_events_again_and_skips_none(start: impl AsyncFn(&str) -> Shop) {
     let shop = start(ALLOWED).await;
     let hook = Webhook::start().await;
@@ -285,6 +345,7 @@ async fn a_caller_needs_the_scopes_of_the_types_and_cannot_change_the_configurat
     for (method, path, body, on_configured) in [
         ("GET", "", &none, 200),
         ("GET", "/attempts", &none, 200),
+        ("GET", "/failed-events", &none, 200),
         ("PUT", "", &products, 409),
         ("DELETE", "", &none, 409),
         ("POST", "/rotate-secret", &none, 409),

@@ -33,10 +33,10 @@ pub(super) use on_both;
 on_both!(
     changes_become_events,
     an_outage_and_a_crash_lose_nothing_and_keep_the_order,
-    a_rejected_event_becomes_a_job_and_stops_no_other,
+    a_rejected_event_is_set_aside_and_stops_no_other,
     more_rejected_events_than_fit_in_memory_do_not_block_the_next_one,
     a_type_with_a_dead_backend_holds_up_no_later_event,
-    a_wrong_secret_makes_no_jobs_and_ends_in_a_gap_after_the_retention,
+    a_wrong_secret_sets_nothing_aside_and_ends_in_a_gap_after_the_retention,
     a_receiver_can_ask_for_a_pause_that_keeps_the_cursor,
     a_hanging_endpoint_delays_nothing_else_and_can_be_skipped,
     a_restored_copy_is_paused_and_then_reports_a_gap
@@ -170,7 +170,7 @@ async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl Async
     );
 }
 
-async fn a_rejected_event_becomes_a_job_and_stops_no_other(start: impl AsyncFn(&str) -> Shop) {
+async fn a_rejected_event_is_set_aside_and_stops_no_other(start: impl AsyncFn(&str) -> Shop) {
     let hook = Webhook::start().await;
     let is_rejected = |event: &Value| event["type"] == "product.updated";
     hook.respond(move |event| Some(if is_rejected(event) { 422 } else { 204 }));
@@ -181,15 +181,10 @@ async fn a_rejected_event_becomes_a_job_and_stops_no_other(start: impl AsyncFn(&
     shop.product("B-2").await;
     hook.event("product.deleted", &id).await;
     subscription(&shop, |status| status["backlog"] == 0).await;
-    let has_failed = |list: &Value| list["items"][0]["failures"].as_u64() > Some(0);
-    let jobs = shop.until("/v1/jobs?kind=event.deliver", has_failed).await;
-    let job = id_of(&jobs["items"][0]);
-    let forged = json!({"edit": {"event": {"type": "product.deleted"}}});
-    let retry = format!("/v1/jobs/{job}/retry");
-    assert_eq!(shop.call(Method::POST, &retry, &forged).await.0, 403);
+    subscription(&shop, |status| status["failed_events"] == 1).await;
 
     hook.respond(|_| Some(204));
-    shop.job_in_state(job, "completed").await;
+    subscription(&shop, |status| status["failed_events"] == 0).await;
     let rejected = hook
         .requests()
         .into_iter()
@@ -212,8 +207,7 @@ async fn more_rejected_events_than_fit_in_memory_do_not_block_the_next_one(
     import(&shop, 2_600).await;
     shop.adjust("P-1", 1).await;
     hook.event("stock.available", "P-1").await;
-    let has_jobs = |list: &Value| list["items"][0].is_object();
-    shop.until("/v1/jobs?kind=event.deliver", has_jobs).await;
+    subscription(&shop, |status| status["failed_events"].as_u64() > Some(0)).await;
 }
 
 /// The products never leave the window, so every stock event has to pass them.
@@ -228,7 +222,7 @@ async fn a_type_with_a_dead_backend_holds_up_no_later_event(start: impl AsyncFn(
     }
 }
 
-async fn a_wrong_secret_makes_no_jobs_and_ends_in_a_gap_after_the_retention(
+async fn a_wrong_secret_sets_nothing_aside_and_ends_in_a_gap_after_the_retention(
     start: impl AsyncFn(&str) -> Shop,
 ) {
     let hook = Webhook::start().await;
@@ -257,7 +251,7 @@ async fn a_wrong_secret_makes_no_jobs_and_ends_in_a_gap_after_the_retention(
     hook.respond(|_| Some(204));
     hook.event("feed.gap", "feed").await;
     assert_eq!(
-        shop.get("/v1/jobs?kind=event.deliver").await["items"],
+        shop.get("/v1/subscriptions/shop/failed-events").await["items"],
         json!([])
     );
 }

@@ -10,11 +10,18 @@ export const isDelivered = ({ status }) =>
   status != null && status >= 200 && status < 300;
 
 /** @param {Webhook} webhook */
-export function healthBadge({ paused, gone, retry_at, connection }) {
+export function healthBadge({
+  paused,
+  gone,
+  retry_at,
+  connection,
+  failed_events,
+}) {
   if (paused) return badge("Paused", "warn");
   if (gone) return badge("Stopped by the receiver", "bad");
   if (retry_at) return badge("Asked to wait", "warn");
   if (connection === "failing") return badge("Failing", "bad");
+  if (failed_events > 0) return badge("Some events failed", "bad");
   return connection === "connected"
     ? badge("Delivering", "good")
     : badge("Waiting for events");

@@ -128,12 +128,17 @@ function delivery(webhook, changed, pause) {
     connection,
     backlog,
     lag_seconds,
+    failed_events,
     last_error,
   } = webhook;
   const action = buttonsFor(webhook, changed);
   const maySend = mayManage(types) && (Boolean(created_by) || can("ops"));
   const isStuck =
-    !paused && (gone || Boolean(retry_at) || connection === "failing");
+    !paused &&
+    (gone ||
+      Boolean(retry_at) ||
+      connection === "failing" ||
+      failed_events > 0);
   return card(
     { title: "Delivery", actions: healthBadge(webhook) },
     facts({
@@ -145,6 +150,7 @@ function delivery(webhook, changed, pause) {
                 `, the oldest for ${duration(Math.round(lag_seconds) * 1000)}`,
             ]
           : "No events",
+      Undelivered: failed_events > 0 ? plural(failed_events, "event") : "None",
       "Last error": last_error
         ? [
             h(

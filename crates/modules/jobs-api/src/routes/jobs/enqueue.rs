@@ -46,7 +46,7 @@ impl From<Enqueued> for EnqueuedView {
 /// worker. With an `Idempotency-Key`, a retry returns the first response and does not enqueue a second job.
 ///
 /// The kind `image.import` belongs in the queue `images` and also needs the scope `catalog:write`. Internal kinds, such as
-/// `event.deliver`, get 403.
+/// `message.invalid`, get 403.
 #[utoipa::path(post, path = "/v1/jobs", tag = "jobs", request_body = JobInput,
     params(IdempotencyKey),
     responses(

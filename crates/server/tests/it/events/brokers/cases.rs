@@ -137,7 +137,7 @@ pub(super) async fn malformed_messages_become_dead_letters(broker: &Broker) {
         ("{not JSON".to_owned(), "not JSON"),
         (String::new(), "not JSON"),
         ("x".repeat(2 << 20), "more than 1048576 bytes"),
-        (job("event.deliver"), "not in `sources.mixed.kinds`"),
+        (job("message.invalid"), "not in `sources.mixed.kinds`"),
         (job("mail"), "not in `sources.mixed.kinds`"),
     ];
     broker.tool(["eval", PUBLISH_BINARY]).await;
@@ -172,8 +172,11 @@ pub(super) async fn malformed_messages_become_dead_letters(broker: &Broker) {
         .env("STANCHION_SOURCES__MIXED__KINDS", "mail");
     shop.server = shop.serve(corrected).await;
     let id = find("body", &job("mail"))["id"].as_str().expect("an id");
-    shop.post(&format!("/v1/jobs/{id}/retry"), Value::Null)
-        .await;
+    let retry = format!("/v1/jobs/{id}/retry");
+    let forged = json!({"edit": {"source": "other"}});
+    let (status, _) = shop.call(reqwest::Method::POST, &retry, &forged).await;
+    assert_eq!(status, 403);
+    shop.post(&retry, Value::Null).await;
     assert_eq!(shop.jobs("kind=mail", 1).await[0]["args"], 7);
 }
 
