@@ -112,7 +112,8 @@ async function loadFailures(signal) {
     deadLetters: queues?.items.reduce((sum, { dead }) => sum + dead, 0) ?? 0,
     failing:
       subscriptions?.items.filter(
-        ({ gone, connection }) => gone || connection === "failing",
+        ({ gone, connection, failed_events }) =>
+          gone || connection === "failing" || failed_events > 0,
       ).length ?? 0,
   };
 }

@@ -92,12 +92,13 @@ export async function rotate({ name }) {
 }
 
 /** @param {Webhook} webhook */
-export async function remove({ name, url, backlog }) {
+export async function remove({ name, url, backlog, failed_events }) {
   const submit = () =>
     api.delete("/v1/subscriptions/{name}", { path: { name } });
+  const waiting = backlog + failed_events;
   const dropped =
-    backlog > 0
-      ? `Its log and ${plural(backlog, "waiting event")} are`
+    waiting > 0
+      ? `Its log and ${plural(waiting, "waiting event")} are`
       : "Its log is";
   const isDeleted = await formDialog(
     { title: `Delete ${name}?`, action: "Delete", danger: true, submit },

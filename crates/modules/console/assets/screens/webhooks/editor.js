@@ -1,7 +1,7 @@
 // The form that adds or changes a webhook.
 import { api, hasStatus, Problem } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { field, formDialog, input } from "../../lib/forms.js";
+import { checkbox, field, formDialog, input } from "../../lib/forms.js";
 import { integerIn, integerInput } from "../../lib/numbers.js";
 import { go } from "../../lib/router.js";
 import { showSecret } from "../../lib/secret.js";
@@ -83,13 +83,42 @@ export async function create(view) {
 }
 
 /** @param {Webhook} webhook */
-const settingsOf = ({ url, types, window }) =>
-  JSON.stringify([url, types, window]);
+const settingsOf = ({ url, types, window, header_names }) =>
+  JSON.stringify([url, types, window, header_names]);
+
+/** Creates the fields that replace or remove the secret headers. @param {string[]} names */
+function headerFields(names) {
+  const element = h(
+    "fieldset",
+    { name: "headers", class: "field" },
+    h("legend", {}, "Secret headers"),
+    names.map((name) => field(name, input(`header:${name}`))),
+    h(
+      "small",
+      { class: "muted" },
+      "Leave them empty to keep them. With a new URL, enter them again.",
+    ),
+    checkbox("Remove the headers", { name: "remove_headers" }),
+  );
+  /** Returns nothing if the headers stay. @param {Values} values @returns {Record<string, string> | undefined} */
+  function read(values) {
+    if (values.remove_headers) return {};
+    const entries = names.map((name) => [name, values[`header:${name}`]]);
+    const given = entries.filter(([, value]) => value);
+    if (given.length < names.length && (values.url || given.length > 0)) {
+      const message = "Enter every header again, or remove them.";
+      throw new Problem(422, { errors: [{ pointer: "/headers", message }] });
+    }
+    return given.length > 0 ? Object.fromEntries(given) : undefined;
+  }
+  return { element: names.length > 0 && element, read };
+}
 
 /** @param {Webhook} webhook */
 export async function edit(webhook) {
   const { name, types, window } = webhook;
   const events = eventPicker(types);
+  const headers = headerFields(webhook.header_names);
   let secret = "";
   /** @param {Values} values */
   async function submit(values) {
@@ -97,6 +126,7 @@ export async function edit(webhook) {
       url: values.url || undefined,
       types: events.read(),
       window: integerIn(values, "window", { min: 1, max: 128 }),
+      headers: headers.read(values),
     };
     const current = await find(name);
     if (!current)
@@ -130,6 +160,7 @@ export async function edit(webhook) {
         integerInput("window", { required: true, value: window }),
       ),
     ),
+    headers.element,
     events.element,
     h(
       "p",

@@ -36,14 +36,7 @@ const COLUMNS = [
             "bad",
           ),
   },
-  {
-    title: "Event",
-    kind: "wide",
-    cell: ({ event_type, event_id, subject }) => [
-      eventLink(event_type, subject),
-      h("p", { class: "mono muted", title: `Event ${event_id}` }, subject),
-    ],
-  },
+  { title: "Event", kind: "wide", cell: eventCell },
   {
     title: "Response",
     kind: "wide",
@@ -56,6 +49,26 @@ const COLUMNS = [
   },
   { title: "Sent", kind: "number", cell: (attempt) => time(attempt.time) },
 ];
+
+/** @type {Columns<Schemas["FailedEvent"]>} */
+const FAILED_COLUMNS = [
+  { title: "Event", kind: "wide", cell: eventCell },
+  { title: "Error", kind: "wide", cell: ({ error }) => h("code", {}, error) },
+  { title: "Failed", kind: "number", cell: ({ failed_at }) => time(failed_at) },
+  {
+    title: "Next retry",
+    kind: "number",
+    cell: ({ retry_at }) => (retry_at ? time(retry_at) : "On request"),
+  },
+];
+
+/** @param {Attempt | Schemas["FailedEvent"]} event */
+function eventCell({ event_type, event_id, subject }) {
+  return [
+    eventLink(event_type, subject),
+    h("p", { class: "mono muted", title: `Event ${event_id}` }, subject),
+  ];
+}
 
 /** Names an event, with a link to its product or SKU. @param {string} type @param {string} subject */
 function eventLink(type, subject) {
@@ -79,10 +92,13 @@ export async function webhookPage(view, name) {
       mayManage(types)
         ? api.get("/v1/subscriptions/{name}/attempts", { path, signal })
         : null,
+      mayManage(types)
+        ? api.get("/v1/subscriptions/{name}/failed-events", { path, signal })
+        : null,
       loadSwitches(signal),
     ]);
   /** @param {Awaited<ReturnType<typeof load>>} data @returns {Child} */
-  function render([webhook, attempts, switches]) {
+  function render([webhook, attempts, failed, switches]) {
     const pause = pauseColumn(
       switches,
       () => `subscription.${name}`,
@@ -96,6 +112,7 @@ export async function webhookPage(view, name) {
         delivery(webhook, content.refresh, pause.cell(webhook)),
         settings(webhook, content.refresh),
       ),
+      failed && failedEvents(failed),
       attempts && log(view, attempts.items, content.refresh),
     ];
   }
@@ -179,7 +196,7 @@ function delivery(webhook, changed, pause) {
 
 /** @param {Webhook} webhook @param {() => unknown} changed */
 function settings(webhook, changed) {
-  const { url, types, window, created_by } = webhook;
+  const { url, types, window, header_names, created_by } = webhook;
   const action = buttonsFor(webhook, changed);
   return card(
     {
@@ -204,6 +221,10 @@ function settings(webhook, changed) {
         summaryOf(types).map((label) => badge(label)),
       ),
       "Concurrent requests": window,
+      "Secret headers": header_names.join(", ") || null,
+      "Created by": created_by,
+      "Last changed by": webhook.updated_by,
+      "URL set by": webhook.url_set_by,
     }),
     created_by &&
       h(
@@ -215,6 +236,19 @@ function settings(webhook, changed) {
         ],
         action("Delete", remove, { kind: "danger" }),
       ),
+  );
+}
+
+/** @param {Schemas["FailedEventPage"]} failed */
+function failedEvents({ items, next_cursor }) {
+  if (items.length === 0) return null;
+  const more = next_cursor ? ` Only ${items.length} are shown.` : "";
+  return card(
+    {
+      title: "Failed events",
+      subtitle: `They are retried for a day. “Retry now” sends all of them again.${more}`,
+    },
+    table(FAILED_COLUMNS, items),
   );
 }
 

@@ -4,14 +4,23 @@ const { once } = require("node:events");
 const http = require("node:http");
 const { HOSTILE } = require("../user.cjs");
 
+const MUG = {
+  sku: "MUG-1",
+  name: "Mug",
+  categories: ["kitchen"],
+  regular_price: 1290,
+  currency: "EUR",
+};
+
 /** Starts a receiver that records its requests, and responds with its `status`. */
 async function startReceiver() {
   const receiver = { status: 401, requests: [] };
   const server = http.createServer(async (request, response) => {
     const event = JSON.parse(Buffer.concat(await request.toArray()));
     receiver.requests.push({ path: request.url, type: event.type });
+    receiver.token = request.headers["x-token"];
     response
-      .writeHead(receiver.status)
+      .writeHead(event.type === receiver.rejectedType ? 400 : receiver.status)
       .end(receiver.status === 401 ? HOSTILE : "thanks");
   });
   server.on("connection", (socket) => socket.unref());
@@ -48,13 +57,7 @@ exports.webhooks = async (user) => {
   await user.audit();
 
   receiver.status = 410;
-  await user.api("POST", "/v1/products", {
-    sku: "MUG-1",
-    name: "Mug",
-    categories: ["kitchen"],
-    regular_price: 1290,
-    currency: "EUR",
-  });
+  const mug = await user.api("POST", "/v1/products", MUG);
   await user.sees("Stopped by the receiver");
   receiver.status = 200;
   await user.press("Resume");
@@ -84,6 +87,26 @@ exports.webhooks = async (user) => {
   await user.confirm("Rotate");
   assert.notEqual(await secret(), first);
   await user.press("Done");
+
+  await user.api("PUT", "/v1/subscriptions/webhook", {
+    types: ["product.*"],
+    headers: { "X-Token": "old-token" },
+  });
+  await user.sees("x-token");
+  await user.sees("Last changed by");
+  await user.press("Edit");
+  await user.fill({ "New URL": `${receiver.url}/new` });
+  await user.press("Save");
+  await user.sees("Enter every header again");
+  await user.fill({ "x-token": "new-token" });
+  await user.confirm("Save");
+
+  receiver.rejectedType = "product.created";
+  await user.api("POST", "/v1/products", { ...MUG, sku: "MUG-2", name: "Cup" });
+  await user.api("DELETE", `/v1/products/${mug.id}`);
+  await user.sees("They are retried for a day");
+  assert.equal(receiver.token, "new-token");
+  await user.audit();
 
   await user.open("webhooks");
   await user.press("Add webhook");
