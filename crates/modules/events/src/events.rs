@@ -24,7 +24,7 @@ use crate::handlers::EVENTS_QUEUE;
 use crate::registry::{Registry, Rules};
 use crate::settings::{DEFAULT_WINDOW, endpoint};
 use crate::source::Source;
-use crate::subscription::{Spec, prune_failed};
+use crate::subscription::Spec;
 use crate::{
     Decoder, EventFormat, SettingsError, SourceSection, SourceStatus, SubscriptionSection,
     WebhooksSection,
@@ -34,7 +34,6 @@ use crate::{
 pub(crate) const PAUSE_POLL: Duration = Duration::from_millis(100);
 /// Time after a stop in which a source may acknowledge its last batch, and a subscription may save its cursor.
 const STOP_GRACE: Duration = Duration::from_secs(3);
-const PRUNE_INTERVAL: Duration = Duration::from_hours(1);
 
 /// Sources and subscriptions whose settings are valid.
 pub struct Plan {
@@ -324,10 +323,7 @@ impl Events {
             });
         }
         let until = stop.clone();
-        tasks.spawn(async move {
-            let prune = every(PRUNE_INTERVAL, || prune_failed(&self.services.host.store));
-            tokio::join!(self.registry.run(&until), until.run_until_cancelled(prune));
-        });
+        tasks.spawn(async move { self.registry.run(&until).await });
         stop.cancelled().await;
         let _ended_or_aborted = tokio::time::timeout(STOP_GRACE, tasks.join_all()).await;
     }

@@ -83,7 +83,7 @@ pub struct FailedEvent {
     pub subject: String,
     /// Result of the last attempt.
     pub error: String,
-    /// Time at which it was set aside. It is deleted 30 days later.
+    /// Time at which it was set aside.
     #[schema(value_type = String, format = DateTime)]
     pub failed_at: Timestamp,
     /// Time of the next attempt; `null` if the automatic retries have ended. Resume the subscription to send it again.

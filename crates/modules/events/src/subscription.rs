@@ -34,7 +34,6 @@ use crate::problems::conflict;
 use crate::{Attempt, ConnectionState, LastError, Services, SubscriptionStatus};
 pub(crate) use definition::{Definition, Secrets};
 use delivery::Delivery;
-pub(crate) use failed::prune_failed;
 pub(crate) use row::Record;
 use row::{Cursor, Row, State};
 pub use row::{MIGRATIONS, is_stored, resume};

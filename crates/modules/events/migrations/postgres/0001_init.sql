@@ -44,4 +44,3 @@ CREATE TABLE stanchion_events.failed_events (
     PRIMARY KEY (name, event_id)
 );
 CREATE INDEX failed_events_due ON stanchion_events.failed_events (name, retry_at) WHERE retry_at IS NOT NULL;
-CREATE INDEX failed_events_by_age ON stanchion_events.failed_events (failed_at);

@@ -44,4 +44,3 @@ CREATE TABLE stanchion_events_failed_events (
     PRIMARY KEY (name, event_id)
 ) STRICT;
 CREATE INDEX stanchion_events_failed_events_due ON stanchion_events_failed_events (name, retry_at_us) WHERE retry_at_us IS NOT NULL;
-CREATE INDEX stanchion_events_failed_events_by_age ON stanchion_events_failed_events (failed_at_us);

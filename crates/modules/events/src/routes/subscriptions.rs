@@ -286,8 +286,9 @@ pub(crate) async fn list_subscription_attempts(
 
 /// List a subscription's failed events
 ///
-/// These events kept failing while others were delivered. They are retried for a day and kept for 30 days. Resume the subscription to send
-/// them again. You also need the scopes for the subscription's event types.
+/// These events kept failing while others were delivered. They are retried for a day. Resume the subscription to send them again. Once
+/// the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the scopes for the
+/// subscription's event types.
 #[utoipa::path(get, path = "/v1/subscriptions/{name}/failed-events", tag = "events", params(InPath, FailedEventsQuery),
     responses((status = 200, description = "Page of results", body = FailedEventPage), FindProblems))]
 pub(crate) async fn list_failed_events(

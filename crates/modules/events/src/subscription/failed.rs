@@ -1,9 +1,9 @@
 //! The events that were set aside, and their retries.
 //!
 //! An event that keeps failing while others pass moves to a table, so that the cursor can go on. The server that holds the lease retries
-//! it for a day. After that, it waits until someone resumes the subscription, or until it expires.
+//! it for a day. After that, it waits until someone resumes the subscription, or until a `feed.gap` replaces it.
 //!
-//! Every read is limited to the subscription's present types, because those are what a caller's scopes are checked against.
+//! What is sent or shown is limited to the subscription's present types, because those are what a caller's scopes are checked against.
 
 use std::time::Duration;
 
@@ -26,8 +26,13 @@ const BACKOFF: Backoff = Backoff {
 /// Number of pauses between automatic retries. Together they last a day.
 const MAX_PAUSES: u32 = 35;
 const RETENTION: Duration = Duration::from_hours(30 * 24);
+/// Number of events that a subscription may keep.
+const MAX_KEPT: i64 = 100_000;
+const PRUNE_INTERVAL: Duration = Duration::from_secs(10);
 /// Number of concurrent retries, unless the window is smaller.
 const MAX_CONCURRENT: u16 = 8;
+/// Number of retries in a batch, as a multiple of the concurrency. It is small, so that a hanging receiver does not delay pruning for long.
+const ROUNDS: u16 = 4;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of events in one statement.
 const BATCH: i64 = 500;
@@ -35,8 +40,19 @@ const BATCH: i64 = 500;
 const MAX_COUNTED: i64 = 10_000;
 
 impl Subscription {
-    /// Stores an event for retries. An outdated revision stores nothing, but cannot save a cursor beyond the event either.
     pub(super) async fn set_aside(&self, event: &Event, error: &str) -> Result<(), StoreError> {
+        self.insert_failed(event, error).await?;
+        tracing::warn!(
+            subscription = self.row.name,
+            event = event.id,
+            "an event keeps failing, so it is retried separately"
+        );
+        self.count("set_aside", 1);
+        Ok(())
+    }
+
+    /// Stores an event for retries. An outdated revision stores nothing, but cannot save a cursor beyond the event either.
+    async fn insert_failed(&self, event: &Event, error: &str) -> Result<(), StoreError> {
         let sql = "INSERT INTO stanchion_events.failed_events
                 (name, event_id, event_type, subject, body, error, retries, failed_at, retry_at)
             SELECT name, $3, $4, $5, $6, $7, 0, now(), now() FROM stanchion_events.subscriptions WHERE name = $1 AND revision = $2
@@ -51,19 +67,19 @@ impl Subscription {
             .bind(event.key.clone())
             .bind(event.body.clone())
             .bind(error.to_owned());
-        insert.execute(&self.row.store).await?;
-        tracing::warn!(
-            subscription = self.row.name,
-            event = event.id,
-            "an event keeps failing, so it is retried separately"
-        );
-        self.count("set_aside", 1);
-        Ok(())
+        insert.execute(&self.row.store).await
     }
 
-    /// Retries events as they become due. It never returns.
+    /// Retries events as they become due, and keeps them within their bounds. It never returns.
     pub(super) async fn retry_failed(&self) {
+        let mut prune_at = Duration::ZERO;
         loop {
+            if self.clock().monotonic() >= prune_at {
+                if let Err(error) = self.prune_failed().await {
+                    tracing::warn!(subscription = self.row.name, %error, "cannot prune a subscription's failed events");
+                }
+                prune_at = self.clock().monotonic() + PRUNE_INTERVAL;
+            }
             let retried = self.retry_due().await.unwrap_or_else(|error| {
                 tracing::warn!(subscription = self.row.name, %error, "cannot retry a subscription's failed events");
                 0
@@ -83,10 +99,11 @@ impl Subscription {
             WHERE name = $1 AND $2 LIKE '% ' || event_type || ' %' AND retry_at <= now()
                 AND EXISTS (SELECT 1 FROM stanchion_events.subscriptions WHERE name = $1 AND revision = $3)
             ORDER BY retry_at LIMIT $4";
+        let concurrency = self.spec.window.min(MAX_CONCURRENT);
         let due = self
             .query_with_types("failed_event_due", sql)
             .bind(self.row.revision.clone())
-            .bind(BATCH);
+            .bind(i64::from(concurrency * ROUNDS));
         let due = due.read(&self.row.store, |row| {
             let event = Event {
                 id: row.get("event_id")?,
@@ -98,10 +115,11 @@ impl Subscription {
         });
         let due = due.await?;
         let size = due.len();
-        let concurrency = usize::from(self.spec.window.min(MAX_CONCURRENT));
         stream::iter(due)
             .map(Ok)
-            .try_for_each_concurrent(concurrency, |(event, retries)| self.retry(event, retries))
+            .try_for_each_concurrent(usize::from(concurrency), |(event, retries)| {
+                self.retry(event, retries)
+            })
             .await?;
         Ok(size)
     }
@@ -133,6 +151,47 @@ impl Subscription {
             .bind(clip(error))
             .bind_duration(pause(retries));
         postpone.execute(&self.row.store).await
+    }
+
+    /// Replaces events with one `feed.gap`: all if there are too many, or those without further retries if one of them has expired.
+    /// Deleting only the excess would make the receiver copy its data again and again.
+    async fn prune_failed(&self) -> Result<(), StoreError> {
+        let store = &self.row.store;
+        let sql = "SELECT count(*) > $3 AS is_full FROM stanchion_events.failed_events WHERE name = $1
+            HAVING count(*) > $3 OR min(failed_at) FILTER (WHERE retry_at IS NULL AND $2 LIKE '% ' || event_type || ' %') < now() - $4";
+        let check = self
+            .query_with_types("failed_event_bounds", sql)
+            .bind(MAX_KEPT)
+            .bind_duration(RETENTION);
+        let exceeded = check.read(store, |row| row.get::<bool>("is_full"));
+        let Some(is_full) = exceeded.await?.pop() else {
+            return Ok(());
+        };
+        let incarnation = store.newest_change().await?.incarnation();
+        let gap = self.spec.encoder.gap(incarnation, self.clock().now());
+        self.insert_failed(&gap, "not sent yet").await?;
+        // Nothing is deleted unless the gap is stored and still undelivered.
+        let sql = "DELETE FROM stanchion_events.failed_events WHERE name = $1 AND event_id IN (
+                SELECT event_id FROM stanchion_events.failed_events WHERE name = $1 AND ($3 OR retry_at IS NULL)
+                    AND failed_at < (SELECT failed_at FROM stanchion_events.failed_events WHERE name = $1 AND event_id = $2)
+                LIMIT $4
+            ) RETURNING name";
+        tracing::warn!(
+            subscription = self.row.name,
+            is_full,
+            "failed events are too old or too many; the subscriber gets feed.gap"
+        );
+        loop {
+            let delete = self
+                .row
+                .query("failed_event_prune", sql)
+                .bind(gap.id.clone())
+                .bind(is_full)
+                .bind(BATCH);
+            if delete.write(store, |_| Ok(())).await?.is_empty() {
+                return Ok(());
+            }
+        }
     }
 
     pub(super) async fn count_failed(&self) -> Result<u64, StoreError> {
@@ -207,30 +266,6 @@ pub(super) async fn restart_retries(store: &Store, name: &str) -> Result<(), Sto
         cursor = ids.into_iter().max();
     }
     Ok(())
-}
-
-/// Deletes the expired events of all subscriptions, including those that are no longer configured.
-pub(crate) async fn prune_failed(store: &Store) -> Result<(), StoreError> {
-    let sql = "DELETE FROM stanchion_events.failed_events WHERE (name, event_id) IN (
-            SELECT name, event_id FROM stanchion_events.failed_events WHERE failed_at < now() - $1 ORDER BY failed_at LIMIT $2
-        ) RETURNING name";
-    loop {
-        let prune = Query::new("failed_event_prune", sql)
-            .bind_duration(RETENTION)
-            .bind(BATCH);
-        let mut names = prune.write(store, |row| row.lossy_text("name")).await?;
-        if names.is_empty() {
-            return Ok(());
-        }
-        names.sort_unstable();
-        for events in names.chunk_by(String::eq) {
-            tracing::warn!(
-                subscription = events[0],
-                events = events.len(),
-                "failed events have expired"
-            );
-        }
-    }
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ on_both!(
     a_webhook_is_created_changed_and_deleted_while_two_servers_run,
     a_replay_sends_events_again_and_skips_none,
     failed_events_outlast_their_retries_and_are_sent_again_on_request,
+    a_gap_replaces_failed_events_that_are_too_old_or_too_many,
     the_number_of_subscriptions_is_bounded,
     a_restored_webhook_is_paused_and_needs_its_auth_secret
 );
@@ -159,6 +160,43 @@ async fn old_secrets_sign_until_the_overlap_ends() {
     }
 }
 
+async fn execute(shop: &Shop, query: Query) {
+    let file = format!("sqlite:{}", shop.directory.path().join("shop.db").display());
+    let database = shop.database.as_ref();
+    let url = database.map_or(&*file, |database| database.url());
+    let store = Store::connect(StoreConfig::from(url)).await;
+    let store = store.expect("the database");
+    query.execute(&store).await.expect("a write");
+}
+
+async fn a_gap_replaces_failed_events_that_are_too_old_or_too_many(
+    start: impl AsyncFn(&str) -> Shop,
+) {
+    let shop = start(ALLOWED).await;
+    let day = Duration::from_hours(24);
+    let sql = "WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < $2)
+        INSERT INTO stanchion_events.failed_events (name, event_id, event_type, subject, body, error, retries, failed_at, retry_at)
+        SELECT 'erp', $1 || n, 'stock.out', 'A', '{}', '400', 1, now() - $3, now() + $4 FROM numbers";
+    let insert = async |prefix: String, events: i64, age: Duration, retry: Option<Duration>| {
+        let query = Query::new("test", sql).bind(prefix).bind(events);
+        execute(&shop, query.bind_duration(age).bind_duration(retry)).await;
+    };
+    let hook = Webhook::start().await;
+    create(&shop, &hook, "stock.out").await;
+    insert("resumed".into(), 1, 31 * day, Some(day)).await;
+    insert("expired".into(), 2, 31 * day, None).await;
+    hook.event("feed.gap", "feed").await;
+    shop.until(ERP, |status| status["failed_events"] == 1).await;
+
+    for batch in 0..10 {
+        insert(format!("{batch}-"), 10_000, day, Some(day)).await;
+    }
+    shop.until(ERP, |status| status["failed_events"] == 0).await;
+    let accepted = hook.accepted();
+    let types: Vec<_> = accepted.iter().map(|event| &event["type"]).collect();
+    assert_eq!(json!(types), json!(["feed.gap", "feed.gap"]));
+}
+
 async fn failed_events_outlast_their_retries_and_are_sent_again_on_request(
     start: impl AsyncFn(&str) -> Shop,
 ) {
@@ -173,19 +211,8 @@ async fn failed_events_outlast_their_retries_and_are_sent_again_on_request(
     shop.until(ERP, is_set_aside).await;
 
     // A day later, the last automatic retry fails.
-    let file = format!("sqlite:{}", shop.directory.path().join("shop.db").display());
-    let url = shop
-        .database
-        .as_ref()
-        .map_or(&*file, |database| database.url());
-    let store = Store::connect(StoreConfig::from(url))
-        .await
-        .expect("the database");
     let sql = "UPDATE stanchion_events.failed_events SET retries = 35, retry_at = now()";
-    Query::new("test", sql)
-        .execute(&store)
-        .await
-        .expect("an update");
+    execute(&shop, Query::new("test", sql)).await;
     let has_ended = |page: &Value| page["items"][0]["retry_at"].is_null();
     let path = format!("{ERP}/failed-events?limit=1");
     let first = shop.until(&path, has_ended).await;
