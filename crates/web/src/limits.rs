@@ -13,6 +13,9 @@
 //! limit is exhausted. `ClientLimits` checks the latter without taking tokens. A request with refused credentials and no identity is
 //! then charged as an anonymous one. It must also pass a strict companion of each limit that fails open, so that the client gets no
 //! new burst of guesses when the limiter's backend loses its buckets.
+//!
+//! A refused request pays only into the buckets of its own address and credentials. If it paid into those that callers share, anyone
+//! could use up a limit on a route that they may not even call.
 
 mod stored;
 
@@ -71,6 +74,13 @@ pub enum Per {
     Global,
 }
 
+impl Per {
+    /// Whether all callers pay into the same bucket.
+    fn is_collective(self) -> bool {
+        matches!(self, Self::Route | Self::Global)
+    }
+}
+
 /// Callers that are limited.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -90,6 +100,10 @@ pub(crate) struct RouteLimits {
     route: Arc<str>,
     anonymous: CallerLimits,
     authenticated: CallerLimits,
+    /// The limits of `anonymous` that count a refused request.
+    unauthenticated: CallerLimits,
+    /// The limits of `authenticated` that count a refused request.
+    forbidden: CallerLimits,
     /// Further limits for missing and invalid credentials, in place of those that fail open.
     guessing: CallerLimits,
 }
@@ -131,10 +145,10 @@ impl ClientLimits<'_> {
         network(client, prefixes.min().unwrap_or(IPV6_PREFIX))
     }
 
-    /// Whether an anonymous request of this client would be denied. Takes no tokens.
+    /// Whether a request of this client with invalid credentials would be denied. Takes no tokens.
     pub(crate) async fn are_exhausted(self, client: IpAddr) -> bool {
         let caller = Caller::anonymous(client);
-        self.is_empty(&self.limits.anonymous, &caller).await
+        self.is_empty(&self.limits.unauthenticated, &caller).await
             || self.is_empty(&self.limits.guessing, &caller).await
     }
 
@@ -177,12 +191,16 @@ impl RouteLimits {
             CallerLimits::new(bound.map(|limit| (Arc::clone(&limit.limit), limit.per)))
         };
         let anonymous = class(Callers::Authenticated);
+        let authenticated = class(Callers::Anonymous);
+        let unauthenticated = anonymous.individual();
         let strict =
             |(limit, per): &(Arc<Limit>, Per)| Some((Arc::new(limit.strict_companion()?), *per));
         Self {
-            guessing: CallerLimits::new(anonymous.limits.iter().filter_map(strict)),
+            guessing: CallerLimits::new(unauthenticated.limits.iter().filter_map(strict)),
+            forbidden: authenticated.individual(),
+            unauthenticated,
             anonymous,
-            authenticated: class(Callers::Anonymous),
+            authenticated,
             route: route.into(),
         }
     }
@@ -196,7 +214,7 @@ impl RouteLimits {
         cost: u64,
     ) -> LimitResult {
         let result = self
-            .check_class(self.class(caller), limiter, caller, cost)
+            .check_class(self.class(caller, is_refused), limiter, caller, cost)
             .await;
         if is_refused
             && caller.identity == Identity::Anonymous
@@ -242,9 +260,11 @@ impl RouteLimits {
         }
     }
 
-    fn class(&self, caller: &Caller) -> &CallerLimits {
+    fn class(&self, caller: &Caller, is_refused: bool) -> &CallerLimits {
         match caller.identity {
+            Identity::Anonymous if is_refused => &self.unauthenticated,
             Identity::Anonymous => &self.anonymous,
+            Identity::Key(_) | Identity::Token(_) if is_refused => &self.forbidden,
             Identity::Key(_) | Identity::Token(_) => &self.authenticated,
         }
     }
@@ -276,6 +296,12 @@ impl CallerLimits {
         let told = limits.iter().map(|(limit, _)| &**limit);
         let policy = field(policy_field(told.filter(|limit| !limit.is_shadow())));
         Self { limits, policy }
+    }
+
+    /// Selects the limits that give each caller a bucket of their own.
+    fn individual(&self) -> Self {
+        let limits = self.limits.iter().filter(|(_, per)| !per.is_collective());
+        Self::new(limits.cloned())
     }
 }
 

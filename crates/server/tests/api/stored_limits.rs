@@ -99,6 +99,28 @@ async fn a_stored_limit_on_all_routes_can_always_be_removed() {
 }
 
 #[tokio::test]
+async fn refused_callers_pay_only_into_their_own_buckets() {
+    for per in ["route", "global"] {
+        let world = World::start().await;
+        put(&world, "all", json!({"per": per})).created().await;
+        put(&world, "own", json!({"per": "key"})).created().await;
+        let outsider = world.key(&[Scope::LimitsCheck]).await;
+        for expected in [403, 429] {
+            assert_eq!(world.get("/v1/locations").status().await, 401);
+            assert_eq!(world.get_as("garbage", "/v1/locations").status().await, 401);
+            assert_eq!(
+                world.get_as(&outsider, "/v1/locations").status().await,
+                expected
+            );
+        }
+        for expected in [200, 429] {
+            let key = world.key(&Scope::ALL).await;
+            assert_eq!(world.get_as(&key, "/v1/locations").status().await, expected);
+        }
+    }
+}
+
+#[tokio::test]
 async fn all_errors_of_a_placement_are_named() {
     let world = World::start().await;
     let routes = ["GET /v1/search", "GET /nothing", "DELETE /v1/limits/{name}"];
