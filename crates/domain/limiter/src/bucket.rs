@@ -238,7 +238,7 @@ impl Bucket {
     }
 
     /// Adds the tokens since the last call.
-    fn fill(&mut self, shape: Shape, now_us: u64) {
+    pub(crate) fn fill(&mut self, shape: Shape, now_us: u64) {
         let elapsed = now_us.saturating_sub(self.at_us);
         self.add(shape, elapsed.saturating_mul(shape.units_per_micro));
         // After the clock stepped back, keeping the later moment would add nothing until the clock reaches it again.

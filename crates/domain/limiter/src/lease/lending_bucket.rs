@@ -52,6 +52,21 @@ impl LendingBucket {
         self.shape = shape;
     }
 
+    /// Moves the bucket and its leases back if its last use lies in the future, and returns whether it did.
+    ///
+    /// The clock has then been set back. Assuming that no time has passed since that use adds no tokens and ends no lease early.
+    pub(crate) fn step_back(&mut self, now_us: u64) -> bool {
+        let (_, at_us) = self.bucket.content();
+        if at_us <= now_us {
+            return false;
+        }
+        for lease in &mut self.leases {
+            lease.ends_us = lease.ends_us.saturating_sub(at_us - now_us);
+        }
+        self.bucket.fill(self.shape, now_us);
+        true
+    }
+
     /// Applies each change of the limit at the moment at which it was made. Returns whether the bucket has changed.
     pub fn follow(&mut self, shape: Shape, origin: &Origin, start: Start, now_us: u64) -> bool {
         let missed = origin.missed(self.shape != shape, start, self.bucket.content().1, now_us);

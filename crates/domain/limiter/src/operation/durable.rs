@@ -142,6 +142,7 @@ impl DurableBuckets {
     fn settle(&mut self, now_us: u64, bucket: &BucketRef, settled: &[Settled]) {
         for settled in settled.iter().filter(|settled| &*settled.epoch.0 == EPOCH) {
             if let Some(known) = self.loaded.get_mut(&bucket.key) {
+                known.step_back(now_us);
                 known.settle(now_us, settled.id, settled.unspent);
                 self.changed.insert(bucket.key.clone());
             }
@@ -165,11 +166,15 @@ impl DurableBuckets {
         cost
     }
 
-    /// Applies the changes of a limit. They are stored also for a denied call, because the row of a lowered limit must live longer.
+    /// Applies the changes of the clock and of the limit. They are stored also for a denied call: a bucket does not fill while its
+    /// time is in the future, and the row of a lowered limit must live longer.
     fn follow(&mut self, now_us: u64, bucket: &BucketRef, key: &str) {
-        if let Some(known) = self.loaded.get_mut(key)
-            && known.follow(bucket.shape, &bucket.origin, Start::default(), now_us)
-        {
+        let Some(known) = self.loaded.get_mut(key) else {
+            return;
+        };
+        let has_stepped_back = known.step_back(now_us);
+        let has_new_shape = known.follow(bucket.shape, &bucket.origin, Start::default(), now_us);
+        if has_stepped_back || has_new_shape {
             self.changed.insert(key.to_owned());
         }
     }

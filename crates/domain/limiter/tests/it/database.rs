@@ -9,7 +9,9 @@ use async_trait::async_trait;
 use rusqlite::Connection;
 use sqlx::{Connection as _, PgConnection};
 use stanchion_kernel::{Clock, Entropy, Ids};
-use stanchion_limiter::backend::{BucketStore, Database, Leased, LeasedConfig};
+use stanchion_limiter::backend::{
+    BucketStore, Database, LeaseId, LeaseRequest, Leased, LeasedConfig, Lender as _,
+};
 use stanchion_limiter::conformance::{
     Admission, CASES, History, LENDER_CASES, LenderSubject, Sharing, Subject, examine,
 };
@@ -33,7 +35,11 @@ async fn clear(store: &Store) {
 
 /// Lets time pass for all buckets by moving their times into the past.
 async fn age(store: Store, by: Duration) {
-    let by_us = u64::try_from(by.as_micros()).expect("a short time");
+    let by_us = i64::try_from(by.as_micros()).expect("a short time");
+    move_back(&store, by_us).await;
+}
+
+async fn move_back(store: &Store, by_us: i64) {
     match store.backend() {
         Kind::Sqlite(sqlite) => {
             let age = move |connection: &Connection| -> Result<(), StoreError> {
@@ -62,11 +68,11 @@ async fn age(store: Store, by: Duration) {
 }
 
 /// Subtracts a time from all times in a stored bucket: its own, and the end of each lease.
-fn earlier(mut state: Vec<u8>, by_us: u64) -> Vec<u8> {
+fn earlier(mut state: Vec<u8>, by_us: i64) -> Vec<u8> {
     let leases = (40..state.len()).step_by(32).map(|lease| lease + 24);
     for at in std::iter::once(32).chain(leases) {
         let moment = state[at..at + 8].try_into().expect("eight bytes");
-        let moment = u64::from_le_bytes(moment) - by_us;
+        let moment = i64::from_le_bytes(moment) - by_us;
         state[at..at + 8].copy_from_slice(&moment.to_le_bytes());
     }
     state
@@ -75,6 +81,7 @@ fn earlier(mut state: Vec<u8>, by_us: u64) -> Vec<u8> {
 on_both_databases!(
     the_database_conforms,
     the_database_lends,
+    a_bucket_that_was_emptied_while_the_clock_was_ahead_refills,
     most_checks_of_a_leased_limit_cost_no_write,
     two_servers_admit_the_limit_and_a_lost_transaction_one_burst_more,
     only_rows_of_full_buckets_are_deleted,
@@ -112,6 +119,29 @@ async fn the_database_lends(url: &str) {
         }
     };
     examine(LENDER_CASES, subject).await;
+}
+
+async fn a_bucket_that_was_emptied_while_the_clock_was_ahead_refills(url: &str) {
+    let store = store(url).await;
+    let database = Database::new(&store, ROOM);
+    let limit = Limit::new("clock", Rate::new(1, Duration::from_mins(1)), 1).expect("a limit");
+    assert!(allows(&database, &limit, "spent").await);
+    let request = LeaseRequest {
+        limit: &limit,
+        key: "leased",
+        id: LeaseId(Ids::new(Clock::system(), Entropy::system()).next()),
+        tokens: 1,
+        lifetime: Duration::from_secs(5),
+        settled: &[],
+    };
+    database.lend(&request).await.expect("a lease");
+    let two_hours_us = 7_200_000_000;
+    move_back(&store, -two_hours_us).await;
+    for key in ["spent", "leased"] {
+        assert!(!allows(&database, &limit, key).await, "{key}");
+        age(store.clone(), Duration::from_secs(70)).await;
+        assert!(allows(&database, &limit, key).await, "{key}");
+    }
 }
 
 fn leased(buckets: Arc<impl BucketStore + 'static>, servers: &ServerCount) -> Leased {

@@ -175,10 +175,14 @@ local function denial(bucket)
     return bucket.at > now and QUARANTINED or DENIED
 end
 
--- After the clock stepped back, the bucket fills from the present time on.
+-- After the clock stepped back, the bucket fills from the present time on, and its leases keep their remaining time.
 local function step_back(bucket, place)
     if bucket.at > now and bucket.at > open then
-        bucket.at = math.max(now, open)
+        local step = bucket.at - math.max(now, open)
+        bucket.at = bucket.at - step
+        for _, lease in ipairs(bucket.leases) do
+            lease.ends = lease.ends - step
+        end
         changed[place] = true
     end
 end
