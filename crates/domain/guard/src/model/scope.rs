@@ -35,8 +35,13 @@ impl Scope {
     }
 
     /// Returns an IPv4 address, or the /64 network of an IPv6 address, in which one client can choose any address.
+    ///
+    /// For 6to4 (RFC 3056) it is the /48 network, because that belongs to a single IPv4 address.
     pub fn network(address: IpAddr) -> IpAddr {
         match address.to_canonical() {
+            IpAddr::V6(address) if address.segments()[0] == 0x2002 => {
+                Ipv6Addr::from_bits(address.to_bits() >> 80 << 80).into()
+            }
             IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
             address => address,
         }
@@ -89,5 +94,17 @@ impl fmt::Display for Scope {
             }
             Self::Key(id) => write!(f, "key:{id}"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_6to4_addresses_of_an_ipv4_address_are_one_client() {
+        let client = |text: &str| Scope::client(text.parse().unwrap());
+        assert_eq!(client("2002:cb00:7107:1::"), client("2002:cb00:7107:2::"));
+        assert_ne!(client("2002:cb00:7107:1::"), client("2002:cb00:7108:1::"));
     }
 }
