@@ -54,6 +54,8 @@ pub use rules::{InvalidRules, MAX_RULE_ENTRIES, MAX_RULES, Rule, RuleEntry, Rule
 pub const SERVICE: &str = "envoy.service.ratelimit.v3.RateLimitService";
 /// Path of the method of the rate limit service.
 pub const SHOULD_RATE_LIMIT: &str = "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit";
+/// Largest health request, which contains only the name of a service.
+const MAX_HEALTH_BYTES: usize = 1_024;
 
 /// Limits of the gRPC server. The listener limits connections, streams, headers and idle time.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -65,7 +67,7 @@ pub struct RateLimitConfig {
     pub max_descriptors: usize,
     /// Maximum number of concurrent rate limit requests, at least 1. Excess requests fail with `RESOURCE_EXHAUSTED`.
     pub max_in_flight: usize,
-    /// Maximum number of concurrent health and reflection calls, including streams, at least 1. Excess calls fail with
+    /// Maximum number of concurrent health and reflection streams, at least 1. Excess calls fail with
     /// `RESOURCE_EXHAUSTED`.
     pub max_watchers: usize,
     /// Timeout of a call in milliseconds. It fails with `DEADLINE_EXCEEDED`.
@@ -129,6 +131,12 @@ impl RateLimit {
         let timeout = Duration::from_millis(config.timeout_ms);
         let (reporter, health) = health_reporter();
         health::set(&reporter, ServingStatus::Serving).await;
+        let health = health.max_decoding_message_size(MAX_HEALTH_BYTES);
+        // A client could take all permits and make the server look dead, so only the listener bounds the number of health checks.
+        let limit = ConcurrencyLimit::new(usize::MAX, timeout);
+        let health_check = Router::new()
+            .route_service("/grpc.health.v1.Health/Check", health.clone())
+            .layer(from_fn_with_state(limit, limit_concurrency));
         let limit = ConcurrencyLimit::new(config.max_watchers, timeout);
         let support = Router::new()
             .route_service("/grpc.health.v1.Health/{method}", health)
@@ -142,6 +150,7 @@ impl RateLimit {
             )
             .layer(from_fn_with_state(limit, limit_concurrency))
             .with_state(self)
+            .merge(health_check)
             .merge(support)
             .fallback(unknown);
         let (drained, ()) = tokio::join!(

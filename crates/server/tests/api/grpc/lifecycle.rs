@@ -118,7 +118,7 @@ async fn a_stopping_server_ends_health_streams() {
 }
 
 #[tokio::test]
-async fn health_streams_are_limited_and_do_not_block_rate_limit_requests() {
+async fn health_streams_are_limited_and_block_no_other_calls() {
     let config = RateLimitConfig {
         max_watchers: 1,
         ..RateLimitConfig::default()
@@ -127,11 +127,12 @@ async fn health_streams_are_limited_and_do_not_block_rate_limit_requests() {
     let channel = service.channel().await;
     let mut health = HealthClient::new(channel.clone());
     let watched = health.watch(of("")).await.unwrap();
-    let refused = health.check(of("")).await.unwrap_err();
+    health.check(of("")).await.unwrap();
+    let refused = health.watch(of("")).await.unwrap_err();
     assert_eq!(refused.code(), Code::ResourceExhausted);
     ask(channel, request(vec![address("a")])).await.unwrap();
     drop(watched);
-    let is_free = async || health.clone().check(of("")).await.is_ok();
+    let is_free = async || health.clone().watch(of("")).await.is_ok();
     eventually("the permit is released", SOON, is_free).await;
 }
 
