@@ -204,28 +204,22 @@ impl Registry {
         limit: Limit,
         precondition: &Precondition,
     ) -> Result<(Stored, bool), RegistryError> {
-        self.put_placed(limit, None, precondition).await
+        let edit = self.edit(limit.name()).await?;
+        edit.put(&limit, None, precondition).await
     }
 
-    /// Like [`Registry::put`], and stores the requests that the limit covers; see [`Placing`].
+    /// Starts a change that depends on the stored limit. All other changes wait until it is stored or dropped.
     ///
     /// # Errors
-    /// [`RegistryError`] when nothing has changed.
-    pub async fn put_placed(
-        &self,
-        limit: Limit,
-        placement: Option<String>,
-        precondition: &Precondition,
-    ) -> Result<(Stored, bool), RegistryError> {
-        if self.is_fixed(limit.name()) {
+    /// [`RegistryError::Fixed`], and those of the database.
+    pub async fn edit(&self, name: &LimitName) -> Result<Edit<'_>, RegistryError> {
+        if self.is_fixed(name) {
             return Err(RegistryError::Fixed);
         }
-        let change = LimitChange::begin(&self.0.store, limit.name()).await?;
-        let put = change
-            .put(&limit, placement, self.0.placing.max, precondition)
-            .await?;
-        self.reload_soon().await;
-        Ok(put)
+        Ok(Edit {
+            registry: self,
+            change: LimitChange::begin(&self.0.store, name).await?,
+        })
     }
 
     /// Deletes a limit with its overrides, and returns the version of the change. A new limit with its name gets new buckets.
@@ -310,6 +304,41 @@ impl Registry {
             is_stale: true,
         };
         Err(Follower::default().follow(tail, &mut reloader).await)
+    }
+}
+
+/// A change of one limit in progress; see [`Registry::edit`].
+pub struct Edit<'a> {
+    registry: &'a Registry,
+    change: LimitChange,
+}
+
+impl Edit<'_> {
+    /// Reads the limit; `None` if it is not stored or its row is invalid.
+    ///
+    /// # Errors
+    /// Those of the database.
+    pub async fn current(&mut self) -> Result<Option<Stored>, StoreError> {
+        self.change.find().await
+    }
+
+    /// Like [`Registry::put`], and stores the requests that the limit covers; see [`Placing`].
+    ///
+    /// # Errors
+    /// [`RegistryError`] when nothing has changed.
+    pub async fn put(
+        self,
+        limit: &Limit,
+        placement: Option<String>,
+        precondition: &Precondition,
+    ) -> Result<(Stored, bool), RegistryError> {
+        let Self { registry, change } = self;
+        let max_placed = registry.0.placing.max;
+        let put = change
+            .put(limit, placement, max_placed, precondition)
+            .await?;
+        registry.reload_soon().await;
+        Ok(put)
     }
 }
 

@@ -33,6 +33,7 @@ fn on_categories() -> Value {
 on_both_databases! {
     a_stored_limit_protects_its_routes_until_it_is_changed
     the_number_of_limits_on_routes_is_bounded
+    an_update_of_a_limit_keeps_omitted_fields
 }
 
 async fn a_stored_limit_protects_its_routes_until_it_is_changed(world: World) {
@@ -55,16 +56,32 @@ async fn a_stored_limit_protects_its_routes_until_it_is_changed(world: World) {
     call(&world, Method::POST, reset, None).ok().await;
     world.get(CATEGORIES).fetch().ok().await;
 
-    let moved = json!({"per": "key", "routes": ["GET /v1/products"]});
+    let moved = json!({"per": "key", "callers": "all", "routes": ["GET /v1/products"]});
     put(&world, "crawlers", moved).ok().await;
     world.get(CATEGORIES).fetch().ok().await;
     world.get_as(&key, "/v1/products").fetch().ok().await;
     assert_eq!(world.get_as(&key, "/v1/products").status().await, 429);
     assert_eq!(
-        put(&world, "crawlers", json!({})).ok().await["per"],
+        put(&world, "crawlers", json!({"per": "check"})).ok().await["per"],
         "check"
     );
     world.get_as(&key, "/v1/products").fetch().ok().await;
+}
+
+async fn an_update_of_a_limit_keeps_omitted_fields(world: World) {
+    let for_checks = json!({"initial": "empty", "fallback": "share", "servers": 3, "shadow": true});
+    for (name, fields) in [("crawlers", on_categories()), ("mails", for_checks)] {
+        put(&world, name, fields.clone()).created().await;
+        let updated = put(&world, name, json!({})).ok().await;
+        assert_eq!(merged(updated.clone(), &fields), updated);
+    }
+    world.get(CATEGORIES).fetch().ok().await;
+    assert_eq!(world.get(CATEGORIES).status().await, 429);
+
+    let closed = put(&world, "mails", json!({"fallback": "deny"})).ok().await;
+    assert_eq!(closed.get("servers"), None);
+    let moved = put(&world, "mails", on_categories()).ok().await;
+    assert_eq!([&moved["fallback"], &moved["initial"]], ["share", "full"]);
 }
 
 async fn the_number_of_limits_on_routes_is_bounded(world: World) {

@@ -4,8 +4,8 @@ use stanchion_store::feed::{Change, Kind, append};
 use stanchion_store::query::Query;
 use stanchion_store::{Store, StoreError, Tx};
 
-use super::row::{LimitRow, stored};
-use super::{MAX_OVERRIDES, MAX_STORED, Precondition, RegistryError, Stored, TOPIC};
+use super::row::{LimitRow, skip_invalid, stored};
+use super::{FIND, MAX_OVERRIDES, MAX_STORED, Precondition, RegistryError, Stored, TOPIC};
 use crate::{Limit, LimitName};
 
 pub(super) const NEXT_VERSION: &str =
@@ -44,6 +44,13 @@ impl LimitChange {
             version,
             current,
         })
+    }
+
+    /// Reads the limit. An invalid row counts as missing, so that it can be replaced.
+    pub(super) async fn find(&mut self) -> Result<Option<Stored>, StoreError> {
+        let find = self.query("limit_find", FIND);
+        let found = find.run_in(&mut self.tx, |row| skip_invalid(stored(row)));
+        Ok(found.await?.pop().flatten())
     }
 
     /// Stores the limit, and returns whether it is new.

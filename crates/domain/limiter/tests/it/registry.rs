@@ -49,6 +49,7 @@ on_both_databases!(
     invalid_rows_are_skipped_and_can_be_deleted,
     a_limit_is_read_as_it_was_stored,
     a_change_can_require_a_version,
+    concurrent_edits_see_each_other,
     a_limit_that_is_created_again_has_a_higher_version,
     every_change_appears_once_in_the_feed,
     one_of_several_concurrent_changes_succeeds,
@@ -76,6 +77,22 @@ async fn invalid_rows_are_skipped_and_can_be_deleted(url: &str) {
     assert_eq!(registry.limiter().limits().len(), 1);
     set(None).await.expect("deleted");
     delete(&registry, "bad").await;
+}
+
+async fn concurrent_edits_see_each_other(url: &str) {
+    let registry = registry(&store(url).await, Vec::new());
+    let name = named("a");
+    drop(registry.edit(&name).await.expect("an abandoned edit"));
+    let raise = async || {
+        let mut edit = registry.edit(&name).await.expect("an edit");
+        let current = edit.current().await.expect("read");
+        let raised = limit("a", current.map_or(1, |stored| stored.limit.burst() + 1));
+        let put = edit.put(&raised, None, &Precondition::None).await;
+        put.expect("stored");
+    };
+    futures_util::future::join_all((0..3).map(|_| raise())).await;
+    let stored = registry.get(&name).await.expect("read").expect("a limit");
+    assert_eq!(stored.limit.burst(), 3);
 }
 
 async fn a_limit_is_read_as_it_was_stored(url: &str) {

@@ -6,6 +6,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use serde::Deserialize;
+use serde_json::Value;
 use stanchion_kernel::json;
 use stanchion_limiter::{Fallback, Initial, InvalidLimit, Limit, LimitName, MAX_FILL, Rate};
 use stanchion_web::Callers;
@@ -25,8 +26,10 @@ pub(super) const MAX_TOKENS: u64 = (1 << 53) - 1;
 const MAX_ROUTES: usize = 200;
 /// Fields that the server sets. They are ignored, so that a client can send a limit back.
 const READ_ONLY: &[&str] = &["name", "source", "local", "version", "updated_at"];
+/// Fields whose defaults and valid values differ between limits on routes and limits for checks.
+const DEPEND_ON_PER: &[&str] = &["callers", "routes", "fallback", "servers", "initial"];
 
-/// Settings of a rate limit.
+/// Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep their values.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct LimitInput {
@@ -71,6 +74,9 @@ pub(crate) struct LimitInput {
 /// The change applies to this server immediately and to all other servers within two seconds. Buckets keep their tokens, up to
 /// the new burst. With `If-Match`, the limit is updated only if its `ETag` matches.
 ///
+/// Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and `initial`
+/// return to their defaults.
+///
 /// With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those that an
 /// operator needs during an incident.
 #[utoipa::path(put, path = "/v1/limits/{name}", tag = "limits", request_body = LimitInput,
@@ -93,15 +99,20 @@ pub(crate) async fn update_limit(
     caller: Caller,
     Named(name): Named<LimitName>,
     headers: HeaderMap,
-    input: Strict<serde_json::Value>,
+    input: Strict<Value>,
 ) -> Result<Response, Problem> {
     let precondition = precondition(&api, name.as_str(), &headers)?;
-    let input = json::from_value(&json::without(input.value, READ_ONLY))?;
+    let mut body = json::without(input.value, READ_ONLY);
+    let mut input: LimitInput = json::from_value(&body)?;
+    let mut edit = api.registry.edit(&name).await.map_err(to_problem)?;
+    if let Some(current) = edit.current().await? {
+        keep_omitted(&mut body, &LimitView::stored(&api, &current));
+        input = json::from_value(&body)?;
+    }
     let placement = placement(&api, &input)?;
     let limit = check(&name, &input)?;
-    let (stored, is_new) = api
-        .registry
-        .put_placed(limit, placement.to_stored(), &precondition)
+    let (stored, is_new) = edit
+        .put(&limit, placement.to_stored(), &precondition)
         .await
         .map_err(to_problem)?;
     tracing::info!(limit = %name, version = stored.version, by = caller.key(), "limit set");
@@ -111,6 +122,24 @@ pub(crate) async fn update_limit(
         StatusCode::OK
     };
     Ok(LimitView::stored(&api, &stored).respond(&api, status))
+}
+
+/// Completes a request with the current values, except for those that its changes make meaningless.
+fn keep_omitted(body: &mut Value, current: &LimitView) {
+    let mut kept = json::without(serde_json::json!(current), READ_ONLY);
+    let was_for_checks = kept["per"] == "check";
+    let is_for_checks = body.get("per").map_or(was_for_checks, |per| per == "check");
+    if is_for_checks != was_for_checks {
+        kept = json::without(kept, DEPEND_ON_PER);
+    }
+    if body.get("fallback").is_some_and(|word| word != "share") {
+        kept = json::without(kept, &["servers"]);
+    }
+    if let (Value::Object(body), Value::Object(kept)) = (body, kept) {
+        for (field, value) in kept {
+            body.entry(field).or_insert(value);
+        }
+    }
 }
 
 /// Validates the fields `rate` and `burst` of a request.
