@@ -49,9 +49,9 @@ pub(crate) struct LocationInput {
     /// Display name.
     #[schema(min_length = 1, max_length = 200, example = "Berlin warehouse")]
     name: String,
-    /// Reservations try locations with a lower number first. The default is 0.
+    /// Reservations try locations with a lower number first. Without it, a new location gets 0, and an existing one keeps its priority.
     #[serde(default)]
-    priority: i32,
+    priority: Option<i32>,
     /// `false` for a location that holds damaged, quarantined or incoming units. It can change only while the location is empty. Without
     /// it, a new location is sellable, and an existing one stays as it is.
     #[serde(default)]
@@ -108,16 +108,18 @@ pub(crate) async fn replace_location(
             "cannot change: create another location, and transfer the units",
         ));
     }
-    // Correcting the name of a quarantine must not put its units on sale.
+    // Correcting a name must neither put quarantined units on sale nor change where orders ship from.
     let all = shop.sales.locations().list().await.map_err(to_problem)?;
-    let was_unsellable = all
-        .iter()
-        .any(|known| known.code == code && !known.sellable);
+    let current = all.iter().find(|known| known.code == code);
     let location = Location {
         code,
         name,
-        priority,
-        sellable: sellable.unwrap_or(!was_unsellable),
+        priority: priority
+            .or(current.map(|known| known.priority))
+            .unwrap_or(0),
+        sellable: sellable
+            .or(current.map(|known| known.sellable))
+            .unwrap_or(true),
     };
     let status = if shop.sales.put_location(&location).await? {
         StatusCode::CREATED

@@ -31,6 +31,8 @@ async fn a_second_warehouse_is_opened_used_and_closed(shop: Shop) {
         shop.send(Method::PUT, BERLIN, berlin.clone()).ok().await,
         shop.get(BERLIN).ok().await
     );
+    let only_name = json!({"name": "Berlin"});
+    assert_eq!(shop.send(Method::PUT, BERLIN, only_name).ok().await, berlin);
     let default = json!({"code": "default", "name": "Default", "priority": 0, "sellable": true});
     assert_eq!(
         shop.get("/v1/locations").ok().await["items"],
