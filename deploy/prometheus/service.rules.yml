@@ -54,6 +54,14 @@ groups:
           summary: "{{ $labels.instance }} cannot reach {{ $labels.dependency }}"
           runbook_url: https://stanchion.example/handbook/operations.html#another-dependency-is-unreachable
 
+      - alert: LimitChecksFailing
+        expr: sum by (limit) (rate(stanchion_limiter_decisions_total{outcome="failed"}[2m])) > 0
+        for: 5m
+        labels: {severity: page, owner: backend}
+        annotations:
+          summary: Checks of the rate limit {{ $labels.limit }} are failing
+          runbook_url: https://stanchion.example/handbook/operations.html#rate-limit-checks-are-failing
+
       - alert: ConnectionsScarce
         expr: histogram_quantile(0.99, sum by (instance, lane, le) (rate(stanchion_db_pool_wait_seconds_bucket[5m]))) > 0.5
         for: 5m

@@ -135,6 +135,21 @@ tests:
               summary: b cannot reach redis
               runbook_url: https://stanchion.example/handbook/operations.html#another-dependency-is-unreachable
 
+  - name: failing checks raise an alert, unlike denials and a short failover
+    interval: 1m
+    input_series:
+      - {series: 'stanchion_limiter_decisions_total{limit="logins", outcome="failed"}', values: '0+5x20'}
+      - {series: 'stanchion_limiter_decisions_total{limit="mails", outcome="denied"}', values: '0+5x20'}
+      - {series: 'stanchion_limiter_decisions_total{limit="mails", outcome="failed"}', values: '0x6 50x13'}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: LimitChecksFailing
+        exp_alerts:
+          - exp_labels: {severity: page, owner: backend, limit: logins}
+            exp_annotations:
+              summary: Checks of the rate limit logins are failing
+              runbook_url: https://stanchion.example/handbook/operations.html#rate-limit-checks-are-failing
+
   - name: a full pool of one server raises an alert
     interval: 1m
     input_series:

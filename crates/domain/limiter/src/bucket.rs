@@ -63,6 +63,14 @@ impl Shape {
         burst: 1,
     };
 
+    /// Constants of a bucket that health probes cannot exhaust.
+    #[cfg(feature = "redis")]
+    pub(crate) const PROBE: Self = Self {
+        units_per_token: 1,
+        units_per_micro: 1,
+        burst: 1_000_000,
+    };
+
     /// Constants for a rate and a burst.
     ///
     /// # Errors

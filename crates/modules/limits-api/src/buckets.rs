@@ -19,7 +19,7 @@ use crate::settings::{BackendWord, LimiterSection};
 const RETURN_EVERY: Duration = Duration::from_millis(1_250);
 /// Interval at which rows of full buckets are deleted.
 const PRUNE_EVERY: Duration = Duration::from_secs(60);
-/// Interval at which new servers and restarts of Redis are noticed.
+/// Interval at which new servers are noticed.
 const WATCH_EVERY: Duration = Duration::from_secs(1);
 /// Longest wait at the start for a clock of Redis that is ahead.
 const CLOCK_AHEAD: Duration = Duration::from_secs(2);
@@ -51,7 +51,6 @@ pub(crate) async fn open(
     }
     let mut database = None;
     let mut leased = None;
-    let mut redis = None;
     let mut lease = |lender: Arc<dyn Lender>| -> Result<Arc<dyn Backend>, LimiterError> {
         if !section.leases {
             return Ok(lender);
@@ -83,8 +82,8 @@ pub(crate) async fn open(
             Some(near_cache(lease(buckets.clone())?))
         }
         BackendWord::Redis | BackendWord::RedisCluster => {
-            let buckets = redis.insert(Arc::new(started_redis(host, section).await?));
-            Some(near_cache(lease(buckets.clone())?))
+            let buckets = Arc::new(started_redis(host, section).await?);
+            Some(near_cache(lease(buckets)?))
         }
         BackendWord::Gossip => Some(crate::peers::open(host, section, &servers).await?),
     };
@@ -97,7 +96,6 @@ pub(crate) async fn open(
         registration,
         leased,
         database,
-        redis,
     };
     Ok((Arc::new(Shadow::new(backend)), shared))
 }
@@ -108,7 +106,6 @@ pub(crate) struct SharedBuckets {
     registration: Registration,
     leased: Option<Leased>,
     database: Option<Arc<Database>>,
-    redis: Option<Arc<Redis>>,
 }
 
 impl SharedBuckets {
@@ -120,8 +117,7 @@ impl SharedBuckets {
             self.renew(),
             self.return_leases(),
             self.prune(),
-            self.count_servers(),
-            self.start_epochs()
+            self.count_servers()
         );
     }
 
@@ -129,16 +125,6 @@ impl SharedBuckets {
         loop {
             tokio::time::sleep(WATCH_EVERY).await;
             let _renewals_log_errors = self.registration.count_new_servers().await;
-        }
-    }
-
-    async fn start_epochs(&self) {
-        let Some(redis) = &self.redis else {
-            return;
-        };
-        loop {
-            tokio::time::sleep(WATCH_EVERY).await;
-            let _the_probe_logs_errors = redis.start_epochs().await;
         }
     }
 
@@ -221,7 +207,7 @@ pub async fn redis(
 /// Connects to Redis and starts its epochs, so that they are older than the new limits of the configuration.
 async fn started_redis(host: &Host, section: &LimiterSection) -> Result<Redis, LimiterError> {
     let redis = redis(section, &host.clock, &host.entropy).await?;
-    if let Ok(start) = redis.start_epochs().await
+    if let Ok(start) = redis.probe().await
         && let Ok(ahead_us) = u64::try_from(start.as_micros() - host.clock.now().as_micros())
     {
         tokio::time::sleep(Duration::from_micros(ahead_us).min(CLOCK_AHEAD)).await;

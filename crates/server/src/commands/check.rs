@@ -33,7 +33,14 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
         BackendWord::Redis | BackendWord::RedisCluster => {
             let redis =
                 buckets::redis(&session.config.limiter, &session.clock, &session.entropy).await?;
-            print_limits(redis.failover_status().as_ref())?;
+            let status = redis.failover_status();
+            print_limits(status.as_ref())?;
+            if status.is_some() {
+                redis
+                    .probe()
+                    .await
+                    .context("Redis rejects rate limit checks")?;
+            }
             let detection = redis.detection_time().await;
             for line in failover::costs(&session.config.limiter, detection) {
                 print(format_args!("# {line}"))?;

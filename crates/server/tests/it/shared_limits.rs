@@ -192,6 +192,23 @@ async fn a_check_reports_the_effect_of_a_redis_failover() {
 
 #[tokio::test]
 #[ignore = "needs Redis"]
+async fn a_redis_without_free_memory_is_down_and_fails_the_check() {
+    let site = Site::new();
+    let redis = Redis::start(RedisOptions::default()).await;
+    let server = Server::start(on_redis(site.serve(), &redis)).await;
+    let up = |state: u8| format!("stanchion_dependency_up{{dependency=\"redis\"}} {state}\n");
+    server.wait_for_metric(&up(1)).await;
+    redis.command(&["CONFIG", "SET", "maxmemory", "1"]).await;
+    server.wait_for_metric(&up(0)).await;
+    let check = on_redis(stanchion(site.path()), &redis).args(["serve", "--check"]);
+    assert_contains(&fail(check).await, "maxmemory");
+    redis.command(&["CONFIG", "SET", "maxmemory", "0"]).await;
+    server.wait_for_metric(&up(1)).await;
+    server.stop().await;
+}
+
+#[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_wrong_password_for_redis_is_reported_at_the_start() {
     let site = Site::new();
     let redis = Redis::start(RedisOptions {

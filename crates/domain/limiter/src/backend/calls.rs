@@ -100,6 +100,14 @@ impl CallQueue {
         }
     }
 
+    /// Performs an operation even if the circuit breaker is open, so that an error names the real cause.
+    #[cfg(feature = "redis")]
+    pub(super) async fn probe(&self, operation: Operation) -> Reply {
+        // Without checks, an open circuit breaker would never close.
+        let _only_a_trial = self.try_again().await;
+        self.send(operation).await
+    }
+
     async fn guarded(&self, operation: Operation) -> Reply {
         let permit = self.breaker.acquire();
         let permit = permit.map_err(|open| unavailable(&open.to_string()))?;

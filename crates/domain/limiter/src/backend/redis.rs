@@ -62,14 +62,8 @@ impl Redis {
     ) -> Result<Self, LimiterError> {
         config.check()?;
         let seen = Seen::default();
-        let mut probe = Probe::new(Connection::new(&config, &clock)?, &config, seen.clone());
-        match probe.inspect().await {
-            // Redis can start later.
-            Err(LimiterError::Unavailable(_)) => {}
-            looked => looked?,
-        }
         let lending_part = u16::from_le_bytes(entropy.bytes());
-        let mut tasks = vec![tokio::spawn(watch(probe, config.probe_every)).abort_handle()];
+        let mut tasks = Vec::new();
         let tags = config.tags();
         let room = config.queue.div_ceil(usize::from(tags));
         // The client of a cluster shares one connection to each node.
@@ -91,6 +85,14 @@ impl Redis {
             }
             queues.push(queue);
         }
+        let own_connection = Connection::new(&config, &clock)?;
+        let mut probe = Probe::new(own_connection, &config, queues.clone(), seen.clone());
+        match probe.inspect().await {
+            // Redis can start later.
+            Err(LimiterError::Unavailable(_)) => {}
+            inspected => inspected?,
+        }
+        tasks.push(tokio::spawn(watch(probe, config.probe_every)).abort_handle());
         Ok(Self {
             config,
             queues,
@@ -127,18 +129,15 @@ impl Redis {
         promise.bound(limit, assumed)
     }
 
-    /// Starts the epochs that are due, and returns the latest start of an epoch by the clock of Redis.
-    ///
-    /// Call it regularly, because only a limit that is younger than the epoch starts with full buckets.
+    /// Tests whether Redis accepts checks, and returns the latest start of an epoch by the clock of Redis. Only a limit that is younger
+    /// than that starts with full buckets.
     ///
     /// # Errors
-    /// [`LimiterError::Unavailable`] when Redis cannot be reached.
-    pub async fn start_epochs(&self) -> Result<Timestamp, LimiterError> {
-        let start = |tag| self.call(tag, Operation::Check(Vec::new()));
+    /// Those that a check would get.
+    pub async fn probe(&self) -> Result<Timestamp, LimiterError> {
         let mut latest_us = 0;
-        for response in join_all((0..self.config.tags()).map(start)).await {
-            let start_us = response?
-                .epoch
+        for epoch in probe::take_tokens(&self.config, &self.queues).await? {
+            let start_us = epoch
                 .0
                 .rsplit('-')
                 .next()
@@ -327,7 +326,7 @@ async fn watch(mut probe: Probe, every: Duration) {
     loop {
         tokio::time::sleep(every).await;
         if let Err(error) = probe.inspect().await {
-            tracing::debug!(%error, "cannot read the Redis configuration");
+            tracing::debug!(%error, "the probe of Redis has failed");
         }
     }
 }

@@ -74,7 +74,7 @@ async fn unused_buckets_in_redis_follow_the_history() {
         ..config(&server, "origin")
     };
     let redis = connect(patient).await;
-    redis.start_epochs().await.unwrap();
+    redis.probe().await.unwrap();
     age(&server, "origin", AGE).await;
     assert_unused_buckets(&redis, Clock::system().now()).await;
 }

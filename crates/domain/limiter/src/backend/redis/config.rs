@@ -26,7 +26,7 @@ pub struct RedisConfig {
     pub reply_within: Duration,
     /// Time limit for connecting.
     pub connect_within: Duration,
-    /// Interval at which the settings of Redis are read.
+    /// Interval at which the settings of Redis are read and a check is tried.
     pub probe_every: Duration,
     /// Time for which buckets stay empty after a promotion or a restart. It must be longer than the old primary can still admit
     /// calls. `None` if a promotion starts no epoch, because every replica has all data (see `acknowledged_by`). Servers that share

@@ -1,13 +1,18 @@
-//! Reads the settings of Redis regularly, because they can change.
+//! Regularly reads the settings of Redis, because they can change, and tests whether it accepts checks.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use futures_util::future::join_all;
 use stanchion_kernel::observe::Dependency;
 
 use super::config::RedisConfig;
 use super::connection::Connection;
 use super::failover_status::{FailoverStatus, Promise, Setup};
-use crate::{LimiterError, observe};
+use crate::backend::Epoch;
+use crate::backend::calls::CallQueue;
+use crate::bucket::Shape;
+use crate::operation::{BucketRef, Operation};
+use crate::{Initial, LimiterError, Origin, observe};
 
 /// Last known status; `None` before the first contact.
 #[derive(Clone, Debug, Default)]
@@ -41,7 +46,32 @@ impl Seen {
     }
 }
 
+/// Takes a token under each hash tag, and returns their epochs.
+///
+/// A Redis that is out of memory or has a strict ACL still responds to `INFO`, and even runs a script that writes nothing.
+pub(super) async fn take_tokens(
+    config: &RedisConfig,
+    queues: &[CallQueue],
+) -> Result<Vec<Epoch>, LimiterError> {
+    let calls = queues.iter().zip(0..).map(|(queue, tag)| {
+        let bucket = BucketRef {
+            key: format!("{}@probe", config.epoch_key(tag)),
+            shape: Shape::PROBE,
+            origin: Origin {
+                initial: Initial::Full,
+                ..Origin::default()
+            },
+            receipt: None,
+        };
+        queue.probe(Operation::Check(vec![(bucket, 1)]))
+    });
+    let responses = join_all(calls).await.into_iter();
+    responses.map(|response| Ok(response?.epoch)).collect()
+}
+
 pub(super) struct Probe {
+    config: RedisConfig,
+    queues: Vec<CallQueue>,
     connection: Connection,
     setup: Setup,
     seen: Seen,
@@ -49,13 +79,20 @@ pub(super) struct Probe {
 }
 
 impl Probe {
-    pub(super) fn new(connection: Connection, config: &RedisConfig, seen: Seen) -> Self {
+    pub(super) fn new(
+        connection: Connection,
+        config: &RedisConfig,
+        queues: Vec<CallQueue>,
+        seen: Seen,
+    ) -> Self {
         let setup = Setup {
             quarantine: config.quarantine,
             after_last_write: config.after_last_write(),
             acknowledged_by: config.acknowledged_by,
         };
         Self {
+            config: config.clone(),
+            queues,
             connection,
             setup,
             seen,
@@ -63,15 +100,16 @@ impl Probe {
         }
     }
 
-    /// Reads the settings once.
+    /// Reads the settings and runs the script once.
     ///
     /// # Errors
-    /// [`LimiterError::Config`] when a server cannot be used, [`LimiterError::Unavailable`] when it cannot be reached.
+    /// [`LimiterError::Config`] when a server cannot be used, [`LimiterError::Unavailable`] when it is unreachable or rejects checks.
     pub(super) async fn inspect(&mut self) -> Result<(), LimiterError> {
         let read = self.read().await;
         self.redis.record(match &read {
             Err(LimiterError::Unavailable(why)) => Err(why),
-            _ => Ok(()),
+            Err(error) => Err(error),
+            Ok(()) => Ok(()),
         });
         read
     }
@@ -90,6 +128,7 @@ impl Probe {
         if let Some(status) = worst {
             self.seen.set(status);
         }
+        take_tokens(&self.config, &self.queues).await?;
         Ok(())
     }
 }

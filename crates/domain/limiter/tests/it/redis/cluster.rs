@@ -241,7 +241,7 @@ async fn calls_continue_after_the_nodes_have_closed_their_connections() {
     })
     .await;
     let limit = Limit::new("closed", Rate::per_second(1), 1).expect("a limit");
-    let responses = || async { redis.start_epochs().await.is_ok() };
+    let responses = || async { redis.probe().await.is_ok() };
     eventually("all hash tags respond", DEADLINE, responses).await;
     for round in 0..20 {
         for node in cluster.nodes() {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy};
-use stanchion_limiter::backend::{Redis, RedisAddress, RedisConfig};
+use stanchion_limiter::backend::{Promise, Redis, RedisAddress, RedisConfig};
 use stanchion_limiter::{Limit, LimiterError, Rate};
 use stanchion_testkit::{Redis as Server, RedisOptions, assert_matches, eventually, free_port};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -171,4 +171,45 @@ async fn occasional_checks_do_not_wait_for_a_redis_that_hangs() {
     }
     server.resume();
     admits(&redis).await;
+}
+
+#[tokio::test]
+#[ignore = "needs Redis"]
+async fn the_probe_fails_while_redis_rejects_checks() {
+    let server = Server::start(RedisOptions::default()).await;
+    let redis = connect(config(&server, "probed")).await;
+    let works = || async { redis.probe().await.is_ok() };
+    for ([command, verb, subject], broken, repaired) in [
+        (["CONFIG", "SET", "maxmemory"], "1", "0"),
+        (["CONFIG", "SET", "min-replicas-to-write"], "1", "0"),
+        (["ACL", "SETUSER", "default"], "-set", "+set"),
+        (["ACL", "SETUSER", "default"], "-get", "+get"),
+        (["ACL", "SETUSER", "default"], "-evalsha", "+evalsha"),
+    ] {
+        server.command(&[command, verb, subject, broken]).await;
+        assert!(!works().await, "{subject} {broken}");
+        server.command(&[command, verb, subject, repaired]).await;
+        eventually("the probe succeeds", DEADLINE, works).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs Redis"]
+async fn the_acl_of_the_handbook_is_sufficient() {
+    let chapter = include_str!("../../../../../../docs/distributed-limits.md");
+    let acl = chapter.lines().find(|line| line.starts_with("ACL SETUSER"));
+    let acl: Vec<_> = acl.expect("an ACL").split(' ').collect();
+    let server = Server::start(RedisOptions::default()).await;
+    let _replica = replica(server.port(), Vec::new()).await;
+    server.wait_for_replicas(1).await;
+    server.command(&acl).await;
+    let url = format!("redis://limiter:PASSWORD@127.0.0.1:{}/1", server.port());
+    let redis = connect(RedisConfig {
+        acknowledged_by: 1,
+        ..RedisConfig::from(url)
+    })
+    .await;
+    admits(&redis).await;
+    let status = redis.failover_status().expect("the settings were read");
+    assert_eq!(status.promise, Promise::Exact, "{status:?}");
 }

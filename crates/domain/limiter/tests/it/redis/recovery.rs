@@ -34,7 +34,7 @@ fn acknowledged(server: &Server) -> RedisConfig {
 
 /// Creates a limit of one token per day, after the start of the epoch.
 async fn new_limit(redis: &Redis) -> Limit {
-    redis.start_epochs().await.expect("an epoch");
+    redis.probe().await.expect("an epoch");
     let limit = Limit::new("daily", Rate::new(1, Duration::from_hours(24)), 1).expect("a limit");
     let history = LimitHistory::new(Clock::system().now(), limit.shape());
     limit.with_history(Some(history))
@@ -61,10 +61,13 @@ async fn an_acknowledged_debit_is_not_granted_again_after_a_restart_from_a_snaps
         assert!(allows(&redis, &limit, "a").await);
         primary.sigkill();
         primary.start_again().await;
-        assert_eq!(primary.command(&["DBSIZE"]).await.trim(), "2");
-        eventually("the replica has lost the debit too", DEADLINE, || async {
-            let keys = other.try_command(&["DBSIZE"]).await;
-            keys.is_ok_and(|keys| keys.trim() == "2")
+        let has_only_the_epoch = async |server: &Server| {
+            let keys = server.try_command(&["KEYS", "*"]).await;
+            keys.is_ok_and(|keys| keys.contains("epoch") && !keys.contains("daily"))
+        };
+        assert!(has_only_the_epoch(&primary).await);
+        eventually("the replica has lost the debit too", DEADLINE, || {
+            has_only_the_epoch(&other)
         })
         .await;
         let (current, _replica) = if is_promoted_afterwards {
