@@ -25,8 +25,8 @@ local function number()
     return tonumber(word())
 end
 
--- A promotion changes the identity of the replication. The stored epoch may come from the previous primary, so a different
--- identity starts a new epoch. So does a missing epoch, and a clock that stepped back to before its start.
+-- An epoch is a period in which Redis has lost no debit. A new one starts if the stored one is missing, if its buckets may be
+-- incomplete, or if the clock stepped back to before its start.
 local mode, replication, replid = ARGV[1], '', ''
 if mode ~= 'unprotected' then
     replication = redis.call('INFO', 'replication')
@@ -40,28 +40,49 @@ local identity = mode == 'fenced' and replid or ''
 local epoch, node = unpack(redis.call('MGET', KEYS[1], KEYS[2]))
 local known, start = string.match(epoch or '', '^(%x*)%-(%d+)$')
 start = tonumber(start)
--- The identity at the previous run, and the epoch that had no predecessor.
-local last_replid, first_epoch = string.match(node or '', '^(%x*) (.*)$')
+-- The replication ID and the process at the previous run, and the epoch that had no predecessor.
+local last_replid, last_process, first_epoch = string.match(node or '', '^(%x*) (%S*) (.*)$')
 
--- With acknowledgements, a promoted replica has all debits. A server that restarts from a snapshot also names the previous
--- identity, but its process has received nothing from a primary.
-local function has_lost_debits()
-    if mode ~= 'acknowledged' or not last_replid or last_replid == replid then
+-- Bytes that this process has received as a replica. Redis 6 does not count them.
+local function replicated_bytes()
+    return string.match(redis.call('INFO', 'stats'), 'total_net_repl_input_bytes:(%d+)') or '0'
+end
+
+-- Returns a text that changes when the server restarts or receives data from another primary.
+local function process()
+    if mode == 'unprotected' then
+        return ''
+    end
+    return string.match(redis.call('INFO', 'server'), 'run_id:(%x+)') .. '/' .. replicated_bytes()
+end
+
+local function may_have_lost_debits()
+    if mode == 'unprotected' or last_replid == replid then
         return false
     end
-    local was_replica = string.find(redis.call('INFO', 'stats'), 'total_net_repl_input_bytes:[1-9]')
-    return not was_replica or string.match(replication, 'master_replid2:(%x+)') ~= last_replid
+    if not last_replid then
+        return known ~= identity
+    end
+    local predecessor = string.match(replication, 'master_replid2:(%x+)')
+    if string.find(predecessor, '^0+$') then
+        -- A primary also takes a new ID when it creates or frees its replication backlog: for its first replica or a backup, and
+        -- some time after the last one has left. Unlike a promotion, this records no predecessor.
+        return process() ~= last_process
+    end
+    -- With acknowledgements, a promoted replica has all debits. A server that restarts from a snapshot also names the previous
+    -- ID, but its process has received nothing from a primary.
+    return mode ~= 'acknowledged' or predecessor ~= last_replid or replicated_bytes() == '0'
 end
 
 local is_first = not epoch
-if known ~= identity or not start or start > now or has_lost_debits() then
+if not start or start > now or may_have_lost_debits() then
     start = now
     epoch = identity .. '-' .. string.format('%.0f', start)
     redis.call('SET', KEYS[1], epoch)
 end
 if is_first or last_replid ~= replid then
     first_epoch = is_first and epoch or first_epoch or ''
-    redis.call('SET', KEYS[2], replid .. ' ' .. first_epoch)
+    redis.call('SET', KEYS[2], replid .. ' ' .. process() .. ' ' .. first_epoch)
 end
 -- Buckets that an earlier epoch may have used are empty until the quarantine ends.
 local open = start + tonumber(ARGV[2])

@@ -12,7 +12,7 @@ use stanchion_testkit::{Redis as Server, RedisOptions, Sentinels, SentinelsOptio
 
 use super::failover::fleet::{self, DEADLINE};
 use super::{config, connect};
-use crate::calls::allows;
+use crate::calls::{allows, left};
 
 /// A quarantine that outlasts the test.
 fn fenced(server: &Server) -> RedisConfig {
@@ -189,4 +189,71 @@ async fn the_sentinels_tell_when_a_node_counts_as_lost() {
         Some(Duration::from_secs(7))
     );
     assert_eq!(connect(fenced(&server)).await.detection_time().await, None);
+}
+
+/// Asserts that Redis still knows the debit of the bucket `spent`, and that an unused bucket is full.
+async fn assert_kept(redis: &Redis, limit: &Limit) {
+    assert_eq!(left(redis, limit, "spent").await, 0);
+    assert_eq!(left(redis, limit, "unused").await, 1);
+}
+
+#[tokio::test]
+#[ignore = "needs Redis"]
+async fn a_new_replication_id_without_a_promotion_keeps_all_buckets() {
+    let server = Server::start(RedisOptions::default()).await;
+    let redis = connect(fenced(&server)).await;
+    let limit = new_limit(&redis).await;
+    assert!(allows(&redis, &limit, "spent").await);
+    // `redis-cli --rdb` also connects as a replica.
+    let backup = replica(&server).await;
+    assert_kept(&redis, &limit).await;
+    backup.sigkill();
+    server
+        .command(&["CONFIG", "SET", "repl-backlog-ttl", "1"])
+        .await;
+    eventually("the backlog is freed", DEADLINE, || async {
+        let info = server.command(&["INFO", "replication"]).await;
+        info.contains("repl_backlog_active:0")
+    })
+    .await;
+    assert_kept(&redis, &limit).await;
+}
+
+#[tokio::test]
+#[ignore = "needs Redis"]
+async fn a_primary_that_was_a_replica_between_two_checks_grants_nothing_twice() {
+    let server = Server::start(RedisOptions::default()).await;
+    let other = replica(&server).await;
+    let unprobed = RedisConfig {
+        probe_every: Duration::from_hours(1),
+        ..fenced(&server)
+    };
+    let redis = connect(unprobed).await;
+    let limit = new_limit(&redis).await;
+    knows(&other, "@node").await;
+    other.command(&["REPLICAOF", "NO", "ONE"]).await;
+    other.command(&["SET", "marker", ""]).await;
+    assert!(allows(&redis, &limit, "spent").await);
+    let port = other.port().to_string();
+    server.command(&["REPLICAOF", "127.0.0.1", &port]).await;
+    knows(&server, "marker").await;
+    server.command(&["REPLICAOF", "NO", "ONE"]).await;
+    server
+        .command(&["CONFIG", "SET", "repl-backlog-ttl", "1"])
+        .await;
+    eventually("Redis has forgotten its promotion", DEADLINE, || async {
+        let info = server.command(&["INFO", "replication"]).await;
+        info.contains("master_replid2:0000000000")
+    })
+    .await;
+    assert!(!allows(&redis, &limit, "spent").await);
+}
+
+/// Waits until a replica has a key that contains a text.
+async fn knows(replica: &Server, text: &str) {
+    eventually("the key is replicated", DEADLINE, || async {
+        let keys = replica.try_command(&["KEYS", "*"]).await;
+        keys.is_ok_and(|keys| keys.contains(text))
+    })
+    .await;
 }
