@@ -41,9 +41,13 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
                     .await
                     .context("Redis rejects rate limit checks")?;
             }
-            let detection = redis.detection_time().await;
-            for line in failover::costs(&session.config.limiter, detection) {
-                print(format_args!("# {line}"))?;
+            if status.is_some_and(|status| status.is_managed) {
+                print("# buckets keep their tokens in a failover, without a quarantine")?;
+            } else {
+                let detection = redis.detection_time().await;
+                for line in failover::costs(&session.config.limiter, detection) {
+                    print(format_args!("# {line}"))?;
+                }
             }
         }
         BackendWord::Gossip => print("# gossip admits up to `bound` tokens beyond the limits")?,

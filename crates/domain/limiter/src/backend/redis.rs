@@ -37,7 +37,7 @@ pub use stanchion_redis::RedisAddress;
 ///
 /// One script makes all decisions, by the clock of Redis, and each run handles many calls. A promotion starts a new epoch. Its
 /// buckets are empty until the quarantine ends, so that no token is spent twice. [`Redis::failover_status`] tells whether the
-/// settings of Redis guarantee this.
+/// settings of Redis guarantee this. A [managed](FailoverStatus::is_managed) Redis keeps its buckets instead.
 #[derive(Debug)]
 pub struct Redis {
     config: RedisConfig,
@@ -77,6 +77,7 @@ impl Redis {
                 waiting: Mutex::new(waiting),
                 epoch_key: config.epoch_key(tag),
                 config: config.clone(),
+                seen: seen.clone(),
             });
             for _ in 0..connections {
                 let another = connection.another(&config, &clock)?;

@@ -47,6 +47,7 @@ pub(super) fn encode(
     mut command: Cmd,
     epoch_key: &str,
     config: &RedisConfig,
+    is_managed: bool,
     operations: &[&Operation],
 ) -> Cmd {
     let mut arguments = Arguments::default();
@@ -60,8 +61,9 @@ pub(super) fn encode(
         command.arg(key);
     }
     command.arg(match (config.quarantine, config.acknowledged_by) {
-        (Some(_), _) => "fenced",
         (None, 0) => "unprotected",
+        _ if is_managed => "managed",
+        (Some(_), _) => "fenced",
         (None, _) => "acknowledged",
     });
     command.arg(micros(config.quarantine_after_loss()));

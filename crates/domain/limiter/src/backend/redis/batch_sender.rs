@@ -8,6 +8,7 @@ use tokio::sync::Mutex;
 use super::batch::{decode, encode, is_repeatable, takes};
 use super::config::RedisConfig;
 use super::connection::{Connection, Responses, ScriptRun};
+use super::probe::Seen;
 use super::script::Script;
 use crate::backend::calls::{PendingCall, WaitingCalls, reply, unavailable};
 use crate::observe;
@@ -22,6 +23,7 @@ pub(super) struct SharedCalls {
     pub(super) waiting: Mutex<WaitingCalls>,
     pub(super) epoch_key: String,
     pub(super) config: RedisConfig,
+    pub(super) seen: Seen,
 }
 
 pub(super) struct BatchSender {
@@ -61,11 +63,14 @@ impl BatchSender {
     async fn run_script(&mut self, calls: Vec<PendingCall>, is_repeatable: bool) {
         observe::batch(calls.len());
         let SharedCalls {
-            config, epoch_key, ..
+            config,
+            epoch_key,
+            seen,
+            ..
         } = &*self.calls;
         let operations: Vec<_> = calls.iter().map(|call| &call.operation).collect();
         let command = self.script.command();
-        let command = encode(command, epoch_key, config, &operations);
+        let command = encode(command, epoch_key, config, seen.is_managed(), &operations);
         let takes = operations.iter().any(|operation| takes(operation));
         let script_run = ScriptRun {
             commands: acknowledged(command, config, takes),

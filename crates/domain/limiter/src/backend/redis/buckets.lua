@@ -1,7 +1,7 @@
 -- Performs operations on buckets, in their order and at one time of the server's clock.
 --
 -- KEYS: the key of the epoch, the key of the node, and the keys of the buckets.
--- ARGV: the mode ("fenced", "acknowledged" or "unprotected"), the quarantine in microseconds, and the operations:
+-- ARGV: the mode ("fenced", "acknowledged", "managed" or "unprotected"), the quarantine in microseconds, and the operations:
 --   check n (bucket cost)*n                          takes all costs or none
 --   charge bucket cost                               takes a cost, below zero if necessary
 --   refund bucket cost                               returns a cost; from 2^53 on it resets the bucket
@@ -34,8 +34,9 @@ if mode ~= 'unprotected' then
         -- A writable replica has the identity of its primary.
         return redis.error_reply('READONLY only the primary has buckets')
     end
-    replid = string.match(replication, 'master_replid:(%x+)')
+    replid = string.match(replication, 'master_replid:(%x+)') or ''
 end
+local is_strict = mode == 'fenced' or mode == 'acknowledged'
 local identity = mode == 'fenced' and replid or ''
 local epoch, node = unpack(redis.call('MGET', KEYS[1], KEYS[2]))
 local known, start = string.match(epoch or '', '^(%x*)%-(%d+)$')
@@ -50,14 +51,14 @@ end
 
 -- Returns a text that changes when the server restarts or receives data from another primary.
 local function process()
-    if mode == 'unprotected' then
+    if not is_strict then
         return ''
     end
     return string.match(redis.call('INFO', 'server'), 'run_id:(%x+)') .. '/' .. replicated_bytes()
 end
 
 local function may_have_lost_debits()
-    if mode == 'unprotected' or last_replid == replid then
+    if not is_strict or last_replid == replid then
         return false
     end
     if not last_replid then

@@ -11,7 +11,7 @@ const OLDEST: (u32, u32) = (6, 2);
 /// seconds. With a maximum lag of 1 s, it accepted writes for up to 2.54 s in a test.
 const FOUND_MISSING: Duration = Duration::from_secs(2);
 
-/// Settings that are read with `CONFIG GET`.
+/// Settings that are read with `CONFIG GET`, one at a time, because Redis 6 accepts no more.
 pub(super) const SETTINGS: &[&str] = &[
     "min-replicas-to-write",
     "min-replicas-max-lag",
@@ -29,6 +29,9 @@ pub struct FailoverStatus {
     pub promise: Promise,
     /// Reasons why it is not exact, each with the name of a setting.
     pub remarks: Vec<String>,
+    /// Whether Redis hides its settings, as managed services do. Emptying the buckets after a failover would not make the limits
+    /// exact there, so they keep their tokens.
+    pub is_managed: bool,
 }
 
 /// Tokens of a key that a failover can admit beyond a limit.
@@ -49,6 +52,7 @@ impl FailoverStatus {
     /// Combines the status of two servers. The weaker promise counts.
     pub(super) fn and(mut self, other: Self) -> Self {
         self.promise = self.promise.weaker(other.promise);
+        self.is_managed &= other.is_managed;
         for remark in other.remarks {
             if !self.remarks.contains(&remark) {
                 self.remarks.push(remark);
@@ -168,6 +172,7 @@ impl Settings {
                 return FailoverStatus {
                     promise: Promise::Evicts,
                     remarks: vec![remark.to_owned()],
+                    is_managed: false,
                 };
             }
             None => {
@@ -191,7 +196,11 @@ impl Settings {
                 overlap: self.overlap(),
             }
         };
-        FailoverStatus { promise, remarks }
+        FailoverStatus {
+            promise,
+            remarks,
+            is_managed: self.evicts.is_none(),
+        }
     }
 
     /// Whether every replica that could be promoted has all debits.

@@ -32,6 +32,12 @@ impl Seen {
         seen.as_ref().map(|status| status.promise)
     }
 
+    /// Whether Redis is known to be [managed](FailoverStatus::is_managed).
+    pub(super) fn is_managed(&self) -> bool {
+        let seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        seen.as_ref().is_some_and(|status| status.is_managed)
+    }
+
     /// Stores and logs a changed status.
     fn set(&self, status: FailoverStatus) {
         let mut seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);

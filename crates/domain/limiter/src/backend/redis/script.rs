@@ -64,6 +64,11 @@ pub(super) fn is_refused(error: &RedisError) -> bool {
     ) || matches!(error.code(), Some("NOAUTH" | "WRONGPASS"))
 }
 
+/// Whether the command is disabled or forbidden. A timeout or a busy server says nothing about that.
+pub(super) fn is_disabled(error: &RedisError) -> bool {
+    matches!(error.code(), Some("ERR" | "NOPERM"))
+}
+
 /// Error for the caller.
 pub(super) fn failure(error: &RedisError) -> LimiterError {
     if is_refused(error) {

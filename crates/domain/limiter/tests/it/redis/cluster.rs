@@ -77,6 +77,17 @@ async fn a_cluster_conforms_and_spreads_a_hot_key() {
     assert_eq!(status.promise, unbounded, "{status:?}");
     all_parts_together_admit_the_limit(&cluster).await;
     keys_with_different_hash_tags_are_all_or_nothing(&cluster).await;
+    assert!(!status.is_managed);
+    for node in cluster.nodes() {
+        node.command(&["ACL", "SETUSER", "default", "-config"])
+            .await;
+    }
+    eventually("the cluster counts as managed", DEADLINE, || async {
+        redis
+            .failover_status()
+            .is_some_and(|status| status.is_managed)
+    })
+    .await;
 }
 
 async fn all_parts_together_admit_the_limit(cluster: &Arc<RedisCluster>) {

@@ -12,7 +12,7 @@ use stanchion_testkit::{Redis as Server, RedisOptions, Sentinels, SentinelsOptio
 
 use super::failover::fleet::{self, DEADLINE};
 use super::{config, connect};
-use crate::calls::{allows, left};
+use crate::calls::{allows, check, left};
 
 /// A quarantine that outlasts the test.
 fn fenced(server: &Server) -> RedisConfig {
@@ -256,4 +256,23 @@ async fn knows(replica: &Server, text: &str) {
         keys.is_ok_and(|keys| keys.contains(text))
     })
     .await;
+}
+
+#[tokio::test]
+#[ignore = "needs Redis"]
+async fn a_managed_redis_keeps_its_buckets_in_a_failover_and_states_the_bound() {
+    let old = Server::start(RedisOptions::default()).await;
+    let renamed = vec![("rename-command".to_owned(), "CONFIG hidden".to_owned())];
+    let new = fleet::replica(old.port(), renamed).await;
+    old.command(&["ACL", "SETUSER", "default", "-config"]).await;
+    let redis = connect(fenced(&old)).await;
+    let limit = new_limit(&redis).await;
+    assert!(allows(&redis, &limit, "spent").await);
+    knows(&new, "spent").await;
+    new.command(&["REPLICAOF", "NO", "ONE"]).await;
+    let redis = connect(fenced(&new)).await;
+    assert_kept(&redis, &limit).await;
+    assert!(check(&redis, &limit, "spent", 0).await.bound >= limit.burst());
+    new.command(&["FLUSHALL"]).await;
+    assert!(!allows(&redis, &limit, "spent").await);
 }

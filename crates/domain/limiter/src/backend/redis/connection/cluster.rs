@@ -16,7 +16,7 @@ use super::{Responses, ScriptRun};
 use crate::LimiterError;
 use crate::backend::redis::config::RedisConfig;
 use crate::backend::redis::failover_status::{SETTINGS, Settings};
-use crate::backend::redis::script::{Script, failure, is_unknown};
+use crate::backend::redis::script::{Script, failure, is_disabled, is_unknown};
 
 /// Attempts for a script while slots move to another node.
 const RETRIES: u32 = 4;
@@ -122,11 +122,7 @@ impl Cluster {
             let mut connection = self.connections().await?.following;
             let infos: HashMap<String, String> =
                 check_all(&mut connection, redis::cmd("INFO")).await?;
-            let mut command = redis::cmd("CONFIG");
-            command.arg("GET").arg(SETTINGS);
-            let configs: RedisResult<HashMap<String, Vec<(String, String)>>> =
-                check_all(&mut connection, command).await;
-            let configs = configs.unwrap_or_default();
+            let configs = read_configs(&mut connection).await?;
             let settings = infos.iter();
             let settings = settings
                 .map(|(node, info)| Settings::parse(info, configs.get(node).map(Vec::as_slice)));
@@ -134,6 +130,25 @@ impl Cluster {
         };
         self.finish(read.await).await
     }
+}
+
+/// Reads the settings of all primaries, by address. There are none if `CONFIG GET` is disabled.
+async fn read_configs(
+    connection: &mut ClusterConnection,
+) -> RedisResult<HashMap<String, Vec<(String, String)>>> {
+    let mut configs: HashMap<_, Vec<_>> = HashMap::new();
+    for name in SETTINGS {
+        let mut command = redis::cmd("CONFIG");
+        command.arg("GET").arg(name);
+        let found: HashMap<_, Vec<(String, String)>> = match check_all(connection, command).await {
+            Err(error) if is_disabled(&error) => return Ok(HashMap::new()),
+            found => found?,
+        };
+        for (node, setting) in found {
+            configs.entry(node).or_default().extend(setting);
+        }
+    }
+    Ok(configs)
 }
 
 /// Whether the client had no open connection to the node.
@@ -165,7 +180,7 @@ async fn check_all<T: FromRedisValue>(
 ) -> RedisResult<HashMap<String, T>> {
     let all = RoutingInfo::MultiNode((MultipleNodeRoutingInfo::AllMasters, None));
     let responses = connection.route_command(command, all).await?;
-    Ok(redis::from_redis_value(responses)?)
+    Ok(redis::from_redis_value(responses.extract_error()?)?)
 }
 
 async fn run_script(connections: &Connections, script_run: &ScriptRun) -> RedisResult<Vec<Value>> {

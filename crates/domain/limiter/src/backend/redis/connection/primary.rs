@@ -11,7 +11,7 @@ use super::{Responses, ScriptRun};
 use crate::LimiterError;
 use crate::backend::redis::config::RedisConfig;
 use crate::backend::redis::failover_status::{SETTINGS, Settings};
-use crate::backend::redis::script::{Script, failure, is_elsewhere, is_unknown};
+use crate::backend::redis::script::{Script, failure, is_disabled, is_elsewhere, is_unknown};
 
 /// First and longest pause after a failed attempt to connect.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
@@ -158,11 +158,17 @@ impl Primary {
 
 async fn read(connection: &mut MultiplexedConnection) -> RedisResult<Settings> {
     let info: String = redis::cmd("INFO").query_async(connection).await?;
-    let config: RedisResult<Vec<(String, String)>> = redis::cmd("CONFIG")
-        .arg("GET")
-        .arg(SETTINGS)
-        .query_async(connection)
-        .await;
-    // Some managed services do not allow `CONFIG GET`. Their settings then count as unknown.
-    Ok(Settings::parse(&info, config.ok().as_deref()))
+    let mut config = Vec::new();
+    for name in SETTINGS {
+        let mut command = redis::cmd("CONFIG");
+        command.arg("GET").arg(name);
+        match command
+            .query_async::<Vec<(String, String)>>(connection)
+            .await
+        {
+            Err(error) if is_disabled(&error) => return Ok(Settings::parse(&info, None)),
+            found => config.extend(found?),
+        }
+    }
+    Ok(Settings::parse(&info, Some(&config)))
 }
