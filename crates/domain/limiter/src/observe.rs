@@ -36,6 +36,12 @@ pub(crate) fn promise(promise: Promise) {
     gauge!("stanchion_limiter_exact").set(f64::from(u8::from(is_exact)));
 }
 
+/// `stanchion_limiter_bucket_losses_total`: times that Redis has lost buckets, or could no longer trust them.
+#[cfg(feature = "redis")]
+pub(crate) fn bucket_losses(count: u64) {
+    counter!("stanchion_limiter_bucket_losses_total").increment(count);
+}
+
 /// `stanchion_limiter_checks_total`: checks by `way`: decided from a `lease`, or by the `store`.
 pub(crate) fn checks(way: &'static str, count: u64) {
     counter!("stanchion_limiter_checks_total", "way" => way).increment(count);

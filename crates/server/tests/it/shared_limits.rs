@@ -160,6 +160,10 @@ async fn each_limit_uses_its_fallback_while_redis_is_unreachable() {
     .await;
     assert_eq!(check(&server, key, "deny", 1).await.0, 503);
     redis.start_again().await;
+    server.logs("Redis has lost its rate limit buckets").await;
+    server
+        .wait_for_metric("stanchion_limiter_bucket_losses_total 1\n")
+        .await;
     eventually("Redis is used again", DEADLINE, || async {
         check(&server, key, "deny", 1).await == (200, true)
     })

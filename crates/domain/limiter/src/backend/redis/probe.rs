@@ -82,6 +82,8 @@ pub(super) struct Probe {
     setup: Setup,
     seen: Seen,
     redis: Dependency,
+    /// The epoch of each hash tag at the last successful probe.
+    epochs: Vec<Epoch>,
 }
 
 impl Probe {
@@ -103,6 +105,7 @@ impl Probe {
             setup,
             seen,
             redis: Dependency::new("redis"),
+            epochs: Vec::new(),
         }
     }
 
@@ -134,7 +137,22 @@ impl Probe {
         if let Some(status) = worst {
             self.seen.set(status);
         }
-        take_tokens(&self.config, &self.queues).await?;
+        let epochs = take_tokens(&self.config, &self.queues).await?;
+        self.report_loss(&epochs);
+        self.epochs = epochs;
         Ok(())
+    }
+
+    fn report_loss(&self, epochs: &[Epoch]) {
+        let pairs = self.epochs.iter().zip(epochs);
+        let hash_tags = pairs.filter(|(before, now)| before != now).count();
+        // Counting 0 registers the counter, so that `increase()` sees the first loss.
+        observe::bucket_losses(u64::from(hash_tags > 0));
+        if hash_tags > 0 {
+            tracing::warn!(
+                hash_tags,
+                "Redis has lost its rate limit buckets; limits that fail closed deny requests until they have refilled"
+            );
+        }
     }
 }
