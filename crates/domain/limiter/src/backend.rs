@@ -15,7 +15,7 @@ mod near_cache;
 #[cfg(feature = "redis")]
 mod redis;
 mod shadow;
-mod with_local;
+mod split;
 
 use std::fmt;
 
@@ -39,7 +39,7 @@ pub use near_cache::{NearCache, NearCacheConfig};
 #[cfg(feature = "redis")]
 pub use redis::{FailoverStatus, Promise, Redis, RedisAddress, RedisConfig};
 pub use shadow::Shadow;
-pub use with_local::WithLocal;
+pub use split::Split;
 
 /// A backend, which keeps buckets.
 ///

@@ -32,7 +32,7 @@ pub const TOPIC: &str = "limit";
 /// Largest number of stored limits.
 pub const MAX_STORED: usize = 1_000;
 
-const FIND: &str = "SELECT name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, placement, version, updated_at
+const FIND: &str = "SELECT name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, durable, placement, version, updated_at
     FROM stanchion_limiter.limits WHERE name = $1";
 
 /// The tables of this crate.
@@ -178,7 +178,7 @@ impl Registry {
     /// # Errors
     /// Those of the database.
     pub async fn list(&self) -> Result<Vec<Stored>, StoreError> {
-        let sql = "SELECT name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, placement, version, updated_at
+        let sql = "SELECT name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, durable, placement, version, updated_at
             FROM stanchion_limiter.limits ORDER BY name";
         let list =
             Query::new("limit_list", sql).read(&self.0.store, |row| skip_invalid(stored(row)));

@@ -69,6 +69,6 @@ impl LimitsApi {
 
     /// Whether each server has its own buckets for a limit of the limiter.
     pub(crate) fn is_local(&self, limit: &Limit) -> bool {
-        limit.is_local() || self.section.backend == BackendWord::Memory
+        limit.is_local() || (self.section.backend == BackendWord::Memory && !limit.is_durable())
     }
 }

@@ -6,11 +6,11 @@ use std::time::Duration;
 use stanchion_kernel::{Clock, Entropy};
 use stanchion_limiter::backend::{
     Backend, Database, Leased, LeasedConfig, Lender, Memory, MemoryConfig, NearCache,
-    NearCacheConfig, Redis, RedisAddress, RedisConfig, Shadow, WithFallback, WithLocal,
+    NearCacheConfig, Redis, RedisAddress, RedisConfig, Shadow, Split, WithFallback,
 };
 use stanchion_limiter::lease::Terms;
 use stanchion_limiter::registration::{RENEW_EVERY, Registration};
-use stanchion_limiter::{LimiterError, ServerCount};
+use stanchion_limiter::{Limit, LimiterError, ServerCount};
 use stanchion_web::Host;
 
 use crate::settings::{BackendWord, LimiterSection};
@@ -49,7 +49,7 @@ pub(crate) async fn open(
     if let Err(error) = registration.renew().await {
         tracing::warn!(%error, "cannot register this server yet");
     }
-    let mut database = None;
+    let database = Arc::new(Database::new(store, section.buckets));
     let mut leased = None;
     let mut lease = |lender: Arc<dyn Lender>| -> Result<Arc<dyn Backend>, LimiterError> {
         if !section.leases {
@@ -77,10 +77,7 @@ pub(crate) async fn open(
     };
     let shared = match section.backend {
         BackendWord::Memory => None,
-        BackendWord::Database => {
-            let buckets = database.insert(Arc::new(Database::new(store, section.buckets)));
-            Some(near_cache(lease(buckets.clone())?))
-        }
+        BackendWord::Database => Some(near_cache(lease(database.clone())?)),
         BackendWord::Redis | BackendWord::RedisCluster => {
             let buckets = Arc::new(started_redis(host, section).await?);
             Some(near_cache(lease(buckets)?))
@@ -88,10 +85,15 @@ pub(crate) async fn open(
         BackendWord::Gossip => Some(crate::peers::open(host, section, &servers).await?),
     };
     let local = with_fallback(local);
-    let backend = match shared {
-        Some(shared) => Arc::new(WithLocal::new(local, with_fallback(shared))),
+    let mut backend = match shared {
+        Some(shared) => Arc::new(Split::new(Limit::is_local, local, with_fallback(shared))),
         None => local,
     };
+    if section.backend != BackendWord::Database {
+        // The database comes last, so that a flood which another limit denies never reaches it.
+        let durable = with_fallback(near_cache(database.clone()));
+        backend = Arc::new(Split::new(|limit| !limit.is_durable(), backend, durable));
+    }
     let shared = SharedBuckets {
         registration,
         leased,
@@ -105,7 +107,7 @@ pub(crate) async fn open(
 pub(crate) struct SharedBuckets {
     registration: Registration,
     leased: Option<Leased>,
-    database: Option<Arc<Database>>,
+    database: Arc<Database>,
 }
 
 impl SharedBuckets {
@@ -152,13 +154,10 @@ impl SharedBuckets {
     }
 
     async fn prune(&self) {
-        let Some(database) = &self.database else {
-            return;
-        };
         let mut ticks = tokio::time::interval(PRUNE_EVERY);
         loop {
             ticks.tick().await;
-            if let Err(error) = database.prune().await {
+            if let Err(error) = self.database.prune().await {
                 tracing::warn!(%error, "cannot delete the rows of full buckets");
             }
         }

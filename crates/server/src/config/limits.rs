@@ -8,8 +8,8 @@ use stanchion_web::RouteKind;
 use crate::config::file::{clip, nearest};
 
 const NAMES: &[&str] = &[
-    "name", "rate", "burst", "per", "callers", "routes", "fallback", "servers", "shared", "parts",
-    "initial", "shadow", "enabled",
+    "name", "rate", "burst", "per", "callers", "routes", "fallback", "servers", "shared",
+    "durable", "parts", "initial", "shadow", "enabled",
 ];
 /// Last part of the route `POST /v1/limits/check`, which is not a valid name.
 const RESERVED: &str = "check";
@@ -86,6 +86,9 @@ fn check(entry: &LimitEntry) -> Vec<String> {
     );
     if falls_back_whole && entry.servers.is_some() {
         found.push("`servers` needs the fallback `share`".to_owned());
+    }
+    if entry.durable && entry.shared == Some(false) {
+        found.push("`durable` cannot be combined with `shared = false`".to_owned());
     }
     let conflicts = entry.placement().conflicts().into_iter();
     found.extend(conflicts.map(|(_, why)| why.to_owned()));

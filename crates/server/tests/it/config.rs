@@ -229,7 +229,7 @@ fn limit_with(more: &str) -> String {
 }
 
 /// Lines that make a limit invalid, with the expected message.
-const INVALID_LIMITS: [(&str, &str); 21] = [
+const INVALID_LIMITS: [(&str, &str); 22] = [
     (
         "rate = \"0/s\"",
         "(\"a\"): a limit's tokens, period and burst must be at least 1",
@@ -279,6 +279,10 @@ const INVALID_LIMITS: [(&str, &str); 21] = [
         "needs the fallback `share`",
     ),
     ("fallback = \"share\"\nservers = 0", "`servers`: "),
+    (
+        "durable = true\nshared = false",
+        "`durable` cannot be combined",
+    ),
     ("parts = 0", "`parts`: "),
     ("parts = 65", "a bucket must have 1 to 64 parts"),
 ];

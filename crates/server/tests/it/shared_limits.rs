@@ -228,6 +228,22 @@ async fn a_wrong_password_for_redis_is_reported_at_the_start() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis"]
+async fn a_durable_limit_outlasts_the_loss_of_redis() {
+    let site = Site::new();
+    let redis = Redis::start(RedisOptions::default()).await;
+    let server = Server::with_key(on_redis(site.serve(), &redis)).await;
+    let rate = json!({"tokens": 1, "period_seconds": 86_400});
+    let quota = json!({"rate": rate, "burst": 2, "durable": true});
+    server.put("/v1/limits/quota", quota).await;
+    assert_eq!(check(&server, &server.key, "quota", 1).await, (200, true));
+    redis.sigkill();
+    assert_eq!(check(&server, &server.key, "quota", 1).await, (200, true));
+    assert_eq!(check(&server, &server.key, "quota", 1).await, (200, false));
+    server.stop().await;
+}
+
+#[tokio::test]
 #[ignore = "needs Envoy"]
 async fn the_service_for_envoy_listens_on_its_configured_address() {
     let site = Site::new();

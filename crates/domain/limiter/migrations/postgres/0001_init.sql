@@ -12,6 +12,7 @@ CREATE TABLE stanchion_limiter.limits (
     initial text NOT NULL DEFAULT 'auto' CHECK (initial IN ('auto', 'full', 'empty')),
     -- The requests that the limit covers, as the server describes them. NULL if applications only check it.
     placement text,
+    durable boolean NOT NULL DEFAULT false,
     -- A share without a number is divided among the registered servers.
     CHECK (fallback = 'share' OR servers IS NULL)
 );

@@ -12,6 +12,7 @@ CREATE TABLE stanchion_limiter_limits (
     initial TEXT NOT NULL DEFAULT 'auto' CHECK (initial IN ('auto', 'full', 'empty')),
     -- The requests that the limit covers, as the server describes them. NULL if applications only check it.
     placement TEXT,
+    durable INTEGER NOT NULL DEFAULT 0 CHECK (durable IN (0, 1)),
     -- A share without a number is divided among the registered servers.
     CHECK (fallback = 'share' OR servers IS NULL)
 ) STRICT, WITHOUT ROWID;

@@ -52,6 +52,7 @@ pub struct Limit {
     fallback: Fallback,
     shadow: bool,
     is_local: bool,
+    is_durable: bool,
     parts: NonZeroU16,
     origin: Origin,
 }
@@ -89,6 +90,7 @@ impl Limit {
             fallback: Fallback::default(),
             shadow: false,
             is_local: false,
+            is_durable: false,
             origin: Origin::default(),
             parts: NonZeroU16::MIN,
         })
@@ -178,10 +180,18 @@ impl Limit {
     }
 
     /// The same limit with separate buckets on each server if `is_local`. N servers then admit N times as much. Only
-    /// [`WithLocal`](crate::backend::WithLocal) uses this setting.
+    /// [`Split`](crate::backend::Split) uses this setting.
     #[must_use]
     pub fn kept_locally(mut self, is_local: bool) -> Self {
         self.is_local = is_local;
+        self
+    }
+
+    /// The same limit with its buckets in the database if `is_durable`, wherever other limits keep theirs. Such a limit is never
+    /// local. Only [`Split`](crate::backend::Split) uses this setting.
+    #[must_use]
+    pub fn kept_durably(mut self, is_durable: bool) -> Self {
+        self.is_durable = is_durable;
         self
     }
 
@@ -272,7 +282,13 @@ impl Limit {
     /// Whether each server keeps the buckets for itself.
     #[must_use]
     pub fn is_local(&self) -> bool {
-        self.is_local
+        self.is_local && !self.is_durable
+    }
+
+    /// Whether its buckets must be in the database.
+    #[must_use]
+    pub fn is_durable(&self) -> bool {
+        self.is_durable
     }
 
     /// Number of parts of each bucket, 1 or more.

@@ -83,6 +83,7 @@ impl LimitChange {
             .bind(row.shadow)
             .bind(row.parts)
             .bind(row.initial)
+            .bind(row.durable)
             .bind(placement)
             .bind(self.version);
         let stored = only(put.run_in(&mut self.tx, stored).await?)?;

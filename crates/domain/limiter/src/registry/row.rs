@@ -19,6 +19,7 @@ pub(super) struct LimitRow {
     pub(super) shadow: bool,
     pub(super) parts: i32,
     pub(super) initial: String,
+    pub(super) durable: bool,
 }
 
 /// Converts a row of the table of limits.
@@ -33,6 +34,7 @@ pub(super) fn stored(row: &Row<'_>) -> Result<Stored, StoreError> {
         shadow: row.get("shadow")?,
         parts: row.get("parts")?,
         initial: row.get("initial")?,
+        durable: row.get("durable")?,
     };
     Ok(Stored {
         limit: columns.limit()?,
@@ -78,6 +80,7 @@ impl LimitRow {
             shadow: limit.is_shadow(),
             parts: i32::from(limit.parts()),
             initial: initial.to_owned(),
+            durable: limit.is_durable(),
         })
     }
 
@@ -101,7 +104,10 @@ impl LimitRow {
             },
             _ => return None,
         };
-        let limit = limit.with_fallback(fallback).in_shadow(self.shadow);
+        let limit = limit
+            .with_fallback(fallback)
+            .in_shadow(self.shadow)
+            .kept_durably(self.durable);
         let limit = limit.with_initial(match self.initial.as_str() {
             "full" => Initial::Full,
             "empty" => Initial::Empty,

@@ -8,7 +8,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use stanchion_kernel::{Clock, ManualClock, Timestamp};
 use stanchion_limiter::backend::{
-    Backend, Memory, MemoryConfig, NearCache, NearCacheConfig, Shadow, WithFallback, WithLocal,
+    Backend, Memory, MemoryConfig, NearCache, NearCacheConfig, Shadow, Split, WithFallback,
 };
 use stanchion_limiter::conformance::{CASES, Sharing, Subject, examine};
 use stanchion_limiter::{Check, Decision, Fallback, Limit, LimiterError, Rate, ServerCount};
@@ -21,7 +21,7 @@ type Wrap = fn(Arc<dyn Backend>, &Clock) -> Arc<dyn Backend>;
 const ALL: [(&str, Wrap); 4] = [
     ("local limits", |inner, clock| {
         let local = Memory::new(MemoryConfig::default(), clock.clone());
-        Arc::new(WithLocal::new(Arc::new(local), inner))
+        Arc::new(Split::new(Limit::is_local, Arc::new(local), inner))
     }),
     ("shadow", |inner, _| Arc::new(Shadow::new(inner))),
     ("fallback", |inner, clock| {
@@ -278,7 +278,7 @@ async fn local_and_shared_limits_of_one_call_take_all_tokens_or_none() {
     let here = memory();
     let there = memory();
     hand.advance(Duration::from_hours(24));
-    let backend = WithLocal::new(here.clone(), there.clone());
+    let backend = Split::new(Limit::is_local, here.clone(), there.clone());
     let local = Limit::new("local", Rate::per_second(1), 3).unwrap();
     let local = local.kept_locally(true);
     let shared = limit(5);
@@ -318,5 +318,21 @@ async fn the_share_of_a_server_takes_postpaid_costs() {
         let charged = backend.charge(Check::postpaid(&share, "key", cost).unwrap());
         assert_eq!(charged.await.unwrap().allowed, allowed);
         hand.advance(Duration::from_secs(10));
+    }
+}
+
+#[tokio::test]
+async fn a_durable_limit_decides_while_the_other_store_is_down() {
+    let (remote, clock, _hand) = remote();
+    remote.set_disconnected(true);
+    let second = Arc::new(Memory::new(MemoryConfig::default(), clock.clone()));
+    let first = Arc::new(with_shares(&remote, 1, clock));
+    let backend = Split::new(|limit| !limit.is_durable(), first, second);
+    let fast = limit(10).with_fallback(Fallback::Allow);
+    let slow = crate::calls::daily("slow", 1).kept_durably(true);
+    let checks = [&fast, &slow].map(|limit| Check::new(limit, "k", 1).unwrap());
+    for expected in [true, false] {
+        let decisions = backend.check(&checks).await.unwrap();
+        assert!(decisions.iter().all(|one| one.allowed == expected));
     }
 }

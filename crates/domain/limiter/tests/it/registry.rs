@@ -101,7 +101,7 @@ async fn a_limit_is_read_as_it_was_stored(url: &str) {
     let rate = Rate::new(7, Duration::from_hours(24));
     let divided = Limit::new("c.d_e-f", rate, 1_000).and_then(|limit| limit.in_parts(4));
     let all = [
-        limit("a", 1),
+        limit("a", 1).kept_durably(true),
         limit("aa", 1).with_fallback(Fallback::Share { servers: None }),
         limit("b", 9).with_fallback(Fallback::Allow).in_shadow(true),
         divided

@@ -59,6 +59,9 @@ pub(crate) struct LimitInput {
     /// Whether the limit only counts the requests that it would deny, and allows all.
     #[serde(default)]
     shadow: bool,
+    /// Whether the buckets are in the database, whichever store `limiter.backend` selects.
+    #[serde(default)]
+    durable: bool,
     /// Number of parts of each bucket in a Redis Cluster; default 1.
     #[serde(default)]
     #[schema(minimum = 1, maximum = 64)]
@@ -228,7 +231,10 @@ fn check(name: &LimitName, input: &LimitInput) -> Result<Limit, Problem> {
         InitialView::Empty => Initial::Empty,
     });
     let fallback = fallback(input.fallback.unwrap_or(default_fallback), input.servers)?;
-    Ok(limit.with_fallback(fallback).in_shadow(input.shadow))
+    Ok(limit
+        .with_fallback(fallback)
+        .in_shadow(input.shadow)
+        .kept_durably(input.durable))
 }
 
 fn fallback(word: FallbackView, servers: Option<u16>) -> Result<Fallback, Problem> {

@@ -90,6 +90,8 @@ pub(crate) struct LimitView {
     routes: Vec<String>,
     /// Whether each server has its own buckets, so that N servers admit N times as much.
     local: bool,
+    /// Whether the buckets are in the database, whichever store `limiter.backend` selects.
+    durable: bool,
     fallback: FallbackView,
     /// Number of servers for the fallback `share`. If it is missing, the registered servers are counted.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -133,6 +135,7 @@ impl LimitView {
             callers: placement.callers,
             routes: placement.routes,
             local: api.is_local(in_use.as_deref().unwrap_or(limit)),
+            durable: limit.is_durable(),
             fallback,
             servers,
             shadow: limit.is_shadow(),

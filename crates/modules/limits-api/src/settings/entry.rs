@@ -42,6 +42,9 @@ pub struct LimitEntry {
     /// because each request would cost a write there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shared: Option<bool>,
+    /// Whether the buckets are in the database, whichever store `limiter.backend` selects.
+    #[serde(default)]
+    pub durable: bool,
     /// Number of parts of each bucket, which a Redis Cluster distributes over its nodes.
     #[serde(default = "one")]
     pub parts: NonZeroU16,
@@ -111,6 +114,7 @@ impl LimitEntry {
             fallback: None,
             servers: None,
             shared: None,
+            durable: false,
             parts: NonZeroU16::MIN,
             initial: None,
             shadow: false,
@@ -175,7 +179,7 @@ impl LimitEntry {
             self.per == Per::Check || Self::is_shared_on_routes(&limit, backend, outlast_restarts);
         let is_shared = self.shared.unwrap_or(is_shared);
         let limit = limit.with_fallback(fallback).in_shadow(self.shadow);
-        Ok(limit.kept_locally(!is_shared))
+        Ok(limit.kept_locally(!is_shared).kept_durably(self.durable))
     }
 }
 

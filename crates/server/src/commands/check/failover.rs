@@ -52,7 +52,7 @@ pub(super) fn costs(section: &LimiterSection, detection: Option<Duration>) -> Ve
     let limits = entries.filter_map(|entry| entry.limit(section.backend).ok());
     lines.extend(
         limits
-            .filter(|limit| !limit.is_local())
+            .filter(|limit| !limit.is_local() && !limit.is_durable())
             .map(|limit| of_limit(&limit)),
     );
     lines
