@@ -81,7 +81,9 @@ if not start or start > now or may_have_lost_debits() then
     epoch = identity .. '-' .. string.format('%.0f', start)
     redis.call('SET', KEYS[1], epoch)
 end
-if is_first or last_replid ~= replid then
+-- The other modes record no process, and without one the next backup would look like a restart.
+local lacks_process = is_strict and last_process == ''
+if is_first or last_replid ~= replid or lacks_process then
     first_epoch = is_first and epoch or first_epoch or ''
     redis.call('SET', KEYS[2], replid .. ' ' .. process() .. ' ' .. first_epoch)
 end

@@ -221,6 +221,23 @@ async fn a_new_replication_id_without_a_promotion_keeps_all_buckets() {
 
 #[tokio::test]
 #[ignore = "needs Redis"]
+async fn a_backup_keeps_all_buckets_after_the_settings_have_become_readable() {
+    let server = Server::start(RedisOptions::default()).await;
+    server
+        .command(&["ACL", "SETUSER", "default", "-config"])
+        .await;
+    let limit = new_limit(&connect(fenced(&server)).await).await;
+    server
+        .command(&["ACL", "SETUSER", "default", "+config"])
+        .await;
+    let redis = connect(fenced(&server)).await;
+    assert!(allows(&redis, &limit, "spent").await);
+    let _backup = replica(&server).await;
+    assert_kept(&redis, &limit).await;
+}
+
+#[tokio::test]
+#[ignore = "needs Redis"]
 async fn a_primary_that_was_a_replica_between_two_checks_grants_nothing_twice() {
     let server = Server::start(RedisOptions::default()).await;
     let other = replica(&server).await;
