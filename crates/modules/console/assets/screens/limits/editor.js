@@ -38,10 +38,10 @@ function checkFields(limit) {
         select("fallback", FALLBACKS, limit?.fallback),
       ),
     ],
-    /** @param {Values} values @param {Limit | undefined} stored */
-    read: (values, stored) => ({
+    /** @param {Values} values */
+    read: (values) => ({
+      per: /** @type {Schemas["LimitPer"]} */ ("check"),
       fallback: /** @type {Schemas["Fallback"]} */ (values.fallback),
-      initial: stored?.initial,
     }),
   };
 }
@@ -60,14 +60,11 @@ async function open(view, per, stored) {
   /** @param {Values} values */
   async function submit(values) {
     const path = { name: stored?.name ?? values.name };
-    const own = kind.read(values, stored);
-    const servers = own.fallback === "share" ? stored?.servers : undefined;
     const body = {
       ...rateIn(values),
-      ...own,
+      ...kind.read(values),
       shadow: "shadow" in values,
-      servers,
-      parts: stored?.parts,
+      durable: "durable" in values,
     };
     if (!stored) await requireUnused(path.name);
     await api
@@ -103,6 +100,10 @@ async function open(view, per, stored) {
   const isSaved = await formDialog(
     { title, action: "Save", wide: per !== "check", submit },
     per === "check" ? [nameField, kind.fields] : [kind.fields, nameField],
+    checkbox("Keep the counts in the database (for daily quotas)", {
+      name: "durable",
+      checked: stored?.durable,
+    }),
     checkbox(
       "Try it first: count the requests over the limit, but allow them",
       { name: "shadow", checked: stored?.shadow },

@@ -213,14 +213,11 @@ export async function routeFields(limit, name) {
     ),
     warning,
   ];
-  /** @param {Values} values @param {Limit | undefined} stored */
-  const read = (values, stored) => ({
+  /** @param {Values} values */
+  const read = (values) => ({
     routes: picker.read(),
     per: /** @type {Schemas["LimitPer"]} */ (values.per),
     callers: /** @type {Schemas["LimitCallers"]} */ (values.callers),
-    fallback: /** @type {Schemas["Fallback"]} */ (
-      stored?.fallback === "allow" ? "allow" : "share"
-    ),
   });
   return { fields, read };
 }

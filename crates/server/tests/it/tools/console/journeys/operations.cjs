@@ -226,6 +226,7 @@ exports.limits = async (user) => {
 
   await user.press("Edit", user.row("mails"));
   await user.fill({ Burst: 9 });
+  await user.dialog.getByRole("checkbox", { name: "Keep the counts" }).check();
   await user.api("PUT", "/v1/limits/mails", {
     rate: { tokens: 2, period_seconds: 60 },
     burst: 7,
@@ -237,11 +238,12 @@ exports.limits = async (user) => {
   await user.sees("2 per minute, burst 7");
   await user.audit();
   await user.confirm("Save");
-  const { burst, initial, fallback } = await user.api(
+  const { burst, initial, fallback, durable } = await user.api(
     "GET",
     "/v1/limits/mails",
   );
   assert.deepEqual([burst, initial, fallback], [9, "full", "deny"]);
+  assert.equal(durable, true);
   await user.press("Delete", user.row("mails"));
   await user.confirm("Delete");
   await user.row("anonymous").waitFor();
