@@ -1,5 +1,6 @@
 mod database;
 mod installation;
+mod pair;
 mod plan;
 mod server;
 mod supervisor;
@@ -12,6 +13,7 @@ use tokio::sync::OnceCell;
 use self::server::Server;
 
 pub use self::database::Database;
+pub use self::pair::PostgresPair;
 pub use self::plan::{Plan, full_scan};
 
 const PAGE_BYTES: u64 = 8192;
@@ -99,7 +101,11 @@ impl Postgres {
     /// If PostgreSQL is not installed (the message contains the install command) or does not start (the message contains its
     /// log).
     pub async fn start(options: PostgresOptions) -> Self {
-        let started = tokio::task::spawn_blocking(move || Arc::new(Server::start(&options))).await;
+        Self::launch(move || Server::start(&options)).await
+    }
+
+    async fn launch(start: impl FnOnce() -> Server + Send + 'static) -> Self {
+        let started = tokio::task::spawn_blocking(move || Arc::new(start())).await;
         match started {
             Ok(server) => Self { server },
             Err(error) => std::panic::resume_unwind(error.into_panic()),

@@ -22,18 +22,30 @@ pub(super) struct Server {
 }
 
 impl Server {
-    /// Creates a directory with a database cluster and starts the server on a free port.
-    pub(super) fn start(options: &PostgresOptions) -> Self {
+    fn without_data(tls: bool) -> Self {
         let installation = Installation::find();
         let directory = installation.make_directory();
         let supervisor = Supervisor::start(&installation, directory.clone());
-        let mut server = Self {
+        Self {
             installation,
             directory,
             supervisor: Some(supervisor),
             port: free_port(),
-            tls: options.tls,
-        };
+            tls,
+        }
+    }
+
+    /// Starts a streaming standby of the server at a loopback port.
+    pub(super) fn start_standby(primary_port: u16) -> Self {
+        let mut server = Self::without_data(false);
+        server.must(&format!("follow {primary_port}"));
+        server.start_on_a_free_port();
+        server
+    }
+
+    /// Creates a directory with a database cluster and starts the server on a free port.
+    pub(super) fn start(options: &PostgresOptions) -> Self {
+        let mut server = Self::without_data(options.tls);
         server.create_cluster(options.wal_segment_mb);
         server.configure(&options.lines());
         if options.tls {

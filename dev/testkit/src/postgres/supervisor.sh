@@ -48,6 +48,10 @@ restore() {
     as_owner cp -Rp "$1" "$data"
 }
 
+follow() {
+    as_owner "$bin/pg_basebackup" -D "$data" -h 127.0.0.1 -p "$1" -U postgres --write-recovery-conf --checkpoint=fast --no-sync
+}
+
 start() {
     as_owner "$bin/pg_ctl" -D "$data" -l "$directory/server.log" -w -t 60 start
 }
@@ -112,6 +116,7 @@ while read -r command argument; do
         initialize) respond initialize "$argument" ;;
         save) respond save "$argument" ;;
         restore) respond restore "$argument" ;;
+        follow) respond follow "$argument" ;;
         start) respond start ;;
         stop) respond stop fast ;;
         crash) respond crash ;;
