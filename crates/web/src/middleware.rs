@@ -2,7 +2,7 @@
 //!
 //! 1. [`handle`]: admission, then the request id, trace, metrics and log line.
 //! 2. [`within_deadline`]: the timeout, and panics.
-//! 3. [`for_caller`]: authentication, rate limits, preconditions, and idempotency keys that the route would ignore.
+//! 3. [`for_caller`]: authentication, rate limits, preconditions, idempotency keys that the route would ignore, and replication.
 //! 4. [`under_load`]: mitigations, the memory for the body and the adaptive concurrency limit, then the handler.
 
 mod admission;
@@ -11,6 +11,7 @@ mod detach;
 mod metrics;
 mod permits;
 mod preconditions;
+mod replication;
 mod request_id;
 mod request_scope;
 mod security_headers;
@@ -39,6 +40,7 @@ use crate::{body, guard, idempotency};
 use admission::Client;
 use bodies::BodyPermit;
 use preconditions::Preconditions;
+use replication::PendingWrite;
 use request_scope::RequestScope;
 
 pub use state::{AdoptContext, MiddlewareConfig};
@@ -117,8 +119,14 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
     let mut response = match (refusal, preconditions) {
         (Some(problem), _) | (None, Err(problem)) => problem.into_response(),
         (None, Ok(preconditions)) => {
+            let store = &route.shared.store;
+            let write = info.is_durable.then(|| PendingWrite::begin(store));
             let response = under_load(route, client, caller, request, next).await;
-            preconditions.apply(response.into_response())
+            let response = preconditions.apply(response.into_response());
+            match write {
+                Some(write) => write.acknowledge(response).await,
+                None => response,
+            }
         }
     };
     quota.add(&mut response);

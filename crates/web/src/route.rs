@@ -58,6 +58,8 @@ pub struct RouteInfo {
     pub is_repeatable: bool,
     /// Whether large responses are [compressed](Route::compressed).
     pub is_compressed: bool,
+    /// Whether a success promises a write that survives a failover, see [`Route::volatile`].
+    pub is_durable: bool,
 }
 
 /// Kind of a route, which determines its limits on concurrency and time.
@@ -111,6 +113,7 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
                 has_idempotency_key,
                 is_repeatable: false,
                 is_compressed: false,
+                is_durable: method != "GET" && access != Access::Operator,
             },
             schemas,
             paths,
@@ -153,6 +156,14 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
         self
     }
 
+    /// Marks a write whose effect need not survive a failover, such as a rate limit check, so that the middleware does not wait for the
+    /// database's standby. The routes of operators are always volatile, because they must work while the database does not.
+    #[must_use]
+    pub fn volatile(mut self) -> Self {
+        self.info.is_durable = false;
+        self
+    }
+
     /// Compresses the response. This pays for lists, but would delay the lines of a stream that reports progress.
     #[must_use]
     pub fn compressed(mut self) -> Self {
@@ -192,6 +203,7 @@ impl RouteInfo {
             has_idempotency_key: false,
             is_repeatable: false,
             is_compressed: false,
+            is_durable: false,
         }
     }
 

@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+mod barrier;
 mod batcher;
 mod config;
 mod cursor;
@@ -22,6 +23,7 @@ mod statement;
 mod store;
 mod tx;
 
+pub use barrier::Barrier;
 pub use batcher::Batcher;
 pub use config::StoreConfig;
 pub use cursor::Cursors;

@@ -5,6 +5,7 @@ mod hosts;
 mod pool;
 mod pooler;
 mod reachability;
+mod server_state;
 mod time;
 mod timeouts;
 mod url;
@@ -30,13 +31,14 @@ use timeouts::Timeouts;
 pub use self::time::StoredTime;
 pub use connection::Connection;
 pub use pool::Pool;
+pub(crate) use server_state::ServerState;
 
 /// A PostgreSQL database.
 #[derive(Clone, Debug)]
 pub struct Postgres {
     pool: Pool,
     clock: Clock,
-    timeouts: Timeouts,
+    timeouts: Arc<Timeouts>,
     /// A permit for each write that may run. There are fewer than connections, because writes can wait for row locks.
     writes: Arc<Semaphore>,
     /// A pool of one connection, and a permit for a write on it, for each kind of [`Reserved`] work.
@@ -94,7 +96,7 @@ impl Postgres {
         Ok(Self {
             pool,
             clock: clock.clone(),
-            timeouts,
+            timeouts: Arc::new(timeouts),
             writes: Arc::new(Semaphore::new(max_writes(config.max_connections))),
             reserves,
             reserved: None,
@@ -163,6 +165,11 @@ impl Postgres {
             connection.finish().await.map_err(StoreError::of_commit)?;
         }
         Ok(written)
+    }
+
+    /// The server's state at the last check. Connections that are in use are checked every second.
+    pub(crate) fn server_state(&self) -> ServerState {
+        *self.timeouts.server.borrow()
     }
 
     /// Whether the pool has a free connection. Callers that keep a connection between calls should return it if there is none.
@@ -320,6 +327,7 @@ fn connections(
 ) -> PgPool {
     let lent = timeouts.clone();
     let returned = timeouts.clone();
+    let server = timeouts.server.clone();
     let needs_writable = hosts.needs_writable;
     let is_direct = !config.pooler;
     PgPoolOptions::new()
@@ -327,9 +335,15 @@ fn connections(
         .acquire_timeout(config.acquire_timeout)
         .test_before_acquire(false)
         .after_connect(move |connection, _| {
+            let server = server.clone();
             Box::pin(async move {
-                if needs_writable && timeouts::is_read_only(connection).await? {
-                    return Err(Unreachable("the server is read-only".into()).into());
+                // A pooler accepts connections without its server, so a statement could wait.
+                if is_direct || needs_writable {
+                    let state = ServerState::read(connection).await?;
+                    if needs_writable && state.is_read_only {
+                        return Err(Unreachable("the server is read-only".into()).into());
+                    }
+                    server.send_replace(state);
                 }
                 if tracks && !pooler::tracks_statements(connection).await? {
                     let reason =

@@ -7,7 +7,7 @@
 pub enum Reserved {
     /// Reservations, their commits and releases.
     Sales,
-    /// Polls of every [`Tail`](crate::feed::Tail) of this process, and the short statements of mitigations.
+    /// Polls of every [`Tail`](crate::feed::Tail) of this process, and the short statements of mitigations and barriers.
     Feed,
     /// Checks of API keys.
     Keys,

@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use stanchion_kernel::{Clock, Entropy};
 
+use crate::barrier::{Barrier, Barriers};
 use crate::feed::{Hint, Listener, Start, position_at};
 use crate::observe::Fault;
 use crate::{Instance, Postgres, Reserved, Sqlite, StoreConfig, StoreError, Tx, TxKind};
@@ -15,6 +16,7 @@ pub struct Store(Arc<Inner>);
 #[derive(Debug)]
 struct Inner {
     backend: Backend,
+    barriers: Option<Barriers>,
     config: StoreConfig,
     clock: Clock,
     entropy: Entropy,
@@ -58,21 +60,23 @@ impl Store {
         entropy: Entropy,
     ) -> Result<Self, StoreError> {
         Fault::register();
-        let (backend, hint) = match config.sqlite_path()? {
+        let (backend, hint, barriers) = match config.sqlite_path()? {
             Some(path) => {
                 let hint = Hint::local();
                 let sqlite = Sqlite::open(&path, &config, &clock, hint.clone())?;
-                (Backend::Sqlite(sqlite), hint)
+                (Backend::Sqlite(sqlite), hint, None)
             }
             None => {
                 let postgres = Postgres::open(&config, &clock).await?;
                 let hint = Hint::postgres(&postgres);
-                (Backend::Postgres(postgres), hint)
+                let barriers = Barriers::new(&postgres);
+                (Backend::Postgres(postgres), hint, Some(barriers))
             }
         };
         let instance = OnceLock::new();
         Ok(Self(Arc::new(Inner {
             backend,
+            barriers,
             config,
             clock,
             entropy,
@@ -138,6 +142,12 @@ impl Store {
             }
         };
         Ok(Tx::new(kind, self.clone(), permit))
+    }
+
+    /// Takes a [`Barrier`], before a call that may find its write already done.
+    pub fn barrier(&self) -> Barrier {
+        let barriers = self.0.barriers.as_ref();
+        barriers.map(Barriers::take).unwrap_or_default()
     }
 
     /// Whether this process may write. A standby, a read-only file and a role without privileges can only be read.

@@ -24,9 +24,13 @@ pub(crate) fn all() -> Vec<Route<Arc<JobsApi>>> {
     vec![
         Route::new(routes!(jobs::enqueue::enqueue_job), ENQUEUE, Writes),
         Route::new(routes!(jobs::enqueue_many::enqueue_jobs), ENQUEUE, Bulk),
-        Route::new(routes!(queues::claim::claim_jobs), WORK, Writes).kind(RouteKind::LongPoll),
+        Route::new(routes!(queues::claim::claim_jobs), WORK, Writes)
+            .volatile()
+            .kind(RouteKind::LongPoll),
         // Reports are as important as sales, because a rejected report wastes finished work.
-        Route::new(routes!(jobs::heartbeat::extend_job_lease), WORK, Sales).repeatable(),
+        Route::new(routes!(jobs::heartbeat::extend_job_lease), WORK, Sales)
+            .volatile()
+            .repeatable(),
         Route::new(routes!(jobs::complete::complete_job), WORK, Sales).repeatable(),
         Route::new(routes!(jobs::complete_many::complete_jobs), WORK, Sales).repeatable(),
         Route::new(routes!(jobs::fail::fail_job), WORK, Sales),

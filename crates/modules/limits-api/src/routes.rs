@@ -22,14 +22,14 @@ use crate::LimitsApi;
 pub(crate) fn all() -> Vec<Route<Arc<LimitsApi>>> {
     vec![
         // Checks are as important as sales, because they protect other services.
-        Route::new(routes!(check::check_limits), Key(LimitsCheck), Sales),
+        Route::new(routes!(check::check_limits), Key(LimitsCheck), Sales).volatile(),
         Route::new(routes!(put::update_limit), Key(LimitsAdmin), Control),
         Route::new(routes!(list::list_limits), Key(LimitsAdmin), Bulk).compressed(),
         Route::new(routes!(get::get_limit), Key(LimitsAdmin), Bulk),
         Route::new(routes!(delete::delete_limit), Key(LimitsAdmin), Bulk),
         Route::new(routes!(bucket::get_bucket), Key(LimitsAdmin), Control),
-        Route::new(routes!(bucket::reset_bucket), Key(LimitsAdmin), Control),
-        Route::new(routes!(bucket::refund_tokens), Key(LimitsAdmin), Sales),
+        Route::new(routes!(bucket::reset_bucket), Key(LimitsAdmin), Control).volatile(),
+        Route::new(routes!(bucket::refund_tokens), Key(LimitsAdmin), Sales).volatile(),
         Route::new(routes!(overrides::list_overrides), Key(LimitsAdmin), Bulk).compressed(),
         Route::new(routes!(overrides::set_override), Key(LimitsAdmin), Control),
         Route::new(

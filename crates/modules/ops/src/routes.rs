@@ -52,7 +52,8 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
             routes!(alerts::investigate_alerts),
             Key(Scope::TelemetryWrite),
             Control,
-        ),
+        )
+        .volatile(),
         Route::new(routes!(incidents::list_incidents), Operator, Control),
         Route::new(routes!(incidents::get_incident), Operator, Control),
         Route::new(routes!(incidents::get_incident_report), Operator, Control),

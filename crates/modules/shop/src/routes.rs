@@ -73,7 +73,9 @@ fn of_products() -> Vec<Route<Arc<Shop>>> {
         )
         .kind(RouteKind::Light)
         .compressed(),
-        Route::new(routes!(products::view::count_product_view), READ, Lists).kind(RouteKind::Light),
+        Route::new(routes!(products::view::count_product_view), READ, Lists)
+            .volatile()
+            .kind(RouteKind::Light),
         Route::new(routes!(products::create::create_product), EDIT, Writes),
         Route::new(routes!(products::update::replace_product), EDIT, Writes),
         Route::new(routes!(products::update::update_product), EDIT, Writes),

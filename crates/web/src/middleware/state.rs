@@ -6,6 +6,7 @@ use stanchion_guard::Class;
 use stanchion_incident::ingest::{RouteTap, Tap};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_limiter::Limiter;
+use stanchion_store::Store;
 use tracing::Span;
 
 use super::bodies::BodyBudget;
@@ -46,6 +47,7 @@ pub(crate) struct Shared {
     pub(super) services: MiddlewareConfig,
     pub(super) config: Arc<HttpConfig>,
     pub(super) guard: Guard,
+    pub(super) store: Store,
     pub(super) clock: Clock,
     pub(super) ids: Ids,
     pub(super) trace_ids: Entropy,
@@ -90,6 +92,7 @@ impl Shared {
             services,
             config: Arc::clone(config),
             guard: host.guard.clone(),
+            store: host.store.clone(),
             clock: host.clock.clone(),
             ids: Ids::new(host.clock.clone(), trace_ids.clone()),
             trace_ids,

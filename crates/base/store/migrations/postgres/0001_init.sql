@@ -28,6 +28,18 @@ EXCEPTION WHEN OTHERS THEN
 END
 $$;
 
+-- Makes the commit of this transaction wait for the synchronous standby, which then also has everything that the transaction has read.
+-- Only a transaction that writes to the log waits. Setting a sequence does that without a row lock, and leaves no dead row.
+CREATE SEQUENCE stanchion_store.barrier;
+CREATE FUNCTION stanchion_store.replicate_at_commit() RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    IF current_setting('synchronous_standby_names') <> '' THEN
+        PERFORM setval('stanchion_store.barrier', 1);
+    END IF;
+END
+$$;
+
 -- The change feed. A row carries its transaction's id, so that a consumer knows which rows it cannot have seen yet.
 CREATE TABLE stanchion_store.feed (
     seq bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,

@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use sqlx::pool::PoolConnectionMetadata;
 use sqlx::postgres::PgConnection;
-use sqlx::{Executor as _, Row as _};
 use stanchion_kernel::Clock;
+use tokio::sync::watch;
 
+use super::ServerState;
 use crate::StoreConfig;
 
 /// Timeout for the check of a connection.
@@ -34,6 +35,8 @@ pub(super) struct Timeouts {
     sampled: Arc<AtomicU64>,
     /// Time of the last change of the host.
     moved_at: Arc<AtomicU64>,
+    /// Result of the last check.
+    pub(super) server: watch::Sender<ServerState>,
 }
 
 impl Timeouts {
@@ -43,8 +46,9 @@ impl Timeouts {
             clock: clock.clone(),
             limit: config.statement_timeout + config.acquire_timeout + NETWORK,
             check_until: Arc::default(),
-            sampled: Arc::default(),
+            sampled: Arc::new(AtomicU64::new(u64::MAX)),
             moved_at: Arc::default(),
+            server: watch::Sender::default(),
         }
     }
 
@@ -106,27 +110,19 @@ impl Timeouts {
         connection: &mut PgConnection,
         age: Duration,
     ) -> Result<bool, sqlx::Error> {
-        let response = tokio::time::timeout(PING, is_read_only(connection)).await;
-        let is_read_only = response.map_err(|_| timed_out())??;
-        if is_read_only {
+        let response = tokio::time::timeout(PING, ServerState::read(connection)).await;
+        let server = response.map_err(|_| timed_out())??;
+        self.server.send_replace(server);
+        if server.is_read_only {
             self.start_check_period();
         }
-        Ok(!is_read_only || age < READ_ONLY_LIFETIME)
+        Ok(!server.is_read_only || age < READ_ONLY_LIFETIME)
     }
 
     fn start_check_period(&self) {
         let until = self.clock.monotonic() + CHECK_PERIOD;
         self.check_until.store(micros(until), Ordering::Relaxed);
     }
-}
-
-/// Whether the server is a standby, or the session is read-only for another reason.
-pub(super) async fn is_read_only(connection: &mut PgConnection) -> Result<bool, sqlx::Error> {
-    // A statement without arguments is a single message, so that it needs no transaction behind a pooler.
-    connection
-        .fetch_one(include_str!("is_read_only.sql"))
-        .await?
-        .try_get(0)
 }
 
 /// Error of a timeout.

@@ -8,6 +8,7 @@ mod idempotency;
 mod migrations;
 mod objects;
 mod postgres;
+mod postgres_barrier;
 mod postgres_history;
 mod postgres_pooler;
 mod sqlite;

@@ -311,6 +311,7 @@ BEGIN
                 EXIT WHEN FOUND;
             END IF;
             id := holder;
+            PERFORM stanchion_store.replicate_at_commit();
             RETURN;
         ELSIF attempt = 5 THEN
             RAISE serialization_failure USING MESSAGE = 'cannot enqueue the job: its unique key was taken and freed repeatedly';

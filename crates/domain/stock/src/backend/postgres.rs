@@ -7,7 +7,7 @@ mod write;
 use async_trait::async_trait;
 use sqlx::{Connection as _, PgConnection};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{Postgres, Reserved, SharedReads, Store, StoreError, Transaction};
+use stanchion_store::{Barrier, Postgres, Reserved, SharedReads, Store, StoreError, Transaction};
 
 use super::{DueSearch, ReservationScan, RowLock, StickyConnection, StockStore, finding};
 use crate::audit::Finding;
@@ -123,11 +123,19 @@ async fn decide_on(
     uncounted: Option<&str>,
 ) -> Result<(Vec<Outcome>, bool), StoreError> {
     let view = read::view(connection, batch, true, uncounted).await?;
+    let is_replay = may_replay(batch, &view);
     let (outcomes, plan) = decide(view, batch);
     if !plan.is_empty() {
         write::write(connection, &plan).await?;
+    } else if is_replay {
+        Barrier::at_commit(connection).await?;
     }
     Ok((outcomes, !plan.changes.is_empty()))
+}
+
+/// Whether a batch may get the outcome of an earlier attempt, whose commit the standby need not have confirmed.
+fn may_replay(batch: &Batch, view: &View) -> bool {
+    batch.is_retry || !view.known.is_empty()
 }
 
 /// Decides in the caller's transaction, under a savepoint, so that a failed attempt leaves nothing.
@@ -184,14 +192,26 @@ async fn decide_within(
 impl StockStore for PostgresLedger {
     async fn view(&self, batch: &Batch) -> Result<View, StoreError> {
         let mut connection = self.sales.acquire().await?;
+        let barrier = self.store.barrier();
         let view = read::view(&mut connection, batch, false, self.uncounted);
-        self.sales.timed("stock_view", view).await
+        let view = self.sales.timed("stock_view", view).await?;
+        drop(connection);
+        if may_replay(batch, &view) {
+            barrier.wait().await?;
+        }
+        Ok(view)
     }
 
     async fn outcomes(&self, batch: &Batch) -> Result<Vec<Known>, StoreError> {
         let mut connection = self.sales.acquire().await?;
+        let barrier = self.store.barrier();
         let known = read::known(&mut connection, batch);
-        self.sales.timed("stock_view", known).await
+        let known = self.sales.timed("stock_view", known).await?;
+        drop(connection);
+        if !known.is_empty() {
+            barrier.wait().await?;
+        }
+        Ok(known)
     }
 
     async fn apply(&self, plan: Plan) -> Result<(), StoreError> {

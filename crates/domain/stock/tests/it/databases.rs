@@ -12,9 +12,13 @@ const MIGRATIONS: [Migrations; 2] = [stanchion_store::MIGRATIONS, stanchion_stoc
 /// An empty ledger on SQLite, opened by two servers, and its file.
 pub(crate) async fn sqlite(strategy: Strategy) -> (Subject, SqliteFile) {
     let file = SqliteFile::temporary();
-    let url = file.url();
-    open(&url, 4).await.migrate(&MIGRATIONS).await.unwrap();
-    (subject(&url, strategy).await, file)
+    (migrated(&file.url(), strategy).await, file)
+}
+
+/// The ledger at a URL, opened by two servers.
+pub(crate) async fn migrated(url: &str, strategy: Strategy) -> Subject {
+    open(url, 4).await.migrate(&MIGRATIONS).await.unwrap();
+    subject(url, strategy).await
 }
 
 /// An empty ledger on the shared PostgreSQL server, opened by two servers.

@@ -15,4 +15,5 @@ mod own_transaction;
 mod postgres_locks;
 mod properties;
 mod queues;
+mod replication;
 mod reserved;

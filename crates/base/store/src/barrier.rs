@@ -1,0 +1,97 @@
+//! Waits until the synchronous standby has the writes that a caller has only read.
+
+use std::sync::Arc;
+
+use sqlx::{Executor as _, PgConnection};
+
+use crate::postgres::ServerState;
+use crate::{Batcher, Postgres, Reserved, StoreError};
+
+const REPLICATE: &str = "SELECT stanchion_store.replicate_at_commit()";
+const REPLICATE_WITH_STATE: &str = concat!(
+    include_str!("postgres/server_state.sql"),
+    "FROM stanchion_store.replicate_at_commit()"
+);
+/// Number of callers that can share a commit.
+const MAX_CALLERS: usize = 1_000;
+
+/// Lets a caller that finds a write already done report it as safely as if it had committed that write itself.
+///
+/// PostgreSQL commits locally, and then waits for its synchronous standby. If the session or the server ends during that wait, the
+/// transaction becomes visible although the standby may not have it. A retry would find it and report success, and a failover would then
+/// lose it. So the retry commits an empty write. The log is replicated in order, so when that commit returns, the standby has both.
+///
+/// Take a barrier from [`Store::barrier`](crate::Store::barrier) before the read, and [wait](Barrier::wait) for it afterward. Without
+/// `synchronous_standby_names`, and on SQLite, it costs nothing. A change of that setting takes about a second to be noticed.
+#[derive(Debug, Default)]
+#[must_use = "a barrier does nothing unless it is waited for"]
+pub struct Barrier(Option<(Arc<Commits>, ServerState)>);
+
+type Commits = Batcher<(), Result<ServerState, StoreError>>;
+
+impl Barrier {
+    /// Waits until the standby has everything that was read since the barrier was taken. Concurrent callers share a commit.
+    ///
+    /// # Errors
+    /// [`StoreError::CommitUnknown`] if the standby does not confirm in time, or the primary has changed.
+    pub async fn wait(self) -> Result<(), StoreError> {
+        let Some((commits, before)) = self.0 else {
+            return Ok(());
+        };
+        let reason = match commits.call(vec![()]).await.as_deref() {
+            Some([Ok(after)]) if after.started_at_us == before.started_at_us => return Ok(()),
+            // A commit on the new primary says nothing about what was read on the old one.
+            Some([Ok(_)]) => "the server has restarted or failed over".to_owned(),
+            Some([Err(error)]) => error.to_string(),
+            _ => "the shared commit ended early".to_owned(),
+        };
+        Err(StoreError::CommitUnknown(format!(
+            "no confirmation from the standby: {reason}"
+        )))
+    }
+
+    /// Makes the commit of an open transaction wait in the same way, even if it writes nothing.
+    pub async fn at_commit(transaction: &mut PgConnection) -> Result<(), StoreError> {
+        transaction.execute(REPLICATE).await?;
+        Ok(())
+    }
+}
+
+/// The source of a database's barriers.
+#[derive(Debug)]
+pub(crate) struct Barriers {
+    postgres: Postgres,
+    commits: Arc<Commits>,
+}
+
+impl Barriers {
+    pub(crate) fn new(postgres: &Postgres) -> Self {
+        // Sales wait for barriers, so other work must not be able to keep them from the database.
+        let reserved = postgres.reserved(Reserved::Feed);
+        let commits = Batcher::new(MAX_CALLERS, move |callers: Vec<()>| {
+            let postgres = reserved.clone();
+            async move { vec![commit(&postgres).await; callers.len()] }
+        });
+        Self {
+            postgres: postgres.clone(),
+            commits: Arc::new(commits),
+        }
+    }
+
+    pub(crate) fn take(&self) -> Barrier {
+        let server = self.postgres.server_state();
+        Barrier(
+            server
+                .has_synchronous_standby
+                .then(|| (Arc::clone(&self.commits), server)),
+        )
+    }
+}
+
+async fn commit(postgres: &Postgres) -> Result<ServerState, StoreError> {
+    let commit = async {
+        let row = sqlx::query(REPLICATE_WITH_STATE).fetch_one(postgres.pool());
+        Ok(ServerState::from_row(&row.await?)?)
+    };
+    postgres.timed_commit("replication_barrier", commit).await
+}

@@ -1,0 +1,30 @@
+//! Barriers, with a real standby.
+
+use std::time::Duration;
+
+use stanchion_store::StoreError;
+use stanchion_testkit::{PostgresPair, assert_contains, assert_matches, eventually};
+
+use crate::databases::migrated;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_barrier_needs_the_standby_of_the_server_that_was_read() {
+    let pair = PostgresPair::synchronous().await;
+    let store = migrated(pair.url()).await;
+    pair.isolate_standby().await;
+    let (waited, ()) = tokio::join!(store.barrier().wait(), pair.terminate_waiting_commits());
+    assert_matches!(waited, Err(StoreError::CommitUnknown(_)));
+    pair.link.heal();
+    store.barrier().wait().await.unwrap();
+
+    let before = store.barrier();
+    pair.switch_over().await;
+    let has_moved = async || store.check_writable().await.is_ok();
+    eventually("the store can write", Duration::from_mins(1), has_moved).await;
+    assert_contains(&before.wait().await.unwrap_err().to_string(), "failed over");
+
+    // The new primary has no standby, so a barrier does not even need the database.
+    pair.standby.stop().await;
+    store.barrier().wait().await.unwrap();
+}
