@@ -5,7 +5,8 @@
 //! On PostgreSQL the position of a consumer is a snapshot of the transactions that it has seen, not a row number. A slow
 //! transaction therefore delays only its own rows. On SQLite there is one writer, and the position is the number of the last row.
 //!
-//! A position is valid for one incarnation of the database. The incarnation changes after a restore and after a failover.
+//! A position is valid for one incarnation of the database. The incarnation changes after a restore, and after a failover that may have
+//! lost commits.
 //!
 //! Consumers poll the table. A hint (`NOTIFY`, or a signal within the process) only starts the next poll earlier. A [`Follower`]
 //! runs that loop for a cache or an index.
@@ -17,6 +18,7 @@ mod hint;
 mod poll_postgres;
 mod poll_sqlite;
 mod position;
+mod promotion;
 mod prune;
 mod tail;
 
@@ -31,6 +33,7 @@ pub(crate) use hint::Hint;
 pub use hint::Listener;
 use position::Position;
 pub use position::{Start, Transactions};
+pub(crate) use promotion::LastLog;
 pub(crate) use tail::position_at;
 pub use tail::{Polled, Tail};
 

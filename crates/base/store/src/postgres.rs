@@ -23,6 +23,7 @@ use stanchion_kernel::calls::{self, CallKind};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::error::Unreachable;
+use crate::feed::LastLog;
 use crate::{Reserved, StoreConfig, StoreError, observe};
 use hosts::Hosts;
 use reachability::Reachability;
@@ -37,7 +38,8 @@ pub(crate) use server_state::ServerState;
 #[derive(Clone, Debug)]
 pub struct Postgres {
     pool: Pool,
-    clock: Clock,
+    pub(crate) clock: Clock,
+    pub(crate) last_log: LastLog,
     timeouts: Arc<Timeouts>,
     /// A permit for each write that may run. There are fewer than connections, because writes can wait for row locks.
     writes: Arc<Semaphore>,
@@ -96,6 +98,7 @@ impl Postgres {
         Ok(Self {
             pool,
             clock: clock.clone(),
+            last_log: LastLog::default(),
             timeouts: Arc::new(timeouts),
             writes: Arc::new(Semaphore::new(max_writes(config.max_connections))),
             reserves,

@@ -105,7 +105,7 @@ impl Store {
         Ok(())
     }
 
-    /// Incarnation of the database. It changes if versions may have decreased: with another database, after a failover, and after
+    /// Incarnation of the database. It changes if versions may have decreased: with another database, after a lossy failover, and after
     /// a restore. It is part of every `ETag`. Consumers of the change feed keep it up to date.
     pub fn incarnation(&self) -> u64 {
         self.0.incarnation.load(Ordering::Relaxed)

@@ -10,6 +10,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         // Positions in the change feed are valid for one database only.
         "stanchion_store_feed",
         "stanchion_store_feed_pruned",
+        "stanchion_store_timelines",
         // A restored database needs a backup of its own.
         "stanchion_server_last_backup",
         // State of running processes.

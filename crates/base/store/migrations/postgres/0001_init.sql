@@ -8,7 +8,7 @@ CREATE TABLE stanchion_store.instance (
     cluster bigint
 );
 
--- A managed service can reject administrative functions, so they are called only in these two, which return NULL instead. Both run as
+-- A managed service can reject administrative functions, so they are called only in these three, which return NULL instead. They run as
 -- their owner, because all roles must see the same incarnation.
 CREATE FUNCTION stanchion_store.cluster_id() RETURNS bigint
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
@@ -27,6 +27,25 @@ EXCEPTION WHEN OTHERS THEN
     RETURN NULL;
 END
 $$;
+
+-- Positions in the write-ahead log, in bytes. `written` is its end on a primary. `replayed` is its end on a standby, and after
+-- the promotion remains the end of the former timeline. A restart forgets it.
+CREATE FUNCTION stanchion_store.log_positions(OUT written bigint, OUT replayed bigint)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    written := CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() - '0/0'::pg_lsn END;
+    -- Crash recovery replays too, but receives nothing.
+    replayed := CASE WHEN pg_is_in_recovery() OR pg_last_wal_receive_lsn() IS NOT NULL THEN pg_last_wal_replay_lsn() - '0/0'::pg_lsn END;
+EXCEPTION WHEN OTHERS THEN
+    RETURN;
+END
+$$;
+
+-- A row for each promotion. A timeline that lost nothing has the `history` of its parent. One without a row is a history of its own.
+CREATE TABLE stanchion_store.timelines (
+    timeline text PRIMARY KEY,
+    history text NOT NULL
+);
 
 -- Makes the commit of this transaction wait for the synchronous standby, which then also has everything that the transaction has read.
 -- Only a transaction that writes to the log waits. Setting a sequence does that without a row lock, and leaves no dead row.

@@ -61,6 +61,31 @@ impl Store {
         Ok(ClientPosition(position))
     }
 
+    /// Returns the position at which a client continues after [`Store::changes`] has reported missing changes at `lost`.
+    ///
+    /// After a failover or a restore, it is before all unread changes that still exist. Some that were read can follow it too. A client
+    /// that has fallen behind the retention continues at the newest change, because at the oldest it would soon have its next gap.
+    pub async fn position_after_gap(
+        &self,
+        lost: &ClientPosition,
+    ) -> Result<ClientPosition, StoreError> {
+        let lost = &lost.0;
+        let newest = position_at(self, Start::Now).await?;
+        if newest.incarnation == lost.incarnation || *lost == Position::UNKNOWN {
+            return Ok(ClientPosition(newest));
+        }
+        match self.backend() {
+            Backend::Postgres(postgres) if !lost.seen.snapshot.is_empty() => {
+                let position = poll_postgres::rewind_to_lost(postgres, newest, lost);
+                position.await.map(ClientPosition)
+            }
+            _ => {
+                self.position_before(Timestamp::from_micros(lost.seen.newest.at_us))
+                    .await
+            }
+        }
+    }
+
     /// Reads up to `limit` changes after a position; `None` if some may be missing, because they were pruned, or because the
     /// database was restored or failed over.
     pub async fn changes(

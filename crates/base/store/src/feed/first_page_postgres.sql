@@ -5,11 +5,20 @@ FROM (
     SELECT
         pg_is_in_recovery() AS is_standby,
         i.id AS instance,
+        log.timeline,
+        log.written,
+        log.replayed,
+        current_setting('synchronous_standby_names') <> ''
+            AND current_setting('synchronous_commit') NOT IN ('off', 'local') AS is_synchronous,
         -- The timeline changes after a failover and after a restore to an earlier point. So does the start time, which replaces an
         -- unknown timeline, but it also changes with each restart.
         concat_ws(
             '/', i.id, cluster.id,
-            coalesce(stanchion_store.timeline(), extract(epoch FROM pg_postmaster_start_time())::text),
+            coalesce(
+                (SELECT t.history FROM stanchion_store.timelines AS t WHERE t.timeline = log.timeline),
+                log.timeline,
+                extract(epoch FROM pg_postmaster_start_time())::text
+            ),
             (SELECT oid FROM pg_database WHERE datname = current_database())
         ) AS history,
         -- A row from a dump was written by another transaction than the one in the row.
@@ -42,6 +51,7 @@ FROM (
     -- Tables with one row are never analyzed. Without the limits, the planner would expect thousands, and plan each call anew.
     FROM (SELECT *, xmin, tableoid FROM stanchion_store.instance LIMIT 1) AS i
     CROSS JOIN stanchion_store.cluster_id() AS cluster (id)
+    CROSS JOIN ROWS FROM (stanchion_store.timeline(), stanchion_store.log_positions()) AS log (timeline, written, replayed)
     LEFT JOIN (SELECT * FROM stanchion_store.feed_pruned LIMIT 1) AS p ON true
     LEFT JOIN LATERAL (SELECT xid, seq, at FROM stanchion_store.feed ORDER BY xid DESC, seq DESC LIMIT 1) AS newest ON true
 ) AS now

@@ -7,19 +7,21 @@
 //! that snapshot, and 41 arrives late but is not lost. If they need several pages, all pages are read against the same pair of snapshots.
 //!
 //! Transaction ids mean nothing in another copy of the database. The first page therefore also checks that the database is still the one of
-//! the position, and reports missed changes after a restore or a failover.
+//! the position, and reports missed changes after a restore, or a failover that may have lost commits.
 
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 use stanchion_kernel::{Timestamp, Uuid};
 
 use super::position::{Newest, Position, Reading, Seen, Start, incarnation, until};
+use super::promotion::Log;
 use super::{Change, Entry, Kind, Read};
 use crate::{Postgres, Store, StoreError};
 
 const FIRST_PAGE: &str = include_str!("first_page_postgres.sql");
 const NEXT_PAGE: &str = include_str!("next_page_postgres.sql");
 const LEFT_OUT: &str = include_str!("left_out_postgres.sql");
+const LAST_COMMON: &str = include_str!("last_common_postgres.sql");
 const FIRST_SINCE: &str = "SELECT min(xid::text::bigint) FROM stanchion_store.feed WHERE at >= $1";
 const HAS_TIMELINE: &str = "SELECT stanchion_store.timeline() IS NOT NULL";
 
@@ -34,15 +36,17 @@ struct State {
     pruned_seq: i64,
     seen: Seen,
     oldest_xid: i64,
+    log: Option<Log>,
 }
 
 impl State {
-    fn read(rows: &[PgRow]) -> Result<Self, StoreError> {
+    fn read(postgres: &Postgres, rows: &[PgRow]) -> Result<Self, StoreError> {
         let row = rows
             .first()
             .ok_or_else(|| StoreError::Corrupt("the database has no identity".to_owned()))?;
         // Snapshots of a standby do not contain the running transactions.
         if row.try_get("is_standby")? {
+            postgres.last_log.note_standby(row.try_get("replayed")?);
             let standby = "the server is a standby, and the change feed needs the primary";
             return Err(StoreError::ReadOnly(standby.to_owned()));
         }
@@ -50,6 +54,13 @@ impl State {
         let last: i64 = row.try_get("newest_xid")?;
         let snapshot: String = row.try_get("snapshot")?;
         let invalid = || StoreError::Corrupt(format!("the snapshot {snapshot}"));
+        let seen = Seen {
+            snapshot: until(&snapshot, last.unsigned_abs()).ok_or_else(invalid)?,
+            newest: Newest {
+                seq: row.try_get("newest_seq")?,
+                at_us: Timestamp::from_datetime(row.try_get("newest_at")?).as_micros(),
+            },
+        };
         Ok(Self {
             incarnation: incarnation(history.as_bytes()),
             instance: row.try_get("instance")?,
@@ -57,13 +68,8 @@ impl State {
             is_continued: row.try_get("is_continued")?,
             missed: row.try_get("missed")?,
             pruned_seq: row.try_get("pruned_seq")?,
-            seen: Seen {
-                snapshot: until(&snapshot, last.unsigned_abs()).ok_or_else(invalid)?,
-                newest: Newest {
-                    seq: row.try_get("newest_seq")?,
-                    at_us: Timestamp::from_datetime(row.try_get("newest_at")?).as_micros(),
-                },
-            },
+            log: Log::read(row, &seen, postgres.clock.monotonic())?,
+            seen,
             oldest_xid: row.try_get("oldest_xid")?,
         })
     }
@@ -139,9 +145,58 @@ pub(super) async fn rewind(
     Ok(position)
 }
 
+/// Moves `position` back before all entries that a consumer at `lost`, a position of another incarnation, has not read.
+pub(super) async fn rewind_to_lost(
+    postgres: &Postgres,
+    mut position: Position,
+    lost: &Position,
+) -> Result<Position, StoreError> {
+    let query = sqlx::query_scalar(LAST_COMMON)
+        .bind(lost.seen.newest.seq)
+        .bind(Timestamp::from_micros(lost.seen.newest.at_us).to_datetime())
+        .bind(&position.seen.snapshot)
+        .bind(&lost.seen.snapshot);
+    let query = query.fetch_one(postgres.pool());
+    let last: i64 = postgres.timed("feed_rewind", query).await?;
+    position.seen.snapshot = until(&lost.seen.snapshot, last.unsigned_abs()).unwrap_or_default();
+    Ok(position)
+}
+
 async fn state(postgres: &Postgres, seen: &Seen) -> Result<State, StoreError> {
-    let rows = first_page(postgres, seen, 0);
-    State::read(&postgres.timed("feed_state", rows).await?)
+    let (state, _) = state_and_page(postgres, "feed_state", seen, 0).await?;
+    Ok(state)
+}
+
+/// Reads the first page. On a new timeline, it first records whether the promotion has lost anything, which decides the incarnation.
+async fn state_and_page(
+    postgres: &Postgres,
+    name: &'static str,
+    seen: &Seen,
+    limit: usize,
+) -> Result<(State, Vec<PgRow>), StoreError> {
+    // Taken before the query, because a concurrent poll can record the verdict too late for this one's snapshot.
+    let old = postgres.last_log.get();
+    let mut rows = postgres
+        .timed(name, first_page(postgres, seen, limit))
+        .await?;
+    let mut state = State::read(postgres, &rows)?;
+    let Some(new) = state.log.take() else {
+        return Ok((state, rows));
+    };
+    if let Some(old) = old.filter(|old| old.timeline != new.timeline) {
+        let known = postgres
+            .timed(name, first_page(postgres, &old.seen, 0))
+            .await?;
+        let has_newest_entry = State::read(postgres, &known)?.is_continued;
+        old.record_promotion(postgres, &new, has_newest_entry)
+            .await?;
+        rows = postgres
+            .timed(name, first_page(postgres, seen, limit))
+            .await?;
+        state = State::read(postgres, &rows)?;
+    }
+    postgres.last_log.advance(new);
+    Ok((state, rows))
 }
 
 /// Newest transaction with entries that are not among the newest ones, or were pruned; 0 if there is none.
@@ -179,9 +234,7 @@ pub(super) async fn poll(
     }
     let (rows, until) = match &position.reading {
         None => {
-            let rows = first_page(postgres, seen, limit);
-            let rows = postgres.timed("feed_first_page", rows).await?;
-            let state = State::read(&rows)?;
+            let (state, rows) = state_and_page(postgres, "feed_first_page", seen, limit).await?;
             if let Some(other) = state.other_history(position) {
                 return Ok(other);
             }

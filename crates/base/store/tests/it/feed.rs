@@ -1,13 +1,16 @@
 use std::time::Duration;
 
 use stanchion_kernel::Timestamp;
-use stanchion_store::feed::{Change, Kind, Polled, Start, Tail, append_postgres, append_sqlite};
+use stanchion_store::feed::{
+    Change, ClientPosition, Kind, Polled, Start, Tail, append_postgres, append_sqlite,
+};
 use stanchion_store::{Store, StoreError, Tx, TxKind};
 use stanchion_testkit::eventually;
 
 use crate::databases::{Guard, on_both, postgres, postgres_alone, sqlite};
 
 on_both! {
+    changes_since_a_restore_follow_its_gap
     a_tail_reads_changes_after_its_start
     rolled_back_changes_are_not_delivered
     changes_reach_other_processes
@@ -448,4 +451,19 @@ async fn a_client_continues_at_its_cursor_until_changes_are_pruned(store: Store,
     let position = store.read_change_cursor(&cursor).unwrap();
     let end = store.changes(&position, 3).await.unwrap().unwrap();
     assert!(end.entries.is_empty());
+}
+
+/// Checks that a position has a gap, and returns the keys of the changes that follow it.
+pub(crate) async fn keys_after_gap(store: &Store, lost: &ClientPosition) -> Vec<String> {
+    assert!(store.changes(lost, 1).await.unwrap().is_none());
+    let position = store.position_after_gap(lost).await.unwrap();
+    let changes = delivered(&mut store.tail_from("test", position)).await;
+    changes.into_iter().map(|(key, _)| key).collect()
+}
+
+async fn changes_since_a_restore_follow_its_gap(store: Store, _guard: Guard) {
+    let saved = store.newest_change().await.unwrap();
+    store.renew_incarnation().await.unwrap();
+    commit(&store, vec![change("new", 1)]).await;
+    assert_eq!(keys_after_gap(&store, &saved).await, ["new"]);
 }

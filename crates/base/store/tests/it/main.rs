@@ -11,4 +11,5 @@ mod postgres;
 mod postgres_barrier;
 mod postgres_history;
 mod postgres_pooler;
+mod postgres_promotion;
 mod sqlite;

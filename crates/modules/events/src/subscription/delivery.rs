@@ -208,7 +208,12 @@ impl<'a> Delivery<'a> {
     }
 
     async fn skip_gap(&mut self) -> Result<Read, StoreError> {
-        let cursor = Cursor::after_gap(&self.services.host.store).await?;
+        let store = &self.services.host.store;
+        let lost = self.window.cursor().unwrap_or(&self.unread).clone();
+        let cursor = Cursor {
+            position: store.position_after_gap(&lost.position).await?,
+            gap: Some(store.clock().now()),
+        };
         tracing::warn!(subscription = %self.subscription.spec.name, "changes are missing; the subscriber gets feed.gap");
         self.state.send_modify(|state| state.cursor = cursor);
         Ok(Read::Gap)

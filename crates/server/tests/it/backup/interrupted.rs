@@ -52,6 +52,7 @@ const SCHEMA: Schema = Schema {
     excluded: &[
         "stanchion_store_feed",
         "stanchion_store_feed_pruned",
+        "stanchion_store_timelines",
         "stanchion_store_collection_pauses",
         "stanchion_store_heartbeats",
         "stanchion_store_instance.cluster",
