@@ -13,6 +13,7 @@ mod dashboard;
 mod demo;
 mod demo_start;
 mod events;
+mod failover;
 mod faults;
 mod files;
 mod guard;

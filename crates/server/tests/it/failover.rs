@@ -1,0 +1,228 @@
+//! Failovers to a real standby, under sales, jobs and edits. Everything that a client was told must still be true afterward.
+
+use std::cell::{Cell, RefCell};
+
+use reqwest::{Method, RequestBuilder};
+use serde_json::{Value, json};
+use stanchion_testkit::{PostgresPair, TempDir, eventually};
+
+use crate::events::shop::{Webhook, configured};
+use crate::process::{Arguments as _, DEADLINE, stanchion, succeed};
+use crate::server::{Fetch as _, Server, id_of, status};
+
+const TENT: &str = "/v1/products/product-tent";
+
+struct Shop {
+    server: Server,
+    pair: PostgresPair,
+    hook: Webhook,
+    directory: TempDir,
+    /// Products whose events wait for a paused webhook.
+    waiting: Vec<String>,
+    round: Cell<u32>,
+    told: RefCell<Told>,
+}
+
+/// The writes that were acknowledged.
+#[derive(Clone, Debug, Default, PartialEq)]
+struct Told {
+    reservations: Vec<String>,
+    orders: Vec<String>,
+    jobs: Vec<String>,
+    /// The product's version after each edit.
+    versions: Vec<i64>,
+}
+
+/// Sends a write up to three times, and returns the body of its success.
+async fn with_retries(request: RequestBuilder) -> Option<Value> {
+    for _ in 0..3 {
+        let attempt = request.try_clone().expect("a body in memory");
+        let (status, body) = attempt.status_and_json().await;
+        if status < 300 {
+            return Some(body);
+        }
+        assert!([503, 504].contains(&status), "{status} {body}");
+    }
+    None
+}
+
+impl Shop {
+    async fn start() -> Self {
+        let pair = PostgresPair::synchronous().await;
+        let hook = Webhook::start().await;
+        let directory = TempDir::new().expect("a directory");
+        let process = configured(&directory, &hook.section("shop", "product.*"))
+            .migrating(pair.url())
+            .env("STANCHION_STOCK__DEADLINE_MS", "5000");
+        let server = Server::with_key(process.serving()).await;
+        hook.event("product.created", &server.product("TENT").await)
+            .await;
+        server.adjust("TENT", 1_000_000).await;
+        server.wait_for_status("/v1/search?q=tent", 200).await;
+        server.set_switch("subscription.shop", false).await;
+        let mut waiting = Vec::new();
+        for number in 0..22 {
+            waiting.push(server.product(&format!("P-{number}")).await);
+        }
+        let shop = Self {
+            server,
+            pair,
+            hook,
+            directory,
+            waiting,
+            round: Cell::default(),
+            told: RefCell::default(),
+        };
+        shop.write_until_healthy().await;
+        shop
+    }
+
+    /// Makes a write of each kind, and returns whether all were acknowledged.
+    async fn write(&self) -> bool {
+        let name = format!("round-{}", self.round.replace(self.round.get() + 1));
+        let (sale, job, edit) =
+            tokio::join!(self.sell(&name), self.enqueue(&name), self.edit(&name));
+        sale.and(job).and(edit).is_some()
+    }
+
+    async fn write_until_healthy(&self) {
+        eventually("all writes succeed", DEADLINE, || self.write()).await;
+    }
+
+    async fn sell(&self, key: &str) -> Option<()> {
+        self.confirm(self.reserve(key).await?).await
+    }
+
+    async fn reserve(&self, key: &str) -> Option<String> {
+        let cart = json!({"lines": [{"sku": "TENT", "quantity": 1}]});
+        let request = self.server.request(Method::POST, "/v1/reservations");
+        let made = with_retries(request.header("idempotency-key", key).json(&cart)).await?;
+        let path = format!("/v1/reservations/{}", id_of(&made));
+        self.told.borrow_mut().reservations.push(path.clone());
+        Some(path)
+    }
+
+    async fn confirm(&self, path: String) -> Option<()> {
+        let request = self
+            .server
+            .request(Method::POST, &format!("{path}/confirm"));
+        with_retries(request.header("if-match", "*")).await?;
+        self.told.borrow_mut().orders.push(path);
+        Some(())
+    }
+
+    async fn enqueue(&self, key: &str) -> Option<()> {
+        let job = json!({"kind": "mail", "queue": "mail", "unique": {"key": key}});
+        let job = with_retries(self.server.request(Method::POST, "/v1/jobs").json(&job)).await?;
+        let path = format!("/v1/jobs/{}", id_of(&job));
+        self.told.borrow_mut().jobs.push(path);
+        Some(())
+    }
+
+    async fn edit(&self, text: &str) -> Option<()> {
+        let product = with_retries(self.describe(TENT, "*", text)).await?;
+        let version = product["version"].as_i64().expect("a version");
+        self.told.borrow_mut().versions.push(version);
+        Some(())
+    }
+
+    fn describe(&self, path: &str, etag: &str, text: &str) -> RequestBuilder {
+        self.server
+            .request(Method::PATCH, path)
+            .header("content-type", "application/merge-patch+json")
+            .header("if-match", etag)
+            .json(&json!({"description": text}))
+    }
+
+    /// Returns a request with a current cursor, and one with a current `ETag`.
+    async fn cursor_and_etag(&self) -> [RequestBuilder; 2] {
+        let page = self.server.get("/v1/changes?topic=product&after=now").await;
+        let cursor = page["next_cursor"].as_str().expect("a cursor");
+        let changes = format!("/v1/changes?topic=product&after={cursor}");
+        let path = format!("/v1/products/{}", self.waiting[0]);
+        let product = self.server.request(Method::GET, &path).fetch().await;
+        let etag = product.headers()["etag"].to_str().expect("text");
+        [
+            self.server.request(Method::GET, &changes),
+            self.describe(&path, etag, "edited"),
+        ]
+    }
+
+    /// Checks that nothing acknowledged is missing, and that all waiting events arrive.
+    async fn check(&self) {
+        self.write_until_healthy().await;
+        let told = self.told.take();
+        for path in told.reservations.iter().chain(&told.jobs) {
+            self.server.get(path).await;
+        }
+        for path in &told.orders {
+            assert!(self.server.get(path).await["confirmed_at"].is_string());
+        }
+        assert!(
+            told.versions.is_sorted_by(|earlier, later| earlier < later),
+            "{told:?}"
+        );
+        self.server.set_switch("subscription.shop", true).await;
+        for id in &self.waiting {
+            self.hook.event("product.created", id).await;
+        }
+        let audit = stanchion(self.directory.path()).arg("audit");
+        succeed(audit.on_database(self.pair.standby.url())).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_switchover_under_load_goes_unnoticed() {
+    let shop = Shop::start().await;
+    let [cursor, etag] = shop.cursor_and_etag().await;
+    let is_promoted = Cell::new(false);
+    let switchover = async {
+        shop.pair.switch_over().await;
+        is_promoted.set(true);
+    };
+    let load = async {
+        while !is_promoted.get() {
+            shop.write().await;
+        }
+    };
+    tokio::join!(load, switchover);
+    shop.check().await;
+    assert_eq!([status(cursor).await, status(etag).await], [200, 200]);
+    let events = shop.hook.accepted();
+    assert!(events.iter().all(|event| event["type"] != "feed.gap"));
+    let id = shop.server.product("DESK").await;
+    let is_found = async || shop.server.text("/v1/search?q=desk").await.contains(&id);
+    eventually("the search finds a new product", DEADLINE, is_found).await;
+    let log = shop.server.running.stderr();
+    assert_eq!(log.matches("built the search index").count(), 1, "{log}");
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn no_retry_is_acknowledged_without_the_standby() {
+    let shop = Shop::start().await;
+    let cart = shop.reserve("cart").await.expect("a reservation");
+    let told = shop.told.borrow().clone();
+    let [cursor, etag] = shop.cursor_and_etag().await;
+    shop.pair.isolate_standby().await;
+    let operator = async {
+        loop {
+            shop.pair.terminate_waiting_commits().await;
+        }
+    };
+    let clients = async {
+        shop.write().await;
+        shop.confirm(cart.clone()).await;
+        assert!(shop.server.get(&cart).await["confirmed_at"].is_string());
+    };
+    tokio::select! {
+        () = operator => {}
+        () = clients => {}
+    }
+    assert_eq!(*shop.told.borrow(), told);
+    shop.pair.switch_over().await;
+    shop.check().await;
+    shop.hook.event("feed.gap", "feed").await;
+    assert_eq!([status(cursor).await, status(etag).await], [410, 412]);
+}
