@@ -12,9 +12,7 @@ const ENSURE_POSTGRES: &str = "INSERT INTO stanchion_store.instance (id, secret,
     ON CONFLICT DO NOTHING";
 const SELECT_POSTGRES: &str = "SELECT id, secret FROM stanchion_store.instance";
 const RENEW_SQLITE: &str = "UPDATE stanchion_store_instance SET id = ?2 WHERE id = ?1";
-const RENEW_POSTGRES: &str = "UPDATE stanchion_store.instance
-    SET id = $2, written_by = pg_current_xact_id(), cluster = coalesce(stanchion_store.cluster_id(), tableoid::bigint)
-    WHERE id = $1";
+const RENEW_POSTGRES: &str = include_str!("instance/renew_postgres.sql");
 const CLEAR_FEED: &str = include_str!("instance/clear_feed_postgres.sql");
 
 /// Secret of a database. All servers on it see the same one; a new database has a new one.
@@ -91,20 +89,21 @@ impl Store {
     }
 }
 
-/// Also clears the feed, because entries from a dump have the transaction ids of another cluster.
+/// Also clears a feed from a dump, whose entries have the transaction ids of another cluster. A database that has only lost commits keeps
+/// its feed, because subscribers still wait for those entries.
 async fn renew_postgres(
     postgres: &Postgres,
     instance: Uuid,
     new: Uuid,
 ) -> Result<bool, StoreError> {
     let mut tx = postgres.begin().await?;
-    let renew = sqlx::query(RENEW_POSTGRES).bind(instance).bind(new);
-    let is_renewed = renew.execute(&mut *tx).await?.rows_affected() > 0;
-    if is_renewed {
+    let renew = sqlx::query_scalar(RENEW_POSTGRES).bind(instance).bind(new);
+    let was_copied: Option<bool> = renew.fetch_optional(&mut *tx).await?;
+    if was_copied == Some(true) {
         tx.execute(CLEAR_FEED).await?;
     }
     postgres.commit(tx).await?;
-    Ok(is_renewed)
+    Ok(was_copied.is_some())
 }
 
 async fn ensure_sqlite(

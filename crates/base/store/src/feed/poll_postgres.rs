@@ -246,8 +246,9 @@ pub(super) async fn poll(
         Some(reading) => {
             let rows = next_page(postgres, seen, reading, limit);
             let rows = postgres.timed("feed_next_page", rows).await?;
-            // The state is read last, so that it includes all entries that were pruned before the page was read.
-            let state = state(postgres, seen).await?;
+            // The state is read last, so that it includes all entries that were pruned before the page was read. It checks the
+            // later snapshot, because the consumer already has a part of that one.
+            let state = state(postgres, &reading.until).await?;
             if let Some(other) = state.other_history(position) {
                 return Ok(other);
             }

@@ -116,3 +116,27 @@ async fn a_gap_is_followed_by_every_change_that_has_survived() {
         "{changes:?}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_cursor_reveals_a_loss_that_no_running_process_saw() {
+    let pair = PostgresPair::synchronous().await;
+    let store = migrated(pair.url()).await;
+    let witness = migrated(pair.url()).await;
+    let behind = store.newest_change().await.unwrap();
+    commit(&store, vec![change("waiting", 1)]).await;
+    pair.isolate_standby().await;
+    let mut lost = witness.begin().await.unwrap();
+    append(&mut lost, vec![change("lost", 1)]).await;
+    let (committed, ()) = tokio::join!(lost.commit(), pair.terminate_waiting_commits());
+    committed.unwrap_err();
+    // The page is full, so that its cursor is between two snapshots.
+    let page = witness.changes(&behind, 2).await.unwrap().unwrap();
+    assert_eq!(page.entries.len(), 2);
+    pair.switch_over().await;
+    moved(&store).await;
+    commit(&store, vec![change("new", 1)]).await;
+    for position in [&page.next, &behind] {
+        assert_eq!(keys_after_gap(&store, position).await, ["waiting", "new"]);
+    }
+}
