@@ -66,8 +66,9 @@ pub(crate) struct Barriers {
 
 impl Barriers {
     pub(crate) fn new(postgres: &Postgres) -> Self {
-        // Sales wait for barriers, so other work must not be able to keep them from the database.
-        let reserved = postgres.reserved(Reserved::Feed);
+        // Sales wait for barriers, so other work must not be able to keep them from the database. A barrier holds their
+        // connection for long only while the standby is away, when no sale can commit either.
+        let reserved = postgres.reserved(Reserved::Sales);
         let commits = Batcher::new(MAX_CALLERS, move |callers: Vec<()>| {
             let postgres = reserved.clone();
             async move { vec![commit(&postgres).await; callers.len()] }

@@ -5,9 +5,9 @@
 /// reader thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reserved {
-    /// Reservations, their commits and releases.
+    /// Reservations, their commits and releases, and each [`Barrier`](crate::Barrier).
     Sales,
-    /// Polls of every [`Tail`](crate::feed::Tail) of this process, and the short statements of mitigations and barriers.
+    /// Polls of every [`Tail`](crate::feed::Tail) of this process, and the short statements of mitigations.
     Feed,
     /// Checks of API keys.
     Keys,

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use stanchion_store::StoreError;
+use stanchion_store::feed::Start;
 use stanchion_testkit::{PostgresPair, assert_contains, assert_matches, eventually};
 
-use crate::databases::migrated;
+use crate::databases::{backend, migrated};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
@@ -27,4 +28,27 @@ async fn a_barrier_needs_the_standby_of_the_server_that_was_read() {
     // The new primary has no standby, so a barrier does not even need the database.
     pair.standby.stop().await;
     store.barrier().wait().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_waiting_barrier_leaves_the_feed_its_connection() {
+    let pair = PostgresPair::synchronous().await;
+    let store = migrated(pair.url()).await;
+    let mut tail = store.tail("test", Start::Now).await.unwrap();
+    let mut shared_connections = Vec::new();
+    while let Ok(connection) = backend(&store).acquire().await {
+        shared_connections.push(connection);
+    }
+    pair.isolate_standby().await;
+    let poll = async {
+        let waiting = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
+        let is_waiting = async || !pair.primary.psql(waiting).await.is_empty();
+        eventually("the barrier waits", Duration::from_mins(1), is_waiting).await;
+        tail.poll().await.unwrap();
+        pair.link.heal();
+    };
+    let (waited, ()) = tokio::join!(store.barrier().wait(), poll);
+    waited.unwrap();
+    drop(shared_connections);
 }
