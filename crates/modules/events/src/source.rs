@@ -8,7 +8,7 @@ use futures_util::{FutureExt as _, StreamExt as _, stream};
 use metrics::{counter, gauge};
 use stanchion_brokers::{BrokerError, Endpoint, Message, Receiver, Settings};
 use stanchion_guard::{Name, Switch};
-use stanchion_jobs::{Backoff, Enqueued, Jitter, JobsError, NewJob};
+use stanchion_jobs::{Backoff, Enqueued, Jitter, NewJob};
 use stanchion_kernel::Timestamp;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -272,7 +272,7 @@ impl Source {
     ) -> bool {
         let mut failures = 0_u32;
         loop {
-            match enqueue_durably(services, jobs).await {
+            match services.jobs.enqueue_all(None, jobs.to_vec()).await {
                 Ok(results) => {
                     self.count_results(jobs, &results);
                     return true;
@@ -357,17 +357,4 @@ impl Source {
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Enqueues jobs so that the broker may forget their messages. A batch of duplicates commits nothing, so it waits for the standby itself.
-async fn enqueue_durably(services: &Services, jobs: &[NewJob]) -> Result<Vec<Enqueued>, JobsError> {
-    let barrier = services.host.store.barrier();
-    let results = services.jobs.enqueue_all(None, jobs.to_vec()).await?;
-    if results
-        .iter()
-        .any(|result| matches!(result, Enqueued::Duplicate { .. }))
-    {
-        barrier.wait().await?;
-    }
-    Ok(results)
 }

@@ -24,6 +24,7 @@ mod postgres_snapshot;
 mod processes;
 mod properties;
 mod rejected;
+mod replication;
 mod rescue;
 mod sqlite;
 mod values;

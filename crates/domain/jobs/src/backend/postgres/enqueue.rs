@@ -4,7 +4,7 @@ use sqlx::postgres::PgArguments;
 use sqlx::query::Query;
 use sqlx::{PgConnection, Postgres, Row as _};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{Statement, StoreError};
+use stanchion_store::{Barrier, Statement, StoreError};
 
 use crate::backend::{jitter, micros};
 use crate::error::corrupt;
@@ -39,6 +39,8 @@ pub(super) async fn enqueue(
         results.extend(inserted.iter().map(|id| (*id, Enqueued::New(*id))));
         left.retain(|job| !inserted.contains(&job.id));
         if !left.is_empty() {
+            // A duplicate writes nothing, but the standby may still lack the job that it relies on.
+            Barrier::at_commit(connection).await?;
             let owners = owners(connection, &left).await?;
             left.retain(|job| {
                 let key = job.unique.map(|unique| unique.key);
