@@ -56,7 +56,8 @@ impl Products {
         self.check_imports()?;
         let target = Arc::new(Target::new(self.clone(), options.dry_run, can_write_stock));
         let Self(inner) = self.clone();
-        Ok(Box::pin(async move {
+        let barrier = (!options.dry_run).then(|| inner.host.store.barrier());
+        let import: BoxFuture<'static, Result<ImportReport, ImportError>> = Box::pin(async move {
             let importer = &inner.importer;
             let shared: Arc<dyn ImportTarget> = target.clone();
             let mut outcome = match source {
@@ -92,6 +93,16 @@ impl Products {
                 inner.cache.apply_write(None).await;
             }
             target.with_changes(outcome?).await
+        });
+        Ok(Box::pin(async move {
+            let report = import.await?;
+            // Unchanged rows may stem from another attempt, which the standby has not confirmed.
+            let replicated = barrier.unwrap_or_default().wait().await;
+            replicated.map_err(|error| ImportError {
+                committed: report.summary,
+                cause: CatalogError::from(error).into(),
+            })?;
+            Ok(report)
         }))
     }
 }

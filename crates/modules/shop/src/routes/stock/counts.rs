@@ -203,6 +203,8 @@ impl Counting {
     }
 
     async fn apply_all(&mut self, mut input: Lines<impl AsyncRead + Unpin>) -> Result<(), Problem> {
+        // The middleware's barrier covers only the start of the response, not the summary.
+        let barrier = self.shop.host.store.barrier();
         loop {
             let mut numbers = Vec::new();
             let mut counts = Vec::new();
@@ -222,7 +224,7 @@ impl Counting {
                 }
             }
             if counts.is_empty() {
-                return Ok(());
+                return barrier.wait().await.map_err(Problem::from);
             }
             let results = self.shop.sales.count(&counts).await?;
             for ((number, count), result) in numbers.into_iter().zip(&counts).zip(results) {
