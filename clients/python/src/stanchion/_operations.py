@@ -349,7 +349,7 @@ class Operations(Transport):
         worker. With an `Idempotency-Key`, a retry returns the first response and does not enqueue a second job.
 
         The kind `image.import` belongs in the queue `images` and also needs the scope `catalog:write`. Internal kinds, such as
-        `event.deliver`, get 403."""
+        `message.invalid`, get 403."""
         return cast(
             "types.Enqueued", self._send(Route("POST", "/v1/jobs", "keyed", "json", body=body, idempotency_key=idempotency_key), options)
         )
@@ -526,6 +526,9 @@ class Operations(Transport):
 
         The change applies to this server immediately and to all other servers within two seconds. Buckets keep their tokens, up to
         the new burst. With `If-Match`, the limit is updated only if its `ETag` matches.
+
+        Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and
+        `initial` return to their defaults.
 
         With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or
         those that an operator needs during an incident."""
@@ -1133,7 +1136,8 @@ class Operations(Transport):
         """Create or replace a schedule (`PUT /v1/schedules/{name}`).
 
         Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same
-        scopes as for `POST /v1/jobs`. Repeating the request is safe."""
+        scopes as for `POST /v1/jobs`. Repeating the request is safe. If the schedule has `job.unique`, its replacement must have
+        that field too; set it to `null` to let runs overlap."""
         return cast("types.Schedule", self._send(Route("PUT", f"/v1/schedules/{segment(name)}", "never", "json", body=body), options))
 
     def delete_schedule(self, name: str, **options: Unpack[RequestOptions]) -> None:
@@ -1525,6 +1529,32 @@ class Operations(Transport):
             "types.DeliveryAttemptList", self._send(Route("GET", f"/v1/subscriptions/{segment(name)}/attempts", "safe", "json"), options)
         )
 
+    def list_failed_events(
+        self, name: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.FailedEventPage:
+        """List a subscription's failed events (`GET /v1/subscriptions/{name}/failed-events`).
+
+        These events kept failing while others were delivered. They are retried for a day. Resume the subscription to send them
+        again. Once the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need
+        the scopes for the subscription's event types."""
+        return cast(
+            "types.FailedEventPage",
+            self._send(
+                Route("GET", f"/v1/subscriptions/{segment(name)}/failed-events", "safe", "json", query={"limit": limit, "cursor": cursor}),
+                options,
+            ),
+        )
+
+    def iterate_failed_events(
+        self, name: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> Iterator[types.FailedEvent]:
+        """Iterate over the items of all pages of `list_failed_events`."""
+        while True:
+            page = self.list_failed_events(name, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
     def replay_events(self, name: str, body: types.EventReplayInput, **options: Unpack[RequestOptions]) -> types.Subscription:
         """Replay events (`POST /v1/subscriptions/{name}/replay`).
 
@@ -1539,8 +1569,9 @@ class Operations(Transport):
     def resume_subscription(self, name: str, **options: Unpack[RequestOptions]) -> types.Subscription:
         """Resume a subscription (`POST /v1/subscriptions/{name}/resume`).
 
-        Ends a pause that the receiver requested with `410` or `Retry-After`, and retries failed events immediately. It does not
-        change any switch, so a pause set by an operator remains. Without `ops`, you also need the scopes for the event types."""
+        Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those
+        whose automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you
+        also need the scopes for the event types."""
         return cast("types.Subscription", self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/resume", "never", "json"), options))
 
     def rotate_subscription_secret(
@@ -1558,8 +1589,8 @@ class Operations(Transport):
     def skip_events(self, name: str, **options: Unpack[RequestOptions]) -> types.Subscription:
         """Skip a subscription's waiting events (`POST /v1/subscriptions/{name}/skip`).
 
-        The waiting events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
-        subscription stays paused."""
+        The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data
+        again. A paused subscription stays paused."""
         return cast("types.Subscription", self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/skip", "never", "json"), options))
 
     def test_subscription(self, name: str, **options: Unpack[RequestOptions]) -> types.DeliveryAttempt:
@@ -2025,7 +2056,7 @@ class AsyncOperations(AsyncTransport):
         worker. With an `Idempotency-Key`, a retry returns the first response and does not enqueue a second job.
 
         The kind `image.import` belongs in the queue `images` and also needs the scope `catalog:write`. Internal kinds, such as
-        `event.deliver`, get 403."""
+        `message.invalid`, get 403."""
         return cast(
             "types.Enqueued",
             await self._send(Route("POST", "/v1/jobs", "keyed", "json", body=body, idempotency_key=idempotency_key), options),
@@ -2208,6 +2239,9 @@ class AsyncOperations(AsyncTransport):
 
         The change applies to this server immediately and to all other servers within two seconds. Buckets keep their tokens, up to
         the new burst. With `If-Match`, the limit is updated only if its `ETag` matches.
+
+        Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and
+        `initial` return to their defaults.
 
         With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or
         those that an operator needs during an incident."""
@@ -2831,7 +2865,8 @@ class AsyncOperations(AsyncTransport):
         """Create or replace a schedule (`PUT /v1/schedules/{name}`).
 
         Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same
-        scopes as for `POST /v1/jobs`. Repeating the request is safe."""
+        scopes as for `POST /v1/jobs`. Repeating the request is safe. If the schedule has `job.unique`, its replacement must have
+        that field too; set it to `null` to let runs overlap."""
         return cast("types.Schedule", await self._send(Route("PUT", f"/v1/schedules/{segment(name)}", "never", "json", body=body), options))
 
     async def delete_schedule(self, name: str, **options: Unpack[RequestOptions]) -> None:
@@ -3233,6 +3268,33 @@ class AsyncOperations(AsyncTransport):
             await self._send(Route("GET", f"/v1/subscriptions/{segment(name)}/attempts", "safe", "json"), options),
         )
 
+    async def list_failed_events(
+        self, name: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.FailedEventPage:
+        """List a subscription's failed events (`GET /v1/subscriptions/{name}/failed-events`).
+
+        These events kept failing while others were delivered. They are retried for a day. Resume the subscription to send them
+        again. Once the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need
+        the scopes for the subscription's event types."""
+        return cast(
+            "types.FailedEventPage",
+            await self._send(
+                Route("GET", f"/v1/subscriptions/{segment(name)}/failed-events", "safe", "json", query={"limit": limit, "cursor": cursor}),
+                options,
+            ),
+        )
+
+    async def iterate_failed_events(
+        self, name: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> AsyncIterator[types.FailedEvent]:
+        """Iterate over the items of all pages of `list_failed_events`."""
+        while True:
+            page = await self.list_failed_events(name, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
     async def replay_events(self, name: str, body: types.EventReplayInput, **options: Unpack[RequestOptions]) -> types.Subscription:
         """Replay events (`POST /v1/subscriptions/{name}/replay`).
 
@@ -3247,8 +3309,9 @@ class AsyncOperations(AsyncTransport):
     async def resume_subscription(self, name: str, **options: Unpack[RequestOptions]) -> types.Subscription:
         """Resume a subscription (`POST /v1/subscriptions/{name}/resume`).
 
-        Ends a pause that the receiver requested with `410` or `Retry-After`, and retries failed events immediately. It does not
-        change any switch, so a pause set by an operator remains. Without `ops`, you also need the scopes for the event types."""
+        Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those
+        whose automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you
+        also need the scopes for the event types."""
         return cast(
             "types.Subscription", await self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/resume", "never", "json"), options)
         )
@@ -3268,8 +3331,8 @@ class AsyncOperations(AsyncTransport):
     async def skip_events(self, name: str, **options: Unpack[RequestOptions]) -> types.Subscription:
         """Skip a subscription's waiting events (`POST /v1/subscriptions/{name}/skip`).
 
-        The waiting events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
-        subscription stays paused."""
+        The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data
+        again. A paused subscription stays paused."""
         return cast(
             "types.Subscription", await self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/skip", "never", "json"), options)
         )

@@ -448,7 +448,7 @@ class ClaimInput(TypedDict):
     worker: str
     """
     Name of the worker process, shown in the job. Give each process its own name and use it for all of that process's claims: the server
-    counts leases by name to find jobs that crash workers.
+    counts leases by name to find jobs that crash workers. Names are private to your credentials.
     """
     max: NotRequired[int | None]
     """
@@ -943,6 +943,52 @@ class FacetValue(TypedDict):
     count: int
     """
     The `total` that the search would return if only this value were selected in its facet.
+    """
+
+
+class FailedEvent(TypedDict):
+    """
+    An event that was set aside because it kept failing while others were delivered.
+    """
+
+    event_id: str
+    """
+    Id of the event.
+    """
+    event_type: str
+    """
+    Type of the event.
+    """
+    subject: str
+    """
+    Subject of the event.
+    """
+    error: str
+    """
+    Result of the last attempt.
+    """
+    failed_at: str
+    """
+    Time at which it was set aside.
+    """
+    retry_at: NotRequired[str | None]
+    """
+    Time of the next attempt; `null` if the automatic retries have ended. Resume the subscription to send it again.
+    """
+
+
+class FailedEventPage(TypedDict):
+    """
+    Page of failed events.
+    """
+
+    items: list[FailedEvent]
+    """
+    Events, sorted by id as text.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    `cursor` for the next page; `null` on the last page.
     """
 
 
@@ -1537,9 +1583,9 @@ class LocationInput(TypedDict):
     """
     Display name.
     """
-    priority: NotRequired[int]
+    priority: NotRequired[int | None]
     """
-    Reservations try locations with a lower number first. The default is 0.
+    Reservations try locations with a lower number first. Without it, a new location gets 0, and an existing one keeps its priority.
     """
     sellable: NotRequired[bool | None]
     """
@@ -2616,6 +2662,10 @@ class Subscription(TypedDict):
     """
     URL without its password. For a webhook, only the origin is shown.
     """
+    header_names: list[str]
+    """
+    Names of its custom headers, in lowercase.
+    """
     types: list[str]
     """
     Event types that it gets.
@@ -2627,6 +2677,14 @@ class Subscription(TypedDict):
     created_by: NotRequired[str | None]
     """
     Credentials that created it; `null` for a subscription from the configuration, which the API cannot change.
+    """
+    updated_by: NotRequired[str | None]
+    """
+    Credentials that last changed it or rotated its secret; `null` for a subscription from the configuration.
+    """
+    url_set_by: NotRequired[str | None]
+    """
+    Credentials that chose its current URL; `null` for a subscription from the configuration.
     """
     paused: bool
     """
@@ -2651,6 +2709,10 @@ class Subscription(TypedDict):
     lag_seconds: NotRequired[float | None]
     """
     Age of the oldest of these events; `null` if they have left the change feed.
+    """
+    failed_events: int
+    """
+    Number of undelivered events that were set aside because they kept failing, counted up to 10,000. They are not in `backlog`.
     """
     last_error: NotRequired[LastError | None]
 
@@ -3052,7 +3114,12 @@ class WebhookInput(TypedDict):
     """
     window: NotRequired[int | None]
     """
-    Maximum number of concurrent requests; default 8.
+    Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one keeps its window.
+    """
+    headers: NotRequired[dict[str, str]]
+    """
+    Up to five headers for every request, such as a gateway's token. Responses show only their names. Without this field, a webhook
+    keeps its headers; `{}` removes them. If it has any, a change of the URL requires this field.
     """
 
 
@@ -4038,6 +4105,10 @@ class Limit(TypedDict):
     """
     Whether each server has its own buckets, so that N servers admit N times as much.
     """
+    durable: bool
+    """
+    Whether the buckets are in the database, whichever store `limiter.backend` selects.
+    """
     fallback: Fallback
     servers: NotRequired[int | None]
     """
@@ -4101,7 +4172,7 @@ class LimitBucket(TypedDict):
 
 class LimitInput(TypedDict):
     """
-    Settings of a rate limit.
+    Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep their values.
     """
 
     rate: Rate
@@ -4133,6 +4204,10 @@ class LimitInput(TypedDict):
     shadow: NotRequired[bool]
     """
     Whether the limit only counts the requests that it would deny, and allows all.
+    """
+    durable: NotRequired[bool]
+    """
+    Whether the buckets are in the database, whichever store `limiter.backend` selects.
     """
     parts: NotRequired[int | None]
     """

@@ -304,7 +304,7 @@ export class Operations extends Transport {
    * With an `Idempotency-Key`, a retry returns the first response and does not enqueue a second job.
    *
    * The kind `image.import` belongs in the queue `images` and also needs the scope `catalog:write`. Internal kinds, such as
-   * `event.deliver`, get 403.
+   * `message.invalid`, get 403.
    */
   enqueueJob(body: schema.JobInput, options?: RequestOptions & Idempotent): Promise<schema.Enqueued> {
     return this.send({ method: "POST", path: `/v1/jobs`, retry: "keyed", returns: "json", body }, options);
@@ -515,6 +515,9 @@ export class Operations extends Transport {
    *
    * The change applies to this server immediately and to all other servers within two seconds. Buckets keep their tokens, up to the
    * new burst. With `If-Match`, the limit is updated only if its `ETag` matches.
+   *
+   * Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and
+   * `initial` return to their defaults.
    *
    * With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those
    * that an operator needs during an incident.
@@ -1050,7 +1053,8 @@ export class Operations extends Transport {
    * Create or replace a schedule (`PUT /v1/schedules/{name}`).
    *
    * Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same scopes as
-   * for `POST /v1/jobs`. Repeating the request is safe.
+   * for `POST /v1/jobs`. Repeating the request is safe. If the schedule has `job.unique`, its replacement must have that field too;
+   * set it to `null` to let runs overlap.
    */
   putSchedule(name: string, body: schema.ScheduleDefinition, options?: RequestOptions): Promise<schema.Schedule> {
     return this.send({ method: "PUT", path: `/v1/schedules/${segment(name)}`, retry: "never", returns: "json", body }, options);
@@ -1351,6 +1355,31 @@ export class Operations extends Transport {
   }
 
   /**
+   * List a subscription's failed events (`GET /v1/subscriptions/{name}/failed-events`).
+   *
+   * These events kept failing while others were delivered. They are retried for a day. Resume the subscription to send them again.
+   * Once the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the scopes for
+   * the subscription's event types.
+   */
+  listFailedEvents(name: string, options?: RequestOptions & Query<"list_failed_events">): Promise<schema.FailedEventPage> {
+    return this.send(
+      {
+        method: "GET",
+        path: `/v1/subscriptions/${segment(name)}/failed-events`,
+        retry: "safe",
+        returns: "json",
+        options: ["limit", "cursor"],
+      },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link listFailedEvents}. */
+  iterateFailedEvents(name: string, options?: RequestOptions & Query<"list_failed_events">): AsyncGenerator<schema.FailedEvent, void> {
+    return paginate((next) => this.listFailedEvents(name, { ...options, ...next }));
+  }
+
+  /**
    * Replay events (`POST /v1/subscriptions/{name}/replay`).
    *
    * Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are still
@@ -1364,8 +1393,9 @@ export class Operations extends Transport {
   /**
    * Resume a subscription (`POST /v1/subscriptions/{name}/resume`).
    *
-   * Ends a pause that the receiver requested with `410` or `Retry-After`, and retries failed events immediately. It does not change
-   * any switch, so a pause set by an operator remains. Without `ops`, you also need the scopes for the event types.
+   * Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those whose
+   * automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you also need
+   * the scopes for the event types.
    */
   resumeSubscription(name: string, options?: RequestOptions): Promise<schema.Subscription> {
     return this.send({ method: "POST", path: `/v1/subscriptions/${segment(name)}/resume`, retry: "never", returns: "json" }, options);
@@ -1387,8 +1417,8 @@ export class Operations extends Transport {
   /**
    * Skip a subscription's waiting events (`POST /v1/subscriptions/{name}/skip`).
    *
-   * The waiting events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
-   * subscription stays paused.
+   * The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A
+   * paused subscription stays paused.
    */
   skipEvents(name: string, options?: RequestOptions): Promise<schema.Subscription> {
     return this.send({ method: "POST", path: `/v1/subscriptions/${segment(name)}/skip`, retry: "never", returns: "json" }, options);

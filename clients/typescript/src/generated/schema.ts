@@ -404,7 +404,7 @@ export interface paths {
          *     worker. With an `Idempotency-Key`, a retry returns the first response and does not enqueue a second job.
          *
          *     The kind `image.import` belongs in the queue `images` and also needs the scope `catalog:write`. Internal kinds, such as
-         *     `event.deliver`, get 403.
+         *     `message.invalid`, get 403.
          */
         post: operations["enqueue_job"];
         delete?: never;
@@ -792,6 +792,9 @@ export interface paths {
          * Create or update a rate limit
          * @description The change applies to this server immediately and to all other servers within two seconds. Buckets keep their tokens, up to
          *     the new burst. With `If-Match`, the limit is updated only if its `ETag` matches.
+         *
+         *     Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and `initial`
+         *     return to their defaults.
          *
          *     With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those that an
          *     operator needs during an incident.
@@ -1397,7 +1400,8 @@ export interface paths {
         /**
          * Create or replace a schedule
          * @description Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same scopes as for
-         *     `POST /v1/jobs`. Repeating the request is safe.
+         *     `POST /v1/jobs`. Repeating the request is safe. If the schedule has `job.unique`, its replacement must have that field too; set it to
+         *     `null` to let runs overlap.
          */
         put: operations["put_schedule"];
         post?: never;
@@ -1759,6 +1763,28 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/subscriptions/{name}/failed-events": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List a subscription's failed events
+         * @description These events kept failing while others were delivered. They are retried for a day. Resume the subscription to send them again. Once
+         *     the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the scopes for the
+         *     subscription's event types.
+         */
+        get: operations["list_failed_events"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/subscriptions/{name}/replay": {
         parameters: {
             query?: never;
@@ -1791,8 +1817,9 @@ export interface paths {
         put?: never;
         /**
          * Resume a subscription
-         * @description Ends a pause that the receiver requested with `410` or `Retry-After`, and retries failed events immediately. It does not change any
-         *     switch, so a pause set by an operator remains. Without `ops`, you also need the scopes for the event types.
+         * @description Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those whose
+         *     automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you also need the
+         *     scopes for the event types.
          */
         post: operations["resume_subscription"];
         delete?: never;
@@ -1833,7 +1860,7 @@ export interface paths {
         put?: never;
         /**
          * Skip a subscription's waiting events
-         * @description The waiting events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
+         * @description The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
          *     subscription stays paused.
          */
         post: operations["skip_events"];
@@ -2431,7 +2458,7 @@ export interface components {
         ClaimInput: {
             /**
              * @description Name of the worker process, shown in the job. Give each process its own name and use it for all of that process's claims: the server
-             *     counts leases by name to find jobs that crash workers.
+             *     counts leases by name to find jobs that crash workers. Names are private to your credentials.
              * @example mailer-1
              */
             worker: string;
@@ -2973,6 +3000,34 @@ export interface components {
              */
             failures: number;
             reason?: components["schemas"]["ReasonName"] | null;
+        };
+        /** @description An event that was set aside because it kept failing while others were delivered. */
+        FailedEvent: {
+            /** @description Id of the event. */
+            event_id: string;
+            /** @description Type of the event. */
+            event_type: string;
+            /** @description Subject of the event. */
+            subject: string;
+            /** @description Result of the last attempt. */
+            error: string;
+            /**
+             * Format: date-time
+             * @description Time at which it was set aside.
+             */
+            failed_at: string;
+            /**
+             * Format: date-time
+             * @description Time of the next attempt; `null` if the automatic retries have ended. Resume the subscription to send it again.
+             */
+            retry_at?: string | null;
+        };
+        /** @description Page of failed events. */
+        FailedEventPage: {
+            /** @description Events, sorted by id as text. */
+            items: components["schemas"]["FailedEvent"][];
+            /** @description `cursor` for the next page; `null` on the last page. */
+            next_cursor?: string | null;
         };
         /** @description Failures that start in the same service with the same message. */
         FailureGroup: {
@@ -3858,6 +3913,8 @@ export interface components {
             routes: string[];
             /** @description Whether each server has its own buckets, so that N servers admit N times as much. */
             local: boolean;
+            /** @description Whether the buckets are in the database, whichever store `limiter.backend` selects. */
+            durable: boolean;
             fallback: components["schemas"]["Fallback"];
             /**
              * Format: int32
@@ -3922,7 +3979,7 @@ export interface components {
          * @enum {string}
          */
         LimitCallers: "anonymous" | "authenticated" | "all";
-        /** @description Settings of a rate limit. */
+        /** @description Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep their values. */
         LimitInput: {
             rate: components["schemas"]["Rate"];
             /**
@@ -3952,6 +4009,8 @@ export interface components {
             servers?: number | null;
             /** @description Whether the limit only counts the requests that it would deny, and allows all. */
             shadow?: boolean;
+            /** @description Whether the buckets are in the database, whichever store `limiter.backend` selects. */
+            durable?: boolean;
             /**
              * Format: int32
              * @description Number of parts of each bucket in a Redis Cluster; default 1.
@@ -4038,9 +4097,9 @@ export interface components {
             name: string;
             /**
              * Format: int32
-             * @description Reservations try locations with a lower number first. The default is 0.
+             * @description Reservations try locations with a lower number first. Without it, a new location gets 0, and an existing one keeps its priority.
              */
-            priority?: number;
+            priority?: number | null;
             /**
              * @description `false` for a location that holds damaged, quarantined or incoming units. It can change only while the location is empty. Without
              *     it, a new location is sellable, and an existing one stays as it is.
@@ -5509,6 +5568,8 @@ export interface components {
             name: string;
             /** @description URL without its password. For a webhook, only the origin is shown. */
             url: string;
+            /** @description Names of its custom headers, in lowercase. */
+            header_names: string[];
             /** @description Event types that it gets. */
             types: string[];
             /**
@@ -5518,6 +5579,10 @@ export interface components {
             window?: number | null;
             /** @description Credentials that created it; `null` for a subscription from the configuration, which the API cannot change. */
             created_by?: string | null;
+            /** @description Credentials that last changed it or rotated its secret; `null` for a subscription from the configuration. */
+            updated_by?: string | null;
+            /** @description Credentials that chose its current URL; `null` for a subscription from the configuration. */
+            url_set_by?: string | null;
             /** @description Whether the switch `subscription.NAME` or `subscriptions` is disabled. */
             paused: boolean;
             /** @description Whether the receiver has responded with `410 Gone`. Events then wait until the subscription is resumed or gets another URL. */
@@ -5539,6 +5604,11 @@ export interface components {
              * @description Age of the oldest of these events; `null` if they have left the change feed.
              */
             lag_seconds?: number | null;
+            /**
+             * Format: int64
+             * @description Number of undelivered events that were set aside because they kept failing, counted up to 10,000. They are not in `backlog`.
+             */
+            failed_events: number;
             last_error?: components["schemas"]["LastError"] | null;
         };
         /** @description Subscriptions, by name. */
@@ -5946,9 +6016,19 @@ export interface components {
             types: string[];
             /**
              * Format: int32
-             * @description Maximum number of concurrent requests; default 8.
+             * @description Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one keeps its window.
              */
             window?: number | null;
+            /**
+             * @description Up to five headers for every request, such as a gateway's token. Responses show only their names. Without this field, a webhook
+             *     keeps its headers; `{}` removes them. If it has any, a change of the URL requires this field.
+             * @example {
+             *       "X-Api-Key": "gateway-token"
+             *     }
+             */
+            headers?: {
+                [key: string]: string;
+            };
         };
         /** @description A new secret. */
         WebhookSecret: {
@@ -6068,6 +6148,8 @@ export type Facet = components['schemas']['Facet'];
 export type FacetValue = components['schemas']['FacetValue'];
 export type FailInput = components['schemas']['FailInput'];
 export type Failed = components['schemas']['Failed'];
+export type FailedEvent = components['schemas']['FailedEvent'];
+export type FailedEventPage = components['schemas']['FailedEventPage'];
 export type FailureGroup = components['schemas']['FailureGroup'];
 export type FailureReason = components['schemas']['FailureReason'];
 export type Fallback = components['schemas']['Fallback'];
@@ -18743,6 +18825,118 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["DeliveryAttemptList"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_failed_events: {
+        parameters: {
+            query?: {
+                /** @description Maximum number of events; default 50 */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path: {
+                /**
+                 * @description Name of the subscription
+                 * @example storefront
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FailedEventPage"];
                 };
             };
             /** @description Invalid request (`bad-request`) */
