@@ -94,10 +94,12 @@ fn headers_of(value: &Value, sent: &mut Vec<String>, read: &mut Vec<String>) {
             .into_iter()
             .flat_map(|headers| headers.keys().cloned()),
     );
+    // A body can have a property named `headers`.
     let fields = value
         .as_object()
         .into_iter()
-        .flat_map(|object| object.values());
+        .flatten()
+        .filter_map(|(name, field)| (name != "properties").then_some(field));
     for child in fields.chain(value.as_array().into_iter().flatten()) {
         headers_of(child, sent, read);
     }
