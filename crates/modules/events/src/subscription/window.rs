@@ -10,6 +10,8 @@
 //!
 //! Receivers often treat the types of events differently, for example behind a gateway with one dead backend. So while something fails,
 //! the types take turns, and only a request for a lower rate pauses a type that has not failed itself.
+//!
+//! A window can start with `feed.gap`. All other events wait until it has passed, or until the receiver evidently does not want it.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
@@ -32,6 +34,8 @@ const OVERLOAD: Duration = Duration::from_secs(30);
 
 /// Number of consecutive failures after which a type can hold up the events behind it.
 const STREAK: u32 = 3;
+/// Number of rejections after which `feed.gap` is treated like any other event. They take about two minutes.
+const MAX_GAP_REJECTIONS: u32 = 10;
 
 /// Result of an attempt. In a batch, they are settled in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -106,6 +110,8 @@ pub(super) struct Window<C> {
     paused_until: Duration,
     /// The event that has last found the destination unavailable. As long as it is the only one, it can be the cause.
     last_unavailable: Option<u64>,
+    /// Number of rejections of `feed.gap` while the other events waited for it.
+    gap_rejections: u32,
 }
 
 impl<C> Window<C> {
@@ -125,6 +131,7 @@ impl<C> Window<C> {
             retry_at: Duration::ZERO,
             paused_until: Duration::ZERO,
             last_unavailable: None,
+            gap_rejections: 0,
         }
     }
 
@@ -220,8 +227,17 @@ impl<C> Window<C> {
         self.failed.take(&next).map(|(_, number)| number)
     }
 
+    fn waits_for_gap(&self) -> bool {
+        let is_gap = |pending: &Pending<C>| pending.item.seq == 0;
+        self.gap_rejections < MAX_GAP_REJECTIONS && self.events.get(&0).is_some_and(is_gap)
+    }
+
     /// Takes the oldest event, or while something fails, the oldest of the type whose turn it is.
     fn next_untried(&mut self, now: Duration) -> Option<u64> {
+        // The first turn is that of the gap itself.
+        if self.turns > 0 && self.waits_for_gap() {
+            return None;
+        }
         let take_turns = !self.failed.is_empty();
         let lanes = self.lanes.values_mut();
         let lane = lanes
@@ -241,6 +257,9 @@ impl<C> Window<C> {
     pub(super) fn settle(&mut self, now: Duration, number: u64, outcome: Outcome) -> Option<Item> {
         let is_overtaken = self.is_overtaken(self.events.get(&number)?);
         self.in_flight -= 1;
+        if outcome == Outcome::Rejected && self.waits_for_gap() {
+            self.gap_rejections += 1;
+        }
         self.adapt(now, number, outcome, is_overtaken)?;
         let pending = self.events.get_mut(&number)?;
         if outcome == Outcome::Passed {

@@ -31,6 +31,15 @@ impl Run {
         run
     }
 
+    /// Starts with `feed.gap`, followed by 20 events with different subjects.
+    fn after_gap() -> Self {
+        let mut run = Self::new([]);
+        run.push_as("feed.gap", 0);
+        run.window.events.get_mut(&0).unwrap().item.seq = 0;
+        (1..=20).for_each(|key| run.push(key));
+        run
+    }
+
     fn push(&mut self, key: usize) {
         self.push_as("product", key);
     }
@@ -213,6 +222,26 @@ fn a_short_recovery_costs_the_order_of_one_batch_at_most() {
     run.run(7_200, |_| responses.next().unwrap_or(Unavailable));
     assert_eq!(run.delivered.len(), 8);
     assert!(run.set_aside.len() <= 8, "{:?}", run.set_aside);
+}
+
+#[test]
+fn events_wait_until_the_gap_has_passed() {
+    assert_eq!(Run::after_gap().start(), [0]);
+    for (failure, seconds) in [(Rejected, 60), (Unavailable, 7_200), (Throttled, 7_200)] {
+        let mut run = Run::after_gap();
+        run.run(seconds, |id| if id == 0 { failure } else { Passed });
+        assert!(run.requests.iter().all(|id| *id == 0));
+        run.run(600, |_| Passed);
+        assert_eq!(run.delivered, (0..=20).collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn a_gap_that_is_always_rejected_is_set_aside() {
+    let mut run = Run::after_gap();
+    run.run(300, |id| if id == 0 { Rejected } else { Passed });
+    assert_eq!(run.requests.iter().position(|id| *id != 0), Some(10));
+    assert_eq!((run.delivered.len(), run.set_aside), (20, vec![0]));
 }
 
 proptest! {
