@@ -225,6 +225,7 @@ fn subscription(
         created_by: None,
         updated_by: None,
         url_set_by: None,
+        secret_set_by: None,
         defect: None,
     })
 }

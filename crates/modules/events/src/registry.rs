@@ -198,6 +198,7 @@ impl Registry {
             created_by: Some(definition.created_by),
             updated_by: definition.updated_by,
             url_set_by: definition.url_set_by,
+            secret_set_by: definition.secret_set_by,
             defect,
         })
     }

@@ -53,6 +53,8 @@ pub struct SubscriptionStatus {
     pub updated_by: Option<String>,
     /// Credentials that chose its current URL; `null` for a subscription from the configuration.
     pub url_set_by: Option<String>,
+    /// Credentials that generated its current signing secret, and so have seen it; `null` for a subscription from the configuration.
+    pub secret_set_by: Option<String>,
     /// Whether the switch `subscription.NAME` or `subscriptions` is disabled.
     pub paused: bool,
     /// Whether the receiver has responded with `410 Gone`. Events then wait until the subscription is resumed or gets another URL.

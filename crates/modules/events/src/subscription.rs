@@ -66,6 +66,7 @@ pub(crate) struct Spec {
     pub(crate) created_by: Option<String>,
     pub(crate) updated_by: Option<String>,
     pub(crate) url_set_by: Option<String>,
+    pub(crate) secret_set_by: Option<String>,
     /// Reason why nothing can be sent. The events then wait as in an outage.
     pub(crate) defect: Option<String>,
 }
@@ -319,6 +320,7 @@ impl Subscription {
             created_by: spec.created_by.clone(),
             updated_by: spec.updated_by.clone(),
             url_set_by: spec.url_set_by.clone(),
+            secret_set_by: spec.secret_set_by.clone(),
             paused: self.is_paused(services),
             gone: self.is_gone(),
             retry_at: wait.map(|wait| now.saturating_add(wait)),

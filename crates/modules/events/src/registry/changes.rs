@@ -107,6 +107,9 @@ impl Registry {
         }
         definition.sealed = secrets.seal(&host.store, &id);
         definition.updated_by = Some(caller.key());
+        if kept.is_none() {
+            definition.secret_set_by = Some(caller.key());
+        }
         if is_new {
             Record::insert(&mut tx, &name, &id, &definition, start).await?;
         } else {
@@ -182,6 +185,7 @@ impl Registry {
         }
         definition.sealed = secrets.seal(&host.store, id);
         definition.updated_by = Some(caller.key());
+        definition.secret_set_by = Some(caller.key());
         Record::update(&mut tx, host, name, &definition, false).await?;
         tx.commit().await?;
         Ok(secrets.current)

@@ -25,6 +25,8 @@ pub(crate) struct Definition {
     pub(crate) updated_by: Option<String>,
     /// Separate from `updated_by`, so that a later change does not hide who has redirected the events.
     pub(crate) url_set_by: Option<String>,
+    /// The caller who was shown the current signing secret.
+    pub(crate) secret_set_by: Option<String>,
     /// Whether events name the slugs of drafts. The creator, and everyone who has set the URL since, had `catalog:write`.
     #[serde(default)]
     pub(crate) reveals_drafts: bool,

@@ -520,6 +520,26 @@ async fn a_later_change_does_not_hide_who_redirected_a_webhook() {
 }
 
 #[tokio::test]
+async fn a_later_change_does_not_hide_who_has_the_secret() {
+    let shop = Shop::on_sqlite("").await;
+    let url = "https://erp.example/";
+    shop.put(ERP, input(url, "job.dead")).await;
+    let created = shop.get(ERP).await;
+    assert_eq!(created["secret_set_by"], created["created_by"]);
+    let scopes = "subscriptions:admin,jobs:read,catalog:read";
+    let stolen = new_key(shop.command(), scopes).await;
+    let path = format!("{ERP}/rotate-secret");
+    let request = shop.with(&stolen, Method::POST, &path).json(&json!({}));
+    assert_eq!(request.status_and_json().await.0, 200);
+    let rotated = shop.get(ERP).await;
+
+    shop.put(ERP, input(url, "stock.out")).await;
+    let changed = shop.get(ERP).await;
+    assert_ne!(changed["updated_by"], rotated["updated_by"]);
+    assert_eq!(changed["secret_set_by"], rotated["updated_by"]);
+}
+
+#[tokio::test]
 async fn secret_headers_reach_only_the_url_that_they_were_set_for() {
     let shop = Shop::on_sqlite(ALLOWED).await;
     let hook = Webhook::start().await;

@@ -225,6 +225,7 @@ function settings(webhook, changed) {
       "Created by": created_by,
       "Last changed by": webhook.updated_by,
       "URL set by": webhook.url_set_by,
+      "Secret set by": webhook.secret_set_by,
     }),
     created_by &&
       h(
