@@ -112,7 +112,7 @@ pub struct Attempt {
     pub duration_ms: u64,
     /// Reason why there was no response.
     pub error: Option<String>,
-    /// The first 500 characters of the response. Always `null` for a subscription from the configuration.
+    /// The first 500 characters of the response. Always `null` for a subscription from the configuration, or with custom headers.
     pub response: Option<String>,
 }
 

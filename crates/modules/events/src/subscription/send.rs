@@ -81,8 +81,9 @@ impl Subscription {
             duration_ms: clock.monotonic().saturating_sub(start).as_millis() as u64,
             error: reply.as_ref().err().map(clip),
             // A configured URL can be that of an internal service, whose responses are not for API callers.
+            // Custom headers can be short, and echoed in any encoding, so no filter would find them all.
             response: response
-                .filter(|_| !spec.is_configured())
+                .filter(|_| !spec.is_configured() && spec.headers.is_empty())
                 .map(|response| response.body.clone()),
         };
         self.log.add(attempt.clone());

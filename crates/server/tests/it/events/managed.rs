@@ -554,7 +554,10 @@ async fn secret_headers_reach_only_the_url_that_they_were_set_for() {
     assert_eq!(kept["subscription"]["header_names"], json!(["x-api-key"]));
     assert_lacks(&kept.to_string(), "Cannot");
     let attempt = action(&shop, "test", Value::Null).await;
-    assert_eq!(attempt["response"], "*** POST ***");
+    assert_eq!(attempt["status"], 404);
+    assert_eq!(attempt["response"], Value::Null);
+    let log = shop.get(&format!("{ERP}/attempts")).await;
+    assert_lacks(&log.to_string(), "POST");
     assert_eq!(hook.requests()[0].headers["x-api-key"], "Cannot");
 
     for body in [
