@@ -4,8 +4,8 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use serde::Serialize;
-use serde_json::Value;
 use serde_json::value::RawValue;
+use serde_json::{Value, json};
 use stanchion_jobs::backend::{MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, ScheduleRow};
 use stanchion_jobs::{Args, QueueName};
 use stanchion_kernel::Timestamp;
@@ -74,8 +74,8 @@ pub(crate) async fn list_schedules(
 /// Create or replace a schedule
 ///
 /// Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same scopes as for
-/// `POST /v1/jobs`. Repeating the request is safe. If the schedule has `job.unique`, its replacement must have that field too; set it to
-/// `null` to let runs overlap.
+/// `POST /v1/jobs`. Repeating the request is safe. If the schedule has `time_zone`, `job.unique` or `job.policy`, its replacement must have
+/// that field too. To reset them, send `UTC`, `null` and `{}` respectively.
 #[utoipa::path(put, path = "/v1/schedules/{name}", tag = "jobs", request_body = ScheduleDefinition,
     params(("name" = String, Path, description = "Name of the schedule", pattern = "^[a-z][a-z0-9._-]{0,63}$")),
     responses((status = 200, description = "The schedule", body = ScheduleView), PutScheduleProblems))]
@@ -99,7 +99,7 @@ pub(crate) async fn put_schedule(
     };
     parse(row.clone(), &api.own_kinds, &caller.scopes)?;
     caller.require_queue(&queue_of(&row))?;
-    require_explicit_unique(&api, &caller, &row).await?;
+    require_explicit_resets(&api, &caller, &row).await?;
     if is_in_other_queue(&api, &caller, &name).await?
         || job_store.put_schedule(row.clone()).await?.is_none()
     {
@@ -166,25 +166,31 @@ async fn is_in_other_queue(
     Ok(rows.any(|row| row.name == name.as_str() && !is_in_queues(caller, &row)))
 }
 
-/// Refuses a replacement that would let a schedule's runs overlap just because it omits a field.
-async fn require_explicit_unique(
+/// Refuses a replacement that would reset the time zone, the unique key or the policy just because it omits the field.
+async fn require_explicit_resets(
     api: &JobsApi,
     caller: &Caller,
     new: &ScheduleRow,
 ) -> Result<(), Problem> {
-    const POINTER: &str = "/job/unique";
-    let unique_of = |row: &ScheduleRow| {
-        let definition: Value = serde_json::from_str(&row.definition).ok()?;
-        definition.pointer(POINTER).cloned()
-    };
     let stored = api.schedules.stored().await?;
     let old = stored.iter().find(|old| {
         old.name == new.name && old.producer == new.producer && is_in_queues(caller, old)
     });
-    let was_unique = old.and_then(unique_of).is_some_and(|old| !old.is_null());
-    if was_unique && unique_of(new).is_none() {
-        let message = "is required because the schedule has it; set it to null to let runs overlap";
-        return Err(Problem::invalid(POINTER, message));
+    for (pointer, default) in [
+        ("/time_zone", json!("UTC")),
+        ("/job/unique", Value::Null),
+        ("/job/policy", json!({})),
+    ] {
+        let field_of = |row: &ScheduleRow| {
+            let definition: Value = serde_json::from_str(&row.definition).ok()?;
+            definition.pointer(pointer).cloned()
+        };
+        let was_set = old.and_then(field_of).is_some_and(|old| old != default);
+        if was_set && field_of(new).is_none() {
+            let message =
+                format!("is required because the schedule has it; send {default} to reset it");
+            return Err(Problem::invalid(pointer, message));
+        }
     }
     Ok(())
 }

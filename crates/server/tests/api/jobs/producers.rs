@@ -16,6 +16,7 @@ on_both_databases! {
     a_producer_reads_the_result_of_its_own_job_only
     a_schedule_belongs_to_its_key_and_enqueues_its_job
     a_schedule_loses_its_unique_key_only_on_request
+    a_schedule_loses_its_policy_and_time_zone_only_on_request
 }
 
 async fn a_producer_reads_the_result_of_its_own_job_only(client: Client) {
@@ -67,6 +68,25 @@ async fn a_schedule_loses_its_unique_key_only_on_request(client: Client) {
     put(&client, own, json!({})).invalid_at("/job/unique").await;
     put(&client, own, with(Value::Null)).ok().await;
     put(&client, own, json!({})).ok().await;
+}
+
+async fn a_schedule_loses_its_policy_and_time_zone_only_on_request(client: Client) {
+    let own = &client.worker;
+    let with = |policy: Value| json!({"job": {"kind": "greet", "queue": "mail", "policy": policy}});
+    put(&client, own, with(json!({"max_attempts": 1})))
+        .ok()
+        .await;
+    put(&client, own, json!({})).invalid_at("/job/policy").await;
+    put(&client, own, with(json!({}))).ok().await;
+
+    let body = json!({"cron": "0 0 1 1 *", "job": {"kind": "greet", "queue": "mail"}});
+    let without_zone = || {
+        let request = client.world.request(Method::PUT, "/v1/schedules/yearly");
+        request.bearer_auth(own).json(&body).fetch()
+    };
+    without_zone().invalid_at("/time_zone").await;
+    put(&client, own, json!({"time_zone": "UTC"})).ok().await;
+    without_zone().ok().await;
 }
 
 async fn a_schedule_belongs_to_its_key_and_enqueues_its_job(client: Client) {
