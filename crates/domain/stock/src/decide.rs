@@ -44,7 +44,7 @@ pub struct View {
     pub now: Timestamp,
     /// The rows of the SKUs.
     pub rows: Vec<StockRow>,
-    /// The SKUs that are sold without counting, if [`Batch::reserves`]. They are read without a lock, because a concurrent change
+    /// The SKUs that are sold without counting, if [`Batch::needs_uncounted`]. They are read without a lock, because a concurrent change
     /// of the switch can be ordered after the batch.
     pub uncounted: BTreeSet<String>,
     /// The stored locations, if [`Batch::needs_locations`]. The default one need not be among them.
