@@ -1136,8 +1136,8 @@ class Operations(Transport):
         """Create or replace a schedule (`PUT /v1/schedules/{name}`).
 
         Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same
-        scopes as for `POST /v1/jobs`. Repeating the request is safe. If the schedule has `job.unique`, its replacement must have
-        that field too; set it to `null` to let runs overlap."""
+        scopes as for `POST /v1/jobs`. Repeating the request is safe. If the schedule has `time_zone`, `job.unique` or `job.policy`,
+        its replacement must have that field too. To reset them, send `UTC`, `null` and `{}` respectively."""
         return cast("types.Schedule", self._send(Route("PUT", f"/v1/schedules/{segment(name)}", "never", "json", body=body), options))
 
     def delete_schedule(self, name: str, **options: Unpack[RequestOptions]) -> None:
@@ -2865,8 +2865,8 @@ class AsyncOperations(AsyncTransport):
         """Create or replace a schedule (`PUT /v1/schedules/{name}`).
 
         Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same
-        scopes as for `POST /v1/jobs`. Repeating the request is safe. If the schedule has `job.unique`, its replacement must have
-        that field too; set it to `null` to let runs overlap."""
+        scopes as for `POST /v1/jobs`. Repeating the request is safe. If the schedule has `time_zone`, `job.unique` or `job.policy`,
+        its replacement must have that field too. To reset them, send `UTC`, `null` and `{}` respectively."""
         return cast("types.Schedule", await self._send(Route("PUT", f"/v1/schedules/{segment(name)}", "never", "json", body=body), options))
 
     async def delete_schedule(self, name: str, **options: Unpack[RequestOptions]) -> None:

@@ -768,7 +768,7 @@ class DeliveryAttempt(TypedDict):
     """
     response: NotRequired[str | None]
     """
-    The first 500 characters of the response. Always `null` for a subscription from the configuration.
+    The first 500 characters of the response. Always `null` for a subscription from the configuration, or with custom headers.
     """
 
 
@@ -2685,6 +2685,10 @@ class Subscription(TypedDict):
     url_set_by: NotRequired[str | None]
     """
     Credentials that chose its current URL; `null` for a subscription from the configuration.
+    """
+    secret_set_by: NotRequired[str | None]
+    """
+    Credentials that generated its current signing secret, and so have seen it; `null` for a subscription from the configuration.
     """
     paused: bool
     """

@@ -1053,8 +1053,8 @@ export class Operations extends Transport {
    * Create or replace a schedule (`PUT /v1/schedules/{name}`).
    *
    * Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same scopes as
-   * for `POST /v1/jobs`. Repeating the request is safe. If the schedule has `job.unique`, its replacement must have that field too;
-   * set it to `null` to let runs overlap.
+   * for `POST /v1/jobs`. Repeating the request is safe. If the schedule has `time_zone`, `job.unique` or `job.policy`, its replacement
+   * must have that field too. To reset them, send `UTC`, `null` and `{}` respectively.
    */
   putSchedule(name: string, body: schema.ScheduleDefinition, options?: RequestOptions): Promise<schema.Schedule> {
     return this.send({ method: "PUT", path: `/v1/schedules/${segment(name)}`, retry: "never", returns: "json", body }, options);

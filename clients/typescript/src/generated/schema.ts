@@ -1400,8 +1400,8 @@ export interface paths {
         /**
          * Create or replace a schedule
          * @description Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same scopes as for
-         *     `POST /v1/jobs`. Repeating the request is safe. If the schedule has `job.unique`, its replacement must have that field too; set it to
-         *     `null` to let runs overlap.
+         *     `POST /v1/jobs`. Repeating the request is safe. If the schedule has `time_zone`, `job.unique` or `job.policy`, its replacement must have
+         *     that field too. To reset them, send `UTC`, `null` and `{}` respectively.
          */
         put: operations["put_schedule"];
         post?: never;
@@ -2804,7 +2804,7 @@ export interface components {
             duration_ms: number;
             /** @description Reason why there was no response. */
             error?: string | null;
-            /** @description The first 500 characters of the response. Always `null` for a subscription from the configuration. */
+            /** @description The first 500 characters of the response. Always `null` for a subscription from the configuration, or with custom headers. */
             response?: string | null;
         };
         /** @description Recent requests to a webhook. */
@@ -5583,6 +5583,8 @@ export interface components {
             updated_by?: string | null;
             /** @description Credentials that chose its current URL; `null` for a subscription from the configuration. */
             url_set_by?: string | null;
+            /** @description Credentials that generated its current signing secret, and so have seen it; `null` for a subscription from the configuration. */
+            secret_set_by?: string | null;
             /** @description Whether the switch `subscription.NAME` or `subscriptions` is disabled. */
             paused: boolean;
             /** @description Whether the receiver has responded with `410 Gone`. Events then wait until the subscription is resumed or gets another URL. */
