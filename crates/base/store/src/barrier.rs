@@ -1,5 +1,7 @@
 //! Waits until the synchronous standby has the writes that a caller has only read.
 
+mod warnings;
+
 use std::sync::Arc;
 
 use sqlx::{Executor as _, PgConnection};
@@ -10,7 +12,7 @@ use crate::{Batcher, Postgres, Reserved, StoreError};
 const REPLICATE: &str = "SELECT stanchion_store.replicate_at_commit()";
 const REPLICATE_WITH_STATE: &str = concat!(
     include_str!("postgres/server_state.sql"),
-    "FROM stanchion_store.replicate_at_commit()"
+    "FROM stanchion_store.replicate_at_commit(), set_config('client_min_messages', 'warning', true)"
 );
 /// Number of callers that can share a commit.
 const MAX_CALLERS: usize = 1_000;
@@ -20,6 +22,9 @@ const MAX_CALLERS: usize = 1_000;
 /// PostgreSQL commits locally, and then waits for its synchronous standby. If the session or the server ends during that wait, the
 /// transaction becomes visible although the standby may not have it. A retry would find it and report success, and a failover would then
 /// lose it. So the retry commits an empty write. The log is replicated in order, so when that commit returns, the standby has both.
+///
+/// A barrier also confirms the caller's own commit. If someone cancels the wait with `pg_cancel_backend`, PostgreSQL reports success and
+/// only adds a warning. Ordinary commits miss that warning, but a barrier fails.
 ///
 /// Take a barrier from [`Store::barrier`](crate::Store::barrier) before the read, and [wait](Barrier::wait) for it afterward. Without
 /// `synchronous_standby_names`, and on SQLite, it costs nothing. A change of that setting takes about a second to be noticed.
@@ -33,7 +38,7 @@ impl Barrier {
     /// Waits until the standby has everything that was read since the barrier was taken. Concurrent callers share a commit.
     ///
     /// # Errors
-    /// [`StoreError::CommitUnknown`] if the standby does not confirm in time, or the primary has changed.
+    /// [`StoreError::CommitUnknown`] if the standby does not confirm in time, the wait is canceled, or the primary has changed.
     pub async fn wait(self) -> Result<(), StoreError> {
         let Some((commits, before)) = self.0 else {
             return Ok(());
@@ -50,7 +55,7 @@ impl Barrier {
         )))
     }
 
-    /// Makes the commit of an open transaction wait in the same way, even if it writes nothing.
+    /// Makes the commit of an open transaction wait in the same way, even if it writes nothing. It does not notice a cancellation.
     pub async fn at_commit(transaction: &mut PgConnection) -> Result<(), StoreError> {
         transaction.execute(REPLICATE).await?;
         Ok(())
@@ -91,8 +96,21 @@ impl Barriers {
 
 async fn commit(postgres: &Postgres) -> Result<ServerState, StoreError> {
     let commit = async {
-        let row = sqlx::query(REPLICATE_WITH_STATE).fetch_one(postgres.pool());
-        Ok(ServerState::from_row(&row.await?)?)
+        // A new connection can get unrelated warnings, so it is opened first.
+        let mut connection = postgres.acquire().await?;
+        let statement = async move {
+            let query = sqlx::query(REPLICATE_WITH_STATE);
+            let row = query.fetch_one(&mut *connection).await?;
+            connection.finish().await?;
+            ServerState::from_row(&row)
+        };
+        let (state, has_warned) = warnings::watch(statement).await;
+        // The text depends on the server's language, so any warning counts.
+        if has_warned {
+            let reason = "the wait was interrupted".to_owned();
+            return Err(StoreError::CommitUnknown(reason));
+        }
+        Ok(state?)
     };
     postgres.timed_commit("replication_barrier", commit).await
 }

@@ -52,3 +52,27 @@ async fn a_waiting_barrier_leaves_the_feed_its_connection() {
     waited.unwrap();
     drop(shared_connections);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_canceled_barrier_fails() {
+    let pair = PostgresPair::synchronous().await;
+    let quiet = "ALTER ROLE ALL SET client_min_messages = error";
+    pair.primary.psql(quiet).await;
+    let store = migrated(pair.url()).await;
+    store.barrier().wait().await.unwrap();
+    // The warning of another statement must neither fail a barrier nor hide later warnings.
+    let warn = "DO $$ BEGIN SET LOCAL client_min_messages = warning; RAISE WARNING 'other'; END $$";
+    let warn = sqlx::raw_sql(warn).execute(backend(&store).pool());
+    warn.await.unwrap();
+    store.barrier().wait().await.unwrap();
+
+    pair.isolate_standby().await;
+    let cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
+    let has_canceled = async || !pair.primary.psql(cancel).await.is_empty();
+    let operator = eventually("the barrier waits", Duration::from_mins(1), has_canceled);
+    let (waited, ()) = tokio::join!(store.barrier().wait(), operator);
+    assert_contains(&waited.unwrap_err().to_string(), "interrupted");
+    pair.link.heal();
+    store.barrier().wait().await.unwrap();
+}
