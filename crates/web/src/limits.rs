@@ -15,7 +15,8 @@
 //! new burst of guesses when the limiter's backend loses its buckets.
 //!
 //! A refused request pays only into the buckets of its own address and credentials. If it paid into those that callers share, anyone
-//! could use up a limit on a route that they may not even call.
+//! could use up a limit on a route that they may not even call. Some refusals depend on the request's content, and come only from the
+//! handler. The shared buckets then get their tokens back.
 
 mod stored;
 
@@ -27,7 +28,7 @@ use axum::http::{HeaderMap, HeaderValue, Response, Uri};
 use serde::{Deserialize, Serialize};
 use stanchion_limiter::client::{IPV6_PREFIX, network};
 use stanchion_limiter::tower::{POLICY, STATE};
-use stanchion_limiter::{Limit, Limiter, MAX_KEY, OwnedCheck, Verdict, policy_field};
+use stanchion_limiter::{Check, Limit, Limiter, MAX_KEY, OwnedCheck, Verdict, policy_field};
 use utoipa::ToSchema;
 
 use crate::caller::{Caller, Identity};
@@ -38,6 +39,8 @@ pub use stored::StoredLimits;
 
 /// Number of list items for one token.
 const ITEMS_PER_TOKEN: u64 = 50;
+/// Bucket key of a global limit.
+const GLOBAL_KEY: &str = "global";
 
 /// Rate limit for one or more routes.
 #[derive(Clone, Debug)]
@@ -227,6 +230,30 @@ impl RouteLimits {
         result
     }
 
+    /// Returns the cost of an allowed request to the buckets that callers share.
+    pub(crate) async fn refund_collective(&self, limiter: &Limiter, is_anonymous: bool, cost: u64) {
+        let class = if is_anonymous {
+            &self.anonymous
+        } else {
+            &self.authenticated
+        };
+        for (limit, per) in &class.limits {
+            let key = match per {
+                Per::Client { .. } | Per::Key => continue,
+                Per::Route => &*self.route,
+                Per::Global => GLOBAL_KEY,
+            };
+            let limit = limiter.for_key(limit, key);
+            let refund = async {
+                let check = Check::new(&limit, key, cost.min(limit.burst()))?;
+                limiter.refund(check).await
+            };
+            if let Err(error) = refund.await {
+                tracing::debug!(%error, "cannot return the tokens of a refused request");
+            }
+        }
+    }
+
     async fn check_class(
         &self,
         class: &CallerLimits,
@@ -285,7 +312,7 @@ impl RouteLimits {
             Per::Key if caller.identity == Identity::Anonymous => None,
             Per::Key => Some(shortened(caller.key()).into()),
             Per::Route => Some(Arc::clone(&self.route)),
-            Per::Global => Some("global".into()),
+            Per::Global => Some(GLOBAL_KEY.into()),
         }
     }
 }

@@ -22,8 +22,8 @@ use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 
 use axum::extract::{Request, State};
-use axum::http::Method;
 use axum::http::header::ACCEPT_ENCODING;
+use axum::http::{Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use futures_util::FutureExt as _;
@@ -31,8 +31,9 @@ use futures_util::future::poll_immediate;
 use stanchion_guard::Slot;
 use tracing::Instrument as _;
 
-use crate::auth::Caller;
-use crate::limits::LimitResult;
+use crate::auth::{Caller, Identity};
+use crate::extract::MAX_LIMIT;
+use crate::limits::{self, LimitResult};
 use crate::problem::{Problem, ProblemKind};
 use crate::response_body::GuardedBody;
 use crate::route::RouteKind;
@@ -40,7 +41,6 @@ use crate::{body, guard, idempotency};
 use admission::Client;
 use bodies::BodyPermit;
 use preconditions::Preconditions;
-use replication::PendingWrite;
 use request_scope::RequestScope;
 
 pub use state::{AdoptContext, MiddlewareConfig};
@@ -108,7 +108,8 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
     if let Some(outage) = refusal.take_if(|problem| problem.kind().status().is_server_error()) {
         return outage.into_response();
     }
-    let limited = route.check_rate_limits(&caller, refusal.is_some(), request.uri());
+    let cost = limits::cost(request.uri(), MAX_LIMIT);
+    let limited = route.check_rate_limits(&caller, refusal.is_some(), cost);
     let (refusal, quota) = match limited.await {
         LimitResult::Allowed(quota) => (refusal, quota),
         LimitResult::Denied(problem, quota) => (Some(problem), quota),
@@ -119,12 +120,15 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
     let mut response = match (refusal, preconditions) {
         (Some(problem), _) | (None, Err(problem)) => problem.into_response(),
         (None, Ok(preconditions)) => {
-            let store = &route.shared.store;
-            let write = info.is_durable.then(|| PendingWrite::begin(store));
+            let barrier = info.is_durable.then(|| route.shared.store.barrier());
+            let is_anonymous = caller.identity == Identity::Anonymous;
             let response = under_load(route, client, caller, request, next).await;
             let response = preconditions.apply(response.into_response());
-            match write {
-                Some(write) => write.acknowledge(response).await,
+            if [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status()) {
+                Box::pin(route.refund_collective_limits(is_anonymous, cost)).await;
+            }
+            match barrier {
+                Some(barrier) => replication::acknowledge(barrier, info.method, response).await,
                 None => response,
             }
         }

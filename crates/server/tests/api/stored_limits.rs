@@ -138,6 +138,29 @@ async fn refused_callers_pay_only_into_their_own_buckets() {
 }
 
 #[tokio::test]
+async fn a_refusal_by_the_handler_costs_only_the_callers_own_tokens() {
+    for per in ["route", "global"] {
+        let world = World::start().await;
+        let team = json!({"name": "billing", "scopes": ["jobs:enqueue"], "queues": ["billing"]});
+        let admin = world.key(&Scope::ALL).await;
+        let create = world.post_as(&admin, "/v1/keys").json(&team);
+        let team = create.fetch().created().await;
+        put(&world, "all", json!({"per": per})).created().await;
+        put(&world, "own", json!({"per": "key"})).created().await;
+        let job = json!({"kind": "greet", "queue": "mail"});
+        for expected in [403, 429] {
+            let request = world.post_as(team["key"].as_str().unwrap(), "/v1/jobs");
+            assert_eq!(request.json(&job).status().await, expected);
+        }
+        for expected in [201, 429] {
+            let key = world.key(&Scope::ALL).await;
+            let request = world.post_as(&key, "/v1/jobs");
+            assert_eq!(request.json(&job).status().await, expected);
+        }
+    }
+}
+
+#[tokio::test]
 async fn all_errors_of_a_placement_are_named() {
     let world = World::start().await;
     let routes = ["GET /v1/search", "GET /nothing", "DELETE /v1/limits/{name}"];

@@ -3,7 +3,7 @@
 use std::any::Any;
 
 use axum::extract::Request;
-use axum::http::{HeaderMap, Uri};
+use axum::http::HeaderMap;
 use axum::middleware::Next;
 use axum::response::Response;
 use stanchion_guard::Slot;
@@ -17,9 +17,8 @@ use super::state::Middleware;
 use crate::auth::{Access, Caller, Identity};
 use crate::authority::Authority;
 use crate::body;
-use crate::extract::MAX_LIMIT;
 use crate::gzip;
-use crate::limits::{self, ClientLimits, LimitHeaders, LimitResult};
+use crate::limits::{ClientLimits, LimitHeaders, LimitResult};
 use crate::problem::{Problem, ProblemKind};
 use crate::route::RouteKind;
 
@@ -54,13 +53,12 @@ impl Middleware {
         &self,
         caller: &Caller,
         is_refused: bool,
-        uri: &Uri,
+        cost: u64,
     ) -> LimitResult {
         if self.route.info.access == Access::Operator && !is_refused {
             return LimitResult::Allowed(LimitHeaders::default());
         }
         let limiter = &self.shared.services.limiter;
-        let cost = limits::cost(uri, MAX_LIMIT);
         let stored = self.route.limits.with_stored();
         let limits = stored.as_deref().unwrap_or(&self.route.limits.fixed);
         let mut check = std::pin::pin!(limits.check(limiter, caller, is_refused, cost));
@@ -70,6 +68,17 @@ impl Middleware {
         }
         let _call = calls::begin(CallKind::Dependency, "rate limiter");
         check.await
+    }
+
+    /// Returns the tokens that a request has taken from other callers before its handler refused it.
+    pub(super) async fn refund_collective_limits(&self, is_anonymous: bool, cost: u64) {
+        if self.route.info.access == Access::Operator {
+            return;
+        }
+        let limiter = &self.shared.services.limiter;
+        let stored = self.route.limits.with_stored();
+        let limits = stored.as_deref().unwrap_or(&self.route.limits.fixed);
+        limits.refund_collective(limiter, is_anonymous, cost).await;
     }
 
     /// Rejects a request that exceeds a limit that an operator has set for a time.
