@@ -160,7 +160,7 @@ async fn dispatch(
     session: &Session,
     telemetry: &Telemetry,
 ) -> anyhow::Result<ExitCode> {
-    match command {
+    let result = match command {
         Command::Audit(arguments) => commands::audit::run(arguments, session).await,
         Command::Backup(arguments) => commands::backup::run(arguments, session).await,
         Command::Cache(arguments) => commands::cache::run(arguments, session).await,
@@ -182,7 +182,8 @@ async fn dispatch(
         Command::Restore(arguments) => commands::restore::run(arguments, session).await,
         Command::Serve(arguments) => commands::serve::run(arguments, session, telemetry).await,
         Command::Work(arguments) => commands::work::run(arguments, session, telemetry).await,
-    }
+    };
+    session.acknowledge(result).await
 }
 
 /// Loads the configuration from the file, the environment and the flags.

@@ -34,7 +34,7 @@ use serde::Serialize;
 use stanchion_catalog::Catalog;
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_stock::Stock;
-use stanchion_store::{Store, StoreError};
+use stanchion_store::{Barrier, Store, StoreError};
 use stanchion_web::Host;
 use tokio_util::sync::CancellationToken;
 
@@ -51,6 +51,8 @@ pub(crate) struct Session {
     pub(crate) ids: Ids,
     /// Databases to close at the end.
     stores: Mutex<Vec<Store>>,
+    /// Set by a command that writes.
+    barrier: Mutex<Barrier>,
     host: OnceLock<Host>,
 }
 
@@ -69,6 +71,7 @@ impl Session {
             entropy,
             ids,
             stores: Mutex::default(),
+            barrier: Mutex::default(),
             host: OnceLock::new(),
         }
     }
@@ -97,6 +100,26 @@ impl Session {
     pub(crate) fn close_at_end(&self, store: &Store) {
         let mut stores = self.stores.lock().unwrap_or_else(PoisonError::into_inner);
         stores.push(store.clone());
+    }
+
+    /// Makes the command wait for the synchronous standby at its end. Call it before the command reads what it will change.
+    pub(crate) fn replicate_at_end(&self, store: &Store) {
+        *self.barrier.lock().unwrap_or_else(PoisonError::into_inner) = store.barrier();
+    }
+
+    /// Returns a command's result once it would survive a failover. An error waits too, because it may say that the work is already done.
+    pub(crate) async fn acknowledge<T>(&self, result: anyhow::Result<T>) -> anyhow::Result<T> {
+        let barrier = {
+            let mut barrier = self.barrier.lock().unwrap_or_else(PoisonError::into_inner);
+            std::mem::take(&mut *barrier)
+        };
+        let Err(unconfirmed) = barrier.wait().await else {
+            return result;
+        };
+        let error = result.err().unwrap_or_else(|| unconfirmed.into());
+        Err(error.context(
+            "the database's standby has not confirmed this result, so a failover may undo it",
+        ))
     }
 
     /// Closes the host and all databases.

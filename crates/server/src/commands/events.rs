@@ -48,6 +48,7 @@ enum Verb {
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let config = &session.config;
     let store = database::open(session).await?;
+    session.replicate_at_end(&store);
     let (switches, is_known) = match (arguments.source, &arguments.subscription) {
         (Some(name), _) => (
             vec![Switch::Source(name.clone())],

@@ -81,6 +81,17 @@ enum Action {
     },
 }
 
+impl Action {
+    fn writes(&self) -> bool {
+        match self {
+            Self::List { .. } | Self::Get { .. } => false,
+            Self::Cancel(selection)
+            | Self::Requeue { selection, .. }
+            | Self::Discard { selection, .. } => !selection.dry_run,
+        }
+    }
+}
+
 /// Requires an id, a filter or `--all`, so that a forgotten argument does not select all jobs.
 fn any_selection() -> ArgGroup {
     let group = ArgGroup::new("selection").required(true).multiple(true);
@@ -136,6 +147,9 @@ impl FilterFlags {
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let store = database::open(session).await?;
+    if arguments.action.writes() {
+        session.replicate_at_end(&store);
+    }
     let jobs = Jobs::new(stanchion_jobs::open(&store), session.ids.clone());
     let json = arguments.json;
     match arguments.action {

@@ -76,6 +76,9 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         Action::AdoptSecret { .. } => database::open_with_any_secret(session).await?,
         _ => database::open(session).await?,
     };
+    if !matches!(arguments.action, Action::List) {
+        session.replicate_at_end(&store);
+    }
     let keys = Keys::new(&store, session.ids.clone());
     match arguments.action {
         Action::Create {

@@ -37,6 +37,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         IfAlive::Refuse
     };
     let store = database::open(session).await?;
+    session.replicate_at_end(&store);
     let objects = session.config.media.objects(&store)?;
     let previous = objects.take_ownership(if_alive).await?;
     // A copy of the SQLite file has the incarnation of the original. Its new versions must not match tags of the original.

@@ -2,12 +2,14 @@
 
 use std::cell::{Cell, RefCell};
 
-use reqwest::{Method, RequestBuilder};
+use futures_util::{StreamExt as _, stream};
+use reqwest::{Body, Method, RequestBuilder};
 use serde_json::{Value, json};
-use stanchion_testkit::{PostgresPair, TempDir, eventually};
+use stanchion_testkit::{PostgresPair, TempDir, assert_contains, eventually};
+use tokio_util::sync::CancellationToken;
 
 use crate::events::shop::{Webhook, configured};
-use crate::process::{Arguments as _, DEADLINE, stanchion, succeed};
+use crate::process::{Arguments as _, DEADLINE, fail, stanchion, succeed};
 use crate::server::{Fetch as _, Server, id_of, status};
 
 const TENT: &str = "/v1/products/product-tent";
@@ -148,6 +150,22 @@ impl Shop {
         ]
     }
 
+    /// Cuts off the standby, and cancels every commit that waits for it while the clients run.
+    async fn while_canceling_commits(&self, clients: impl Future<Output = ()>) {
+        self.pair.isolate_standby().await;
+        let cancel =
+            "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
+        let operator = async {
+            loop {
+                self.pair.primary.psql(cancel).await;
+            }
+        };
+        tokio::select! {
+            () = operator => {}
+            () = clients => {}
+        }
+    }
+
     /// Checks that nothing acknowledged is missing, and that all waiting events arrive.
     async fn check(&self) {
         self.write_until_healthy().await;
@@ -225,4 +243,56 @@ async fn no_retry_is_acknowledged_without_the_standby() {
     shop.check().await;
     shop.hook.event("feed.gap", "feed").await;
     assert_eq!([status(cursor).await, status(etag).await], [410, 412]);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn no_canceled_commit_is_acknowledged() {
+    let shop = Shop::start().await;
+    let server = &shop.server;
+    let key = json!({"name": "leaked", "scopes": ["catalog:read"]});
+    let key = server.post("/v1/keys", key).await;
+    let command = || stanchion(shop.directory.path()).on_database(shop.pair.url());
+    let clients = async {
+        assert_eq!(shop.reserve("cart").await, None);
+        // The first attempt revokes the key on the primary, and the others find it revoked.
+        let revoke = server.request(Method::DELETE, &format!("/v1/keys/{}", id_of(&key)));
+        assert_eq!(with_retries(revoke).await, None);
+        let error = fail(command().args(["key", "revoke", id_of(&key)])).await;
+        assert_contains(&error, "standby has not confirmed");
+        let error = fail(command().args(["jobs", "cancel", "--queue", "empty"])).await;
+        assert_contains(&error, "standby has not confirmed");
+        succeed(command().args(["key", "list"])).await;
+        let switch = server.put("/v1/switches/search", json!({"enabled": false}));
+        assert_eq!(switch.await["stored"], false);
+    };
+    shop.while_canceling_commits(Box::pin(clients)).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_summary_of_a_stream_waits_for_the_standby() {
+    let shop = Shop::start().await;
+    let end = CancellationToken::new();
+    let mut responses = Vec::new();
+    for path in ["/v1/catalog/import", "/v1/stock-counts"] {
+        // A rejected line starts the response while the standby is still there.
+        let rest = end.clone().cancelled_owned();
+        let rest = stream::once(rest).map(|()| "\n");
+        let body = stream::iter(["{}\n"]).chain(rest).map(std::io::Result::Ok);
+        let request = shop.server.request(Method::POST, path);
+        let request = request.header("content-type", "application/x-ndjson");
+        let response = request.body(Body::wrap_stream(body)).fetch().await;
+        assert_eq!(response.status(), 200, "{path}");
+        responses.push(response);
+    }
+    let clients = async {
+        end.cancel();
+        for response in responses {
+            let text = response.text().await.unwrap();
+            let last: Value = serde_json::from_str(text.lines().last().unwrap()).unwrap();
+            assert_eq!(last["error"]["status"], 503, "{last}");
+        }
+    };
+    shop.while_canceling_commits(clients).await;
 }

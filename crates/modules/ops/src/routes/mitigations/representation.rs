@@ -64,8 +64,8 @@ pub(crate) struct GuardResult {
     /// When starting a mitigation: the number of requests to this server in the last 60 seconds that it would have affected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) affected_requests: Option<u64>,
-    /// Whether the change is stored in the database. If not, send it to each server yourself. This server stores it once the database is
-    /// available.
+    /// Whether the change is stored in the database, including its synchronous standby. If not, send it to each server yourself. This
+    /// server stores it once the database is available.
     pub(super) stored: bool,
     /// Servers on which the change is in effect. Empty for a dry run.
     pub(super) confirmed_by: Vec<String>,
@@ -142,14 +142,20 @@ pub(crate) async fn apply(
         return Err(Problem::new(ProblemKind::NOT_FOUND).detail(detail));
     }
     let mitigations = &ops.host.guard.mitigations;
+    let barrier = ops.host.store.barrier();
     let entry = mitigations.apply(action, origin).map_err(to_problem)?;
     let confirmation = mitigations
         .confirm(&entry, ops.host.http.max_wait() / 2)
         .await;
+    // The change is in effect without the standby, so its absence is reported instead of failing the request.
+    let stored = confirmation.is_stored
+        && tokio::time::timeout(ops.host.http.max_wait() / 4, barrier.wait())
+            .await
+            .is_ok_and(|replicated| replicated.is_ok());
     Ok(GuardResult {
         server: entry.server,
         affected_requests: None,
-        stored: confirmation.is_stored,
+        stored,
         confirmed_by: confirmation.confirmed,
         unconfirmed: confirmation.unconfirmed,
     })
