@@ -273,6 +273,10 @@ fn each_column_with_unexplained_numbers_gets_a_proposal() {
             "sku,price,Stock status,Qty,Count\nA,9,low,4 boxes,2",
             "Qty=quantity Count=ignore",
         ),
+        (
+            "sku,price,QOH,Note,Rest,Span\nA,9,12 pcs,Unit 12,3Stk.,12 cm",
+            "QOH=ignore Rest=ignore",
+        ),
         ("sku,name,New\nA,Lamp,€5.00", "New=ignore"),
         ("sku,name,\nA,Lamp,17.00", "=ignore"),
         ("Handle,Title,Price,New price\na,A,9,8", "New price=ignore"),
