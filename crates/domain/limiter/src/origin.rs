@@ -178,6 +178,15 @@ impl Origin {
         missed.take_while(move |&(since_us, _)| since_us <= now_us)
     }
 
+    /// Whether the buckets start empty at a moment that this clock has not reached, because a clock was ahead at the limit's creation.
+    ///
+    /// An unknown bucket would then stay empty. The limit evidently exists, so a backend stores the bucket, and fills it from now on.
+    pub(crate) fn is_ahead(&self, start: Start, now_us: u64) -> bool {
+        let history = self.history.as_ref();
+        self.initial == Initial::Empty
+            && history.is_some_and(|history| start.own(history.created_us) > now_us)
+    }
+
     /// Returns an unknown bucket of a backend that can lose its buckets.
     pub(crate) fn bucket(&self, shape: Shape, start: Start) -> Bucket {
         let full = Bucket::full(shape, start.own_us);

@@ -194,20 +194,28 @@ impl DurableBuckets {
         let shared = self.loaded.get(&overflow);
         let shared =
             shared.and_then(|shared| shared.inherit(shape, origin, Start::default(), now_us));
-        shared.unwrap_or_else(|| LendingBucket::new(origin.durable_bucket(shape, now_us), shape))
+        let mut unknown = shared
+            .unwrap_or_else(|| LendingBucket::new(origin.durable_bucket(shape, now_us), shape));
+        if origin.is_ahead(Start::default(), now_us) && unknown.step_back(now_us) {
+            self.keep(bucket, self.paying_row(bucket), unknown.clone());
+        }
+        unknown
     }
 
     /// Returns the key of the row that pays for a bucket, and a copy of its content.
     fn open(&mut self, now_us: u64, bucket: &BucketRef) -> (String, LendingBucket) {
+        (self.paying_row(bucket), self.state(now_us, bucket))
+    }
+
+    fn paying_row(&self, bucket: &BucketRef) -> String {
         let is_own = self.loaded.contains_key(&bucket.key)
             || bucket.origin.is_override
             || self.has_room(&bucket.key);
-        let key = if is_own {
+        if is_own {
             bucket.key.clone()
         } else {
             bucket.overflow_key()
-        };
-        (key, self.state(now_us, bucket))
+        }
     }
 
     fn has_room(&self, key: &str) -> bool {

@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use stanchion_kernel::{Clock, Timestamp};
 use stanchion_limiter::backend::Backend;
-use stanchion_limiter::{Check, Decision, Initial, Limit, LimiterError, Rate};
+use stanchion_limiter::{Check, Decision, Initial, Limit, LimitHistory, LimiterError, Rate};
+use stanchion_testkit::eventually;
 
 pub(crate) async fn try_check(
     backend: &dyn Backend,
@@ -62,4 +64,17 @@ pub(crate) async fn assert_overflow_is_strict(backend: &dyn Backend, make_room: 
         let decision = check(backend, &flooded, key, 3).await;
         assert!(decision.allowed, "full buckets take no room");
     }
+}
+
+/// Checks a limit that starts empty, and was created while the clock was two hours ahead.
+pub(crate) async fn assert_limit_from_the_future_fills(backend: &dyn Backend) {
+    let limit = Limit::new("ahead", Rate::per_second(5), 1).expect("a limit");
+    let created = Timestamp::from_micros(Clock::system().now().as_micros() + 7_200_000_000);
+    let history = LimitHistory::new(created, limit.shape());
+    let limit = limit
+        .with_initial(Initial::Empty)
+        .with_history(Some(history));
+    assert!(!allows(backend, &limit, "key").await);
+    let has_token = || allows(backend, &limit, "key");
+    eventually("the bucket fills", Duration::from_secs(30), has_token).await;
 }

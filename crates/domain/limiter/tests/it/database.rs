@@ -81,6 +81,7 @@ fn earlier(mut state: Vec<u8>, by_us: i64) -> Vec<u8> {
 on_both_databases!(
     the_database_conforms,
     the_database_lends,
+    a_limit_that_was_created_while_the_clock_was_ahead_fills,
     a_bucket_that_was_emptied_while_the_clock_was_ahead_refills,
     most_checks_of_a_leased_limit_cost_no_write,
     two_servers_admit_the_limit_and_a_lost_transaction_one_burst_more,
@@ -142,6 +143,11 @@ async fn a_bucket_that_was_emptied_while_the_clock_was_ahead_refills(url: &str) 
         age(store.clone(), Duration::from_secs(70)).await;
         assert!(allows(&database, &limit, key).await, "{key}");
     }
+}
+
+async fn a_limit_that_was_created_while_the_clock_was_ahead_fills(url: &str) {
+    let store = store(url).await;
+    crate::calls::assert_limit_from_the_future_fills(&Database::new(&store, ROOM)).await;
 }
 
 fn leased(buckets: Arc<impl BucketStore + 'static>, servers: &ServerCount) -> Leased {

@@ -63,3 +63,9 @@ async fn keys_beyond_the_bound_of_a_limit_share_a_bucket_until_others_are_full()
     let memory = Memory::new(MemoryConfig { buckets, shards }, clock);
     assert_overflow_is_strict(&memory, async || hand.advance(Duration::from_secs(1))).await;
 }
+
+#[tokio::test]
+async fn a_limit_that_was_created_while_the_clock_was_ahead_fills() {
+    let memory = Memory::new(MemoryConfig::default(), Clock::system());
+    crate::calls::assert_limit_from_the_future_fills(&memory).await;
+}

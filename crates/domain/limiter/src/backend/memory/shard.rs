@@ -111,8 +111,10 @@ impl Shard {
             return operation(bucket).0;
         }
         let mut bucket = self.unknown(check, now_us);
+        let has_stepped_back =
+            check.limit().origin().is_ahead(self.start, now_us) && bucket.step_back(now_us);
         let (level, has_changed) = operation(&mut bucket);
-        if has_changed {
+        if has_changed || has_stepped_back {
             let is_own = self.make_room(check, now_us) || check.limit().origin().is_override;
             self.keep(check, bucket, is_own);
         }

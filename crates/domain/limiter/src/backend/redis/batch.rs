@@ -47,7 +47,7 @@ pub(super) fn encode(
     mut command: Cmd,
     epoch_key: &str,
     config: &RedisConfig,
-    is_managed: bool,
+    is_managed: Option<bool>,
     operations: &[&Operation],
 ) -> Cmd {
     let mut arguments = Arguments::default();
@@ -62,11 +62,12 @@ pub(super) fn encode(
     }
     command.arg(match (config.quarantine, config.acknowledged_by) {
         (None, 0) => "unprotected",
-        _ if is_managed => "managed",
+        _ if is_managed == Some(true) => "managed",
         (Some(_), _) => "fenced",
         (None, _) => "acknowledged",
     });
     command.arg(micros(config.quarantine_after_loss()));
+    command.arg(u8::from(is_managed.is_some()));
     for word in &arguments.arguments {
         command.arg(word.as_slice());
     }

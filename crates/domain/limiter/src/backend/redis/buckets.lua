@@ -1,7 +1,8 @@
 -- Performs operations on buckets, in their order and at one time of the server's clock.
 --
 -- KEYS: the key of the epoch, the key of the node, and the keys of the buckets.
--- ARGV: the mode ("fenced", "acknowledged", "managed" or "unprotected"), the quarantine in microseconds, and the operations:
+-- ARGV: the mode ("fenced", "acknowledged", "managed" or "unprotected"), the quarantine in microseconds, 1 if the caller has read
+-- the server's settings or else 0, and the operations:
 --   check n (bucket cost)*n                          takes all costs or none
 --   charge bucket cost                               takes a cost, below zero if necessary
 --   refund bucket cost                               returns a cost; from 2^53 on it resets the bucket
@@ -16,7 +17,7 @@
 local clock = redis.call('TIME')
 local now = tonumber(clock[1]) * 1e6 + tonumber(clock[2])
 
-local at_word = 2
+local at_word = 3
 local function word()
     at_word = at_word + 1
     return ARGV[at_word]
@@ -76,7 +77,12 @@ local function may_have_lost_debits()
 end
 
 local is_first = not epoch
-if not start or start > now or may_have_lost_debits() then
+local has_epoch = start and start <= now
+if not has_epoch or may_have_lost_debits() then
+    if has_epoch and ARGV[3] == '0' then
+        -- A managed Redis would keep its buckets, and any other must not use them. The caller's next probe tells which this is.
+        return redis.error_reply('ERR Redis has failed over, and its settings have not been read yet')
+    end
     start = now
     epoch = identity .. '-' .. string.format('%.0f', start)
     redis.call('SET', KEYS[1], epoch)
@@ -188,6 +194,11 @@ local function unknown(initial, history, burst)
     return math.min(tokens, burst), at
 end
 
+-- Returns the moment before which the unknown buckets of a limit do not fill, or 0; see `Origin::is_ahead`.
+local function empty_until(initial, history)
+    return initial == 'empty' and tonumber(string.match(history, '^%d+') or 0) or 0
+end
+
 -- Sets the content, which is not below the largest debt.
 local function set_units(bucket, units)
     local full = bucket.burst * bucket.per_token
@@ -285,6 +296,9 @@ local function take_bucket(keeps_shape)
                 per_token = shape.per_token, per_micro = shape.per_micro, burst = shape.burst,
                 units = tokens * shape.per_token, at = at, leases = {}, lent = 0,
             }
+            if empty_until(initial, history) > now then
+                changed[place] = true
+            end
         end
         loaded[place], bucket.initial, bucket.history = bucket, initial, history
         step_back(bucket, place)
@@ -457,6 +471,7 @@ for place in pairs(changed) do
     local ends = bucket.at + (bucket.burst * bucket.per_token - bucket.units) / bucket.per_micro
     -- After a reset, a bucket can have more tokens than an unknown one. It must live until that is full too.
     local tokens, at = unknown(bucket.initial, bucket.history, bucket.burst)
+    at = math.max(at, empty_until(bucket.initial, bucket.history))
     ends = math.max(ends, at + (bucket.burst - tokens) * bucket.per_token / bucket.per_micro)
     for _, lease in ipairs(bucket.leases) do
         table.insert(held, lease.id)

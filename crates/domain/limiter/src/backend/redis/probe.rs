@@ -32,10 +32,10 @@ impl Seen {
         seen.as_ref().map(|status| status.promise)
     }
 
-    /// Whether Redis is known to be [managed](FailoverStatus::is_managed).
-    pub(super) fn is_managed(&self) -> bool {
+    /// Whether Redis is [managed](FailoverStatus::is_managed); `None` before the first contact.
+    pub(super) fn is_managed(&self) -> Option<bool> {
         let seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        seen.as_ref().is_some_and(|status| status.is_managed)
+        seen.as_ref().map(|status| status.is_managed)
     }
 
     /// Stores and logs a changed status.

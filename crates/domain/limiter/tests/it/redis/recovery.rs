@@ -5,14 +5,17 @@ use std::time::Duration;
 
 use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
 use stanchion_limiter::backend::{
-    Backend as _, Leased, LeasedConfig, MemoryConfig, Redis, RedisConfig, WithFallback,
+    Backend as _, Leased, LeasedConfig, MemoryConfig, Redis, RedisAddress, RedisConfig,
+    WithFallback,
 };
 use stanchion_limiter::{Check, Fallback, Initial, Limit, LimitHistory, Rate, ServerCount};
-use stanchion_testkit::{Redis as Server, RedisOptions, Sentinels, SentinelsOptions, eventually};
+use stanchion_testkit::{
+    Proxy, Redis as Server, RedisOptions, Sentinels, SentinelsOptions, eventually,
+};
 
 use super::failover::fleet::{self, DEADLINE};
 use super::{config, connect};
-use crate::calls::{allows, check, left};
+use crate::calls::{allows, check, left, try_check};
 
 /// A quarantine that outlasts the test.
 fn fenced(server: &Server) -> RedisConfig {
@@ -287,9 +290,38 @@ async fn a_managed_redis_keeps_its_buckets_in_a_failover_and_states_the_bound() 
     assert!(allows(&redis, &limit, "spent").await);
     knows(&new, "spent").await;
     new.command(&["REPLICAOF", "NO", "ONE"]).await;
+    check_before_the_first_probe(&new, &limit).await;
     let redis = connect(fenced(&new)).await;
     assert_kept(&redis, &limit).await;
     assert!(check(&redis, &limit, "spent", 0).await.bound >= limit.burst());
     new.command(&["FLUSHALL"]).await;
     assert!(!allows(&redis, &limit, "spent").await);
+}
+
+/// Starts a backend while Redis is unreachable, and lets a check reach Redis before the settings are known.
+async fn check_before_the_first_probe(server: &Server, limit: &Limit) {
+    let proxy = Proxy::start(("127.0.0.1", server.port()));
+    proxy.cut();
+    let config = RedisConfig {
+        place: RedisAddress::Single(format!("redis://{}", proxy.addr())),
+        probe_every: Duration::from_hours(1),
+        ..fenced(server)
+    };
+    let redis = connect(config).await;
+    assert_eq!(redis.failover_status(), None);
+    proxy.heal();
+    eventually("the script refuses the check", DEADLINE, || async {
+        let checked = try_check(&redis, limit, "unused", 1).await;
+        let error = checked.expect_err("no decision");
+        error.to_string().contains("settings have not been read")
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "needs Redis"]
+async fn a_limit_that_was_created_while_the_clock_was_ahead_fills() {
+    let server = Server::start(RedisOptions::default()).await;
+    crate::calls::assert_limit_from_the_future_fills(&connect(config(&server, "ahead")).await)
+        .await;
 }
