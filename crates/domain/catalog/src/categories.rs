@@ -168,7 +168,7 @@ impl Catalog {
 
     /// Checks that the products exist that an edit features. [`Tree::put`] rejects a malformed or overlong list.
     async fn check_featured(&self, edit: &CategoryEdit) -> Result<(), CatalogError> {
-        let (CategoryEdit::Replace(fields) | CategoryEdit::Patch(fields)) = edit;
+        let (CategoryEdit::Put(fields) | CategoryEdit::Patch(fields)) = edit;
         let ids = Vec::<Uuid>::deserialize(&fields["featured"]).unwrap_or_default();
         if ids.len() > MAX_FEATURED {
             return Ok(());

@@ -104,13 +104,12 @@ impl Tree {
     ) -> Result<SavedCategory, CatalogError> {
         let current = self.categories.get(key).cloned();
         let (implied_parent, name) = split(key);
-        let (mut document, patch) = match edit {
-            CategoryEdit::Replace(fields) => (json!({"parent": implied_parent}), fields),
-            CategoryEdit::Patch(patch) => (
-                json!(current.as_ref().ok_or(CatalogError::NotFound)?),
-                patch,
-            ),
+        let mut document = match (&current, edit) {
+            (Some(current), _) => json!(current),
+            (None, CategoryEdit::Put(_)) => json!({"parent": implied_parent}),
+            (None, CategoryEdit::Patch(_)) => return Err(CatalogError::NotFound),
         };
+        let (CategoryEdit::Put(patch) | CategoryEdit::Patch(patch)) = edit;
         json_patch::merge(&mut document, patch);
         let mut errors = Vec::new();
         check_line(&mut errors, "/key", key, MAX_CATEGORY);

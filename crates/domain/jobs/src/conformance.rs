@@ -120,6 +120,7 @@ macro_rules! conformance_cases {
             lists::ended_jobs_are_counted_once_by_queue,
             lists::holders_are_listed_with_the_number_of_their_jobs,
             schedules::a_tick_is_fired_once_by_two_servers,
+            schedules::a_schedule_replaces_only_the_definition_that_was_read,
             schedules::a_tick_before_the_last_one_is_not_fired,
             schedules::a_schedule_that_is_ahead_of_the_clock_starts_again,
             schedules::stored_schedules_are_bounded_and_belong_to_their_producer,

@@ -90,7 +90,11 @@ impl Schedule {
     async fn store(&mut self, jobs: &Jobs, now: Timestamp) -> Result<(), StoreError> {
         let mut row = self.row.clone();
         row.fired = now;
-        self.row.fired = jobs.job_store().put_schedule(row).await?.unwrap_or(now);
+        self.row.fired = jobs
+            .job_store()
+            .put_schedule(row, None)
+            .await?
+            .unwrap_or(now);
         self.is_stored = true;
         Ok(())
     }

@@ -127,6 +127,7 @@ macro_rules! conformance_cases {
             locations::a_changed_cart_keeps_its_allocations_and_its_list,
             locations::a_transfer_moves_only_units_on_the_shelf,
             locations::a_count_needs_its_location_once_there_are_several,
+            locations::concurrent_edits_of_a_location_keep_each_others_fields,
             locations::locations_are_bounded_and_deleted_only_without_units,
             locations::only_one_of_a_delivery_and_the_deletion_of_its_location_succeeds,
             unsellable::units_at_an_unsellable_location_back_no_promise,
@@ -255,7 +256,8 @@ impl Subject {
             priority: -1,
             sellable,
         };
-        Locations::new(&self.store).put(&location).await
+        let (_, is_new) = Locations::new(&self.store).put(&location).await?;
+        Ok(is_new)
     }
 
     async fn allow_backorders(&self, sku: &str, limit: i64) {

@@ -29,7 +29,7 @@ pub use builder::StockBuilder;
 pub use config::{StockConfig, UncountedSkus};
 pub use decide::{RESERVATION_TOPIC, SHORTAGE_TOPIC, TOPIC};
 pub use error::{Invalid, StockError};
-pub use locations::{Locations, MAX_LOCATION_NAME};
+pub use locations::{LocationEdit, Locations, MAX_LOCATION_NAME};
 pub use model::{
     Allocation, BACKORDER, DEFAULT_LOCATION, FormerSku, HeldLine, LedgerEntry, Level, Line, Lines,
     LinesError, Location, MAX_BUNDLES, MAX_CART_SKUS, MAX_COMPONENTS, MAX_LINES, MAX_LOCATION_CODE,

@@ -31,6 +31,30 @@ pub(crate) const IN_USE: &str = include_str!("locations/in_use.sql");
 /// Number of stock rows that one statement searches for units.
 const PAGE: i64 = 20_000;
 
+/// The fields to set in a [`Location`]. `None` keeps the stored value.
+#[derive(Clone, Debug)]
+pub struct LocationEdit {
+    /// Code of the location.
+    pub code: String,
+    /// Display name.
+    pub name: String,
+    /// A new location has 0 by default.
+    pub priority: Option<i32>,
+    /// A new location is sellable by default.
+    pub sellable: Option<bool>,
+}
+
+impl From<&Location> for LocationEdit {
+    fn from(location: &Location) -> Self {
+        Self {
+            code: location.code.clone(),
+            name: location.name.clone(),
+            priority: Some(location.priority),
+            sellable: Some(location.sellable),
+        }
+    }
+}
+
 /// The locations in a database with the tables of [`MIGRATIONS`](crate::MIGRATIONS). Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Locations(Store);
@@ -51,17 +75,18 @@ impl Locations {
         Ok(Location::complete(stored.await?))
     }
 
-    /// Creates a location, or replaces the one with its code. Returns whether it is new. Only an empty location can change whether it is
-    /// sellable, and the default one cannot.
+    /// Creates or changes a location. Returns it, and whether it is new. Only an empty location can change whether it is sellable, and the
+    /// default one cannot.
     ///
     /// # Errors
     /// [`StockError::Invalid`], [`StockError::TooManyLocations`], [`StockError::LocationInUse`] or [`StockError::Store`].
-    pub async fn put(&self, new: &Location) -> Result<bool, StockError> {
-        check_location(Some(&new.code))?;
-        if !is_text(&new.name, MAX_LOCATION_NAME) {
+    pub async fn put(&self, edit: impl Into<LocationEdit>) -> Result<(Location, bool), StockError> {
+        let edit = edit.into();
+        check_location(Some(&edit.code))?;
+        if !is_text(&edit.name, MAX_LOCATION_NAME) {
             return Err(Invalid::LocationName.into());
         }
-        if new.code == DEFAULT_LOCATION && !new.sellable {
+        if edit.code == DEFAULT_LOCATION && edit.sellable == Some(false) {
             return Err(StockError::LocationInUse { sku: None });
         }
         let mut tx = self.0.begin().await?;
@@ -70,25 +95,32 @@ impl Locations {
             .await?;
         let stored = Query::new("stock_locations", LIST).run_in(&mut tx, location);
         let all = Location::complete(stored.await?);
-        let is_new = all.iter().all(|known| known.code != new.code);
+        let current = all.iter().find(|known| known.code == edit.code);
+        let is_new = current.is_none();
         if is_new && all.len() >= MAX_LOCATIONS {
             return Err(StockError::TooManyLocations);
         }
+        let (priority, sellable) =
+            current.map_or((0, true), |known| (known.priority, known.sellable));
+        let new = Location {
+            code: edit.code,
+            name: edit.name,
+            priority: edit.priority.unwrap_or(priority),
+            sellable: edit.sellable.unwrap_or(sellable),
+        };
         let put = Query::new("stock_put_location", PUT)
             .bind(new.code.clone())
             .bind(new.name.clone())
             .bind(new.priority)
             .bind(new.sellable);
-        let is_switched =
-            |known: &Location| known.code == new.code && known.sellable != new.sellable;
-        if all.iter().any(is_switched) {
+        if !is_new && new.sellable != sellable {
             let lock = Query::new("stock_lock_location", LOCK_ONE).bind(new.code.clone());
             lock.run_in(&mut tx, |_| Ok(())).await?;
             self.check_unused(&new.code, Some(&mut tx)).await?;
         }
         put.run_in(&mut tx, |_| Ok(())).await?;
         tx.commit().await?;
-        Ok(is_new)
+        Ok((new, is_new))
     }
 
     /// Returns the names that [`Locations::set_imported_name`] has recorded, by code.

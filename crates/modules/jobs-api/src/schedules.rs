@@ -1,16 +1,17 @@
 //! Recurring jobs from the configuration and from the database. Every server checks all of them, and one enqueues each tick.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use serde_json::value::RawValue;
 use stanchion_jobs::backend::ScheduleRow;
 use stanchion_jobs::cron::Cron;
 use stanchion_jobs::{JobId, Jobs, QueueName, RunAt, Schedule, StoreError, Uuid};
 use stanchion_web::auth::ScopeSet;
-use stanchion_web::{Problem, json};
+use stanchion_web::{Problem, ProblemKind, json};
 use utoipa::ToSchema;
 
 use crate::intake::OwnKinds;
@@ -48,6 +49,29 @@ impl ScheduleDefinition {
         let cron = Cron::parse(&self.cron).and_then(|cron| cron.in_time_zone(&self.time_zone));
         cron.map_err(to_problem)
     }
+}
+
+/// A definition without its defaults. The job's fields stay text, so that large numbers in its arguments are not rounded.
+#[derive(Deserialize, Serialize)]
+struct WrittenFields {
+    cron: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    time_zone: Option<String>,
+    job: BTreeMap<String, Box<RawValue>>,
+}
+
+/// Completes a definition with the fields that only the stored one has. An unreadable one is replaced.
+pub(crate) fn keep_omitted(sent: &str, stored: Option<&str>) -> Result<String, Problem> {
+    let _valid: ScheduleDefinition = json::parse(sent.as_bytes())?;
+    let mut merged: WrittenFields = json::parse(sent.as_bytes())?;
+    let stored = stored.filter(|text| serde_json::from_str::<ScheduleDefinition>(text).is_ok());
+    if let Some(Ok(stored)) = stored.map(serde_json::from_str::<WrittenFields>) {
+        merged.time_zone = merged.time_zone.or(stored.time_zone);
+        for (field, value) in stored.job {
+            merged.job.entry(field).or_insert(value);
+        }
+    }
+    serde_json::to_string(&merged).map_err(|_| ProblemKind::INTERNAL.into())
 }
 
 /// Checks a schedule by the rules for jobs of a caller with these scopes.

@@ -8,8 +8,8 @@ use stanchion_catalog::Status;
 use stanchion_kernel::Uuid;
 use stanchion_stock::{
     Adjust, Amend, Configure, Confirm, Count, Counted, DefaultThreshold, Fulfill, Line, Lines,
-    Location, Locations, Refusal, Release, Reservation, Reserve, Return, Short, State, Stock,
-    StockError, StockRow, Transaction, Transfer,
+    Location, LocationEdit, Locations, Refusal, Release, Reservation, Reserve, Return, Short,
+    State, Stock, StockError, StockRow, Transaction, Transfer,
 };
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -68,10 +68,10 @@ impl Sales {
         Ok(())
     }
 
-    /// Creates or replaces a location. Returns whether it is new.
-    pub async fn put_location(&self, location: &Location) -> Result<bool, ShopError> {
+    /// Creates or changes a location. Returns it, and whether it is new.
+    pub async fn put_location(&self, edit: LocationEdit) -> Result<(Location, bool), ShopError> {
         self.products.check_writable()?;
-        Ok(self.locations.put(location).await?)
+        Ok(self.locations.put(edit).await?)
     }
 
     /// Deletes a location without units. Returns whether it existed.

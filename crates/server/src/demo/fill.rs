@@ -10,7 +10,7 @@ use stanchion_catalog::{Catalog, CatalogError, CategoryEdit, ProductInput, View}
 use stanchion_kernel::{Entropy, Uuid};
 use stanchion_shop::{Products, Sales, ShopError};
 use stanchion_stock::{
-    Adjust, Configure, Confirm, DEFAULT_LOCATION, Line, Lines, Location, Refusal,
+    Adjust, Configure, Confirm, DEFAULT_LOCATION, Line, Lines, LocationEdit, Refusal,
     ReservationFilter, Reserve, Stock, StockError, Transfer,
 };
 use stanchion_web::auth::{ApiKey, QueueSet, Scope};
@@ -154,11 +154,11 @@ async fn add_locations(shop: &Products) -> Result<(), ShopError> {
         let code = code.to_owned();
         let name = name.to_owned();
         Sales::new(shop.clone())
-            .put_location(&Location {
-                sellable: true,
+            .put_location(LocationEdit {
                 code,
                 name,
-                priority,
+                priority: Some(priority),
+                sellable: Some(true),
             })
             .await?;
     }
@@ -190,7 +190,7 @@ async fn add_categories(catalog: &Catalog) -> anyhow::Result<()> {
             .map(|(position, (key, parent))| {
                 let name = key[..1].to_uppercase() + &key[1..];
                 let fields = json!({"name": name, "parent": parent, "position": position});
-                catalog.put_category(key, CategoryEdit::Replace(fields))
+                catalog.put_category(key, CategoryEdit::Put(fields))
             });
         try_join_all(puts).await?;
     }

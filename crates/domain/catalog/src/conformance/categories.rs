@@ -13,7 +13,7 @@ fn product(sku: &str, categories: &[&str]) -> ProductInput {
 }
 
 async fn put(subject: &Subject, key: &str, fields: Value) -> Result<Category, CatalogError> {
-    let edit = CategoryEdit::Replace(fields);
+    let edit = CategoryEdit::Put(fields);
     Ok(subject.catalog.put_category(key, edit).await?.category)
 }
 
@@ -215,8 +215,12 @@ pub(super) async fn seo_texts_and_the_menu_flag_of_a_category_are_stored(subject
     put(&subject, "Men", fields).await.expect("replaced");
     let rename = CategoryEdit::Patch(json!({"name": "Gentlemen"}));
     catalog.put_category("Men", rename).await.expect("changed");
+    set_slug(&subject, "Men", "gents").await;
+    put(&subject, "Men", json!({})).await.expect("kept");
     let expected = Category {
         name: "Gentlemen".to_owned(),
+        slug: "gents".to_owned(),
+        old_slugs: vec!["men".to_owned()],
         seo_title: Some("Menswear".to_owned()),
         seo_description: Some("Shirts".to_owned()),
         in_menu: false,
@@ -243,7 +247,9 @@ pub(super) async fn the_latest_old_slugs_lead_to_their_category(subject: Subject
     assert_eq!(path.expect("a path")[0].slug, "gents");
 
     // A category derives its own old slug again.
-    let restored = put(&subject, "Men", json!({})).await.expect("replaced");
+    let restored = put(&subject, "Men", json!({"slug": null}))
+        .await
+        .expect("reset");
     assert_eq!(restored.slug, "men");
     assert_eq!(restored.old_slugs, ["gents"]);
     assert_eq!(target(&subject, "gents").await.as_deref(), Some("Men"));

@@ -79,8 +79,8 @@ pub struct CategoryInput {
 /// A change of a category, as JSON with the fields of [`CategoryInput`].
 #[derive(Clone, Debug)]
 pub enum CategoryEdit {
-    /// Creates or replaces the category. Missing fields get their defaults.
-    Replace(serde_json::Value),
+    /// Like `Patch`, but creates the category if it is missing.
+    Put(serde_json::Value),
     /// Applies a JSON Merge Patch (RFC 7396) to an existing category.
     Patch(serde_json::Value),
 }

@@ -257,8 +257,13 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// later ticks are due. So does one whose definition changes, or whose last tick is more than a minute ahead of the clock.
     ///
     /// A schedule with a producer gets `None` if another producer has its name, or if it would exceed [`MAX_SCHEDULES`] or
-    /// [`MAX_SCHEDULES_PER_PRODUCER`].
-    async fn put_schedule(&self, row: ScheduleRow) -> Result<Option<Timestamp>, StoreError>;
+    /// [`MAX_SCHEDULES_PER_PRODUCER`]. So that it undoes no concurrent change, it also gets `None` unless `replaces` is the definition that
+    /// [`JobStore::schedules`] lists under its name, or `None` for a new name.
+    async fn put_schedule(
+        &self,
+        row: ScheduleRow,
+        replaces: Option<String>,
+    ) -> Result<Option<Timestamp>, StoreError>;
 
     /// Lists the schedules that have a producer, by name.
     async fn schedules(&self) -> Result<Vec<ScheduleRow>, StoreError>;

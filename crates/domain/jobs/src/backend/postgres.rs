@@ -467,7 +467,11 @@ impl JobStore for PostgresJobs {
         Ok(fired)
     }
 
-    async fn put_schedule(&self, row: ScheduleRow) -> Result<Option<Timestamp>, StoreError> {
+    async fn put_schedule(
+        &self,
+        row: ScheduleRow,
+        replaces: Option<String>,
+    ) -> Result<Option<Timestamp>, StoreError> {
         self.commit("jobs_put_schedule", async {
             let mut tx = self.postgres.begin().await?;
             sqlx::query(LOCK_SCHEDULES).execute(&mut *tx).await?;
@@ -477,7 +481,8 @@ impl JobStore for PostgresJobs {
                 .bind(row.producer)
                 .bind(row.fired.to_datetime())
                 .bind(i64::from(MAX_SCHEDULES))
-                .bind(i64::from(MAX_SCHEDULES_PER_PRODUCER));
+                .bind(i64::from(MAX_SCHEDULES_PER_PRODUCER))
+                .bind(replaces);
             let fired = put.fetch_optional(&mut *tx).await?;
             self.postgres.commit(tx).await?;
             Ok(fired.map(Timestamp::from_datetime))

@@ -353,7 +353,11 @@ impl JobStore for SqliteJobs {
         Ok(fired)
     }
 
-    async fn put_schedule(&self, row: ScheduleRow) -> Result<Option<Timestamp>, StoreError> {
+    async fn put_schedule(
+        &self,
+        row: ScheduleRow,
+        replaces: Option<String>,
+    ) -> Result<Option<Timestamp>, StoreError> {
         self.write("jobs_put_schedule", move |connection, now| {
             let in_total = MAX_SCHEDULES;
             let own = MAX_SCHEDULES_PER_PRODUCER;
@@ -367,6 +371,7 @@ impl JobStore for SqliteJobs {
                 in_total,
                 own,
                 now,
+                replaces,
             );
             let mut put = connection.prepare_cached(PUT_SCHEDULE)?;
             let fired = put.query_row(values, |row| row.get(0)).optional()?;

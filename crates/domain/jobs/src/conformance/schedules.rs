@@ -14,7 +14,12 @@ fn row(name: &str, producer: Option<&str>, fired: Timestamp) -> ScheduleRow {
 }
 
 async fn put(subject: &Subject, row: ScheduleRow) -> Option<Timestamp> {
-    subject.other.put_schedule(row).await.expect("a result")
+    let all = subject.other.schedules().await.expect("a list");
+    let old = all.into_iter().find(|old| old.name == row.name);
+    let put = subject
+        .other
+        .put_schedule(row, old.map(|old| old.definition));
+    put.await.expect("a result")
 }
 
 pub(super) async fn a_tick_is_fired_once_by_two_servers(subject: Subject) {
@@ -102,4 +107,24 @@ pub(super) async fn stored_schedules_are_bounded_and_belong_to_their_producer(su
     first.definition = "hourly".to_owned();
     assert_eq!(put(&subject, first.clone()).await, Some(later));
     assert_eq!(subject.backend.schedules().await.expect("a list")[0], first);
+}
+
+pub(super) async fn a_schedule_replaces_only_the_definition_that_was_read(subject: Subject) {
+    for (replaces, is_stored) in [
+        (Some("daily"), false),
+        (None, true),
+        (None, false),
+        (Some("hourly"), false),
+        (Some("daily"), true),
+    ] {
+        let row = row("report", Some("billing"), Timestamp::from_micros(0));
+        let put = subject
+            .backend
+            .put_schedule(row, replaces.map(str::to_owned));
+        assert_eq!(
+            put.await.expect("a result").is_some(),
+            is_stored,
+            "{replaces:?}"
+        );
+    }
 }

@@ -174,7 +174,7 @@ job_store! {
     holders() -> Result<Vec<(Worker, u64)>, StoreError>;
     requeue(requeue: Requeue) -> Result<Changed, StoreError>;
     prune(keep: Retention, limit: u32) -> Result<u64, StoreError>;
-    put_schedule(row: ScheduleRow) -> Result<Option<Timestamp>, StoreError>;
+    put_schedule(row: ScheduleRow, replaces: Option<String>) -> Result<Option<Timestamp>, StoreError>;
     schedules() -> Result<Vec<ScheduleRow>, StoreError>;
     delete_schedule(name: String, of: Option<String>) -> Result<bool, StoreError>;
     now() -> Result<Timestamp, StoreError>;

@@ -4,8 +4,8 @@ use super::{
     Subject, adjust, amend, is_short, move_to, paid, refusal, reserve, reserve_from, transfer,
 };
 use crate::{
-    Adjust, Count, Counted, Invalid, Location, Locations, MAX_LOCATIONS, MovementKind, Refusal,
-    Reservation, StockError,
+    Adjust, Count, Counted, Invalid, Location, LocationEdit, Locations, MAX_LOCATIONS,
+    MovementKind, Refusal, Reservation, StockError,
 };
 
 /// The allocations of all lines, as in `A berlin 2, A paris 1`.
@@ -278,4 +278,22 @@ pub(super) async fn only_one_of_a_delivery_and_the_deletion_of_its_location_succ
             other => panic!("{other:?}"),
         }
     }
+}
+
+pub(super) async fn concurrent_edits_of_a_location_keep_each_others_fields(subject: Subject) {
+    let locations = Locations::new(&subject.store);
+    let edits = [(Some(7), None), (None, Some(false)), (None, None)];
+    let puts = edits.map(|(priority, sellable)| {
+        locations.put(LocationEdit {
+            code: "berlin".to_owned(),
+            name: "Berlin".to_owned(),
+            priority,
+            sellable,
+        })
+    });
+    for result in join_all(puts).await {
+        result.expect("stored");
+    }
+    let all = locations.list().await.expect("a list");
+    assert_eq!((all[1].priority, all[1].sellable), (7, false));
 }

@@ -5,7 +5,6 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use serde::Serialize;
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
 use stanchion_jobs::backend::{MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, ScheduleRow};
 use stanchion_jobs::{Args, QueueName};
 use stanchion_kernel::Timestamp;
@@ -16,7 +15,10 @@ use utoipa::ToSchema;
 
 use crate::api::{JobsApi, only_producer};
 use crate::problems::{DeleteScheduleProblems, JobProblem, PutScheduleProblems};
-use crate::schedules::{ScheduleDefinition, parse};
+use crate::schedules::{ScheduleDefinition, keep_omitted, parse};
+
+/// Attempts to store a schedule that other requests are changing too.
+const ATTEMPTS: usize = 8;
 
 /// Recurring job.
 #[derive(Serialize, ToSchema)]
@@ -71,11 +73,10 @@ pub(crate) async fn list_schedules(
     Ok(Json(ScheduleList { items }))
 }
 
-/// Create or replace a schedule
+/// Create or update a schedule
 ///
 /// Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same scopes as for
-/// `POST /v1/jobs`. Repeating the request is safe. If the schedule has `time_zone`, `job.unique` or `job.policy`, its replacement must have
-/// that field too. To reset them, send `UTC`, `null` and `{}` respectively.
+/// `POST /v1/jobs`. Repeating the request is safe. Omitted fields keep their values, and so do those of `job`.
 #[utoipa::path(put, path = "/v1/schedules/{name}", tag = "jobs", request_body = ScheduleDefinition,
     params(("name" = String, Path, description = "Name of the schedule", pattern = "^[a-z][a-z0-9._-]{0,63}$")),
     responses((status = 200, description = "The schedule", body = ScheduleView), PutScheduleProblems))]
@@ -90,31 +91,43 @@ pub(crate) async fn put_schedule(
     let compact = Args::compact(&input.value);
     let definition = compact.as_ref().map_or(input.value.get(), Args::as_str);
     let job_store = api.jobs.job_store();
-    let now = job_store.now().await?;
-    let row = ScheduleRow {
-        name: name.to_string(),
-        definition: definition.to_owned(),
-        producer: Some(caller.key()),
-        fired: now,
-    };
-    parse(row.clone(), &api.own_kinds, &caller.scopes)?;
-    caller.require_queue(&queue_of(&row))?;
-    require_explicit_resets(&api, &caller, &row).await?;
-    if is_in_other_queue(&api, &caller, &name).await?
-        || job_store.put_schedule(row.clone()).await?.is_none()
-    {
-        let all = job_store.schedules().await?;
-        let detail = if all.iter().any(|other| other.name == row.name) {
-            "a schedule with this name belongs to other credentials".to_owned()
-        } else {
-            format!(
-                "there can be at most {MAX_SCHEDULES} schedules, and {MAX_SCHEDULES_PER_PRODUCER} per API key"
-            )
+    let conflict = || Problem::new(JobProblem::SCHEDULE_CONFLICT);
+    let producer = Some(caller.key());
+    let mut old = find(&api, &name).await?;
+    for _ in 0..ATTEMPTS {
+        let replaces = old
+            .as_ref()
+            .filter(|old| old.producer == producer && is_in_queues(&caller, old))
+            .map(|old| old.definition.clone());
+        let now = job_store.now().await?;
+        let row = ScheduleRow {
+            name: name.to_string(),
+            definition: keep_omitted(definition, replaces.as_deref())?,
+            producer: producer.clone(),
+            fired: now,
         };
-        return Err(Problem::new(JobProblem::SCHEDULE_CONFLICT).detail(detail));
+        parse(row.clone(), &api.own_kinds, &caller.scopes)?;
+        caller.require_queue(&queue_of(&row))?;
+        if old.is_some() && replaces.is_none() {
+            return Err(conflict().detail("a schedule with this name belongs to other credentials"));
+        }
+        if job_store
+            .put_schedule(row.clone(), replaces)
+            .await?
+            .is_some()
+        {
+            tracing::info!(schedule = %name, by = caller.key(), "stored a schedule");
+            return Ok(Json(view(row, now)));
+        }
+        let current = find(&api, &name).await?;
+        if old.is_none() && current.is_none() {
+            return Err(conflict().detail(format!(
+                "there can be at most {MAX_SCHEDULES} schedules, and {MAX_SCHEDULES_PER_PRODUCER} per API key"
+            )));
+        }
+        old = current;
     }
-    tracing::info!(schedule = %name, by = caller.key(), "stored a schedule");
-    Ok(Json(view(row, now)))
+    Err(conflict().detail("other requests keep changing this schedule; try again"))
 }
 
 /// Delete a schedule
@@ -162,37 +175,13 @@ async fn is_in_other_queue(
     if caller.queues.names().is_none() {
         return Ok(false);
     }
-    let mut rows = api.schedules.stored().await?.into_iter();
-    Ok(rows.any(|row| row.name == name.as_str() && !is_in_queues(caller, &row)))
+    let row = find(api, name).await?;
+    Ok(row.is_some_and(|row| !is_in_queues(caller, &row)))
 }
 
-/// Refuses a replacement that would reset the time zone, the unique key or the policy just because it omits the field.
-async fn require_explicit_resets(
-    api: &JobsApi,
-    caller: &Caller,
-    new: &ScheduleRow,
-) -> Result<(), Problem> {
-    let stored = api.schedules.stored().await?;
-    let old = stored.iter().find(|old| {
-        old.name == new.name && old.producer == new.producer && is_in_queues(caller, old)
-    });
-    for (pointer, default) in [
-        ("/time_zone", json!("UTC")),
-        ("/job/unique", Value::Null),
-        ("/job/policy", json!({})),
-    ] {
-        let field_of = |row: &ScheduleRow| {
-            let definition: Value = serde_json::from_str(&row.definition).ok()?;
-            definition.pointer(pointer).cloned()
-        };
-        let was_set = old.and_then(field_of).is_some_and(|old| old != default);
-        if was_set && field_of(new).is_none() {
-            let message =
-                format!("is required because the schedule has it; send {default} to reset it");
-            return Err(Problem::invalid(pointer, message));
-        }
-    }
-    Ok(())
+async fn find(api: &JobsApi, name: &QueueName) -> Result<Option<ScheduleRow>, Problem> {
+    let mut rows = api.schedules.stored().await?.into_iter();
+    Ok(rows.find(|row| row.name == name.as_str()))
 }
 
 fn require_unconfigured(api: &JobsApi, name: &QueueName) -> Result<(), Problem> {

@@ -78,13 +78,13 @@ pub(crate) async fn get_category(
     Ok(Json(category.ok_or(ProblemKind::NOT_FOUND)?))
 }
 
-/// Create or replace a category
+/// Create or update a category
 ///
-/// Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing.
+/// Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing.
 #[utoipa::path(put, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey),
     request_body(content = CategoryInput, description = "The category"),
     responses(
-        (status = 200, description = "Replaced category", body = Category),
+        (status = 200, description = "Updated category", body = Category),
         (status = 201, description = "New category", body = Category),
         EditProblems,
     ))]
@@ -93,7 +93,7 @@ pub(crate) async fn replace_category(
     CategoryKey(key): CategoryKey,
     body: Strict<serde_json::Value>,
 ) -> Result<(StatusCode, Json<Category>), Problem> {
-    let edit = CategoryEdit::Replace(body.value);
+    let edit = CategoryEdit::Put(body.value);
     let saved = shop.products.put_category(&key, edit).await?;
     let status = if saved.is_new {
         StatusCode::CREATED

@@ -7,7 +7,7 @@ use axum::extract::{FromRequestParts, State};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use serde::{Deserialize, Serialize};
-use stanchion_stock::Location;
+use stanchion_stock::{Location, LocationEdit};
 use stanchion_web::extract::{Strict, named};
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::{IntoParams, ToSchema};
@@ -82,12 +82,12 @@ pub(crate) async fn get_location(
     Ok(Json(location.ok_or(ProblemKind::NOT_FOUND)?))
 }
 
-/// Create or replace a location
+/// Create or update a location
 ///
 /// A new priority applies to later reservations. Existing ones keep their allocations.
 #[utoipa::path(put, path = "/v1/locations/{code}", tag = "stock", params(Code), request_body = LocationInput,
     responses(
-        (status = 200, description = "Replaced location", body = Location),
+        (status = 200, description = "Updated location", body = Location),
         (status = 201, description = "New location", body = Location),
         PutLocationProblems,
     ))]
@@ -108,20 +108,14 @@ pub(crate) async fn replace_location(
             "cannot change: create another location, and transfer the units",
         ));
     }
-    // Correcting a name must neither put quarantined units on sale nor change where orders ship from.
-    let all = shop.sales.locations().list().await.map_err(to_problem)?;
-    let current = all.iter().find(|known| known.code == code);
-    let location = Location {
+    let edit = LocationEdit {
         code,
         name,
-        priority: priority
-            .or(current.map(|known| known.priority))
-            .unwrap_or(0),
-        sellable: sellable
-            .or(current.map(|known| known.sellable))
-            .unwrap_or(true),
+        priority,
+        sellable,
     };
-    let status = if shop.sales.put_location(&location).await? {
+    let (location, is_new) = shop.sales.put_location(edit).await?;
+    let status = if is_new {
         StatusCode::CREATED
     } else {
         StatusCode::OK

@@ -15,8 +15,7 @@ use crate::world::{Fetch as _, FromWorld as _, Options, Pending as _, SOON, Worl
 on_both_databases! {
     a_producer_reads_the_result_of_its_own_job_only
     a_schedule_belongs_to_its_key_and_enqueues_its_job
-    a_schedule_loses_its_unique_key_only_on_request
-    a_schedule_loses_its_policy_and_time_zone_only_on_request
+    concurrent_updates_of_a_schedule_keep_omitted_fields
 }
 
 async fn a_producer_reads_the_result_of_its_own_job_only(client: Client) {
@@ -54,39 +53,40 @@ async fn put(client: &Client, key: &str, more: Value) -> Response {
 /// Stores a schedule that has missed many ticks, and claims the job that the server then enqueues.
 async fn missed(client: &Client, mut row: ScheduleRow) -> Value {
     row.fired = Timestamp::from_micros(0);
-    client.world.job_store.put_schedule(row).await.unwrap();
+    client
+        .world
+        .job_store
+        .put_schedule(row, None)
+        .await
+        .unwrap();
     client.world.jobs.start().await.unwrap();
     let has_job = async || client.count("/v1/jobs").await == 1;
     eventually("a job is enqueued", SOON, has_job).await;
     client.take(json!({})).await
 }
 
-async fn a_schedule_loses_its_unique_key_only_on_request(client: Client) {
+async fn concurrent_updates_of_a_schedule_keep_omitted_fields(client: Client) {
     let own = &client.worker;
-    let with = |unique: Value| json!({"job": {"kind": "greet", "queue": "mail", "unique": unique}});
-    put(&client, own, with(json!({"key": "all"}))).ok().await;
-    put(&client, own, json!({})).invalid_at("/job/unique").await;
-    put(&client, own, with(Value::Null)).ok().await;
-    put(&client, own, json!({})).ok().await;
-}
-
-async fn a_schedule_loses_its_policy_and_time_zone_only_on_request(client: Client) {
-    let own = &client.worker;
-    let with = |policy: Value| json!({"job": {"kind": "greet", "queue": "mail", "policy": policy}});
-    put(&client, own, with(json!({"max_attempts": 1})))
-        .ok()
-        .await;
-    put(&client, own, json!({})).invalid_at("/job/policy").await;
-    put(&client, own, with(json!({}))).ok().await;
-
-    let body = json!({"cron": "0 0 1 1 *", "job": {"kind": "greet", "queue": "mail"}});
-    let without_zone = || {
+    let job = |more: Value| merged(json!({"kind": "greet", "queue": "mail"}), &more);
+    let update = |more: Value| {
+        let body = json!({"cron": "0 0 2 1 *", "job": job(more)});
         let request = client.world.request(Method::PUT, "/v1/schedules/yearly");
-        request.bearer_auth(own).json(&body).fetch()
+        request.bearer_auth(own).json(&body).fetch().ok()
     };
-    without_zone().invalid_at("/time_zone").await;
-    put(&client, own, json!({"time_zone": "UTC"})).ok().await;
-    without_zone().ok().await;
+    put(&client, own, json!({})).ok().await;
+    tokio::join!(
+        update(json!({"unique": {"key": "all"}})),
+        update(json!({"policy": {"max_attempts": 1}})),
+        update(json!({"args": [7]})),
+    );
+    let kept = update(json!({})).await;
+    let all = json!({"unique": {"key": "all"}, "policy": {"max_attempts": 1}, "args": [7]});
+    assert_eq!(kept["definition"]["job"], job(all));
+    assert_eq!(kept["definition"]["time_zone"], "Asia/Tokyo");
+
+    let defaults = json!({"unique": null, "policy": {}, "args": null});
+    let reset = update(defaults.clone()).await;
+    assert_eq!(reset["definition"]["job"], job(defaults));
 }
 
 async fn a_schedule_belongs_to_its_key_and_enqueues_its_job(client: Client) {

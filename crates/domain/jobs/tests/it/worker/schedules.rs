@@ -21,7 +21,7 @@ pub(super) async fn two_workers_run_a_schedule_once(subject: Subject) {
         producer: None,
         fired: missed,
     };
-    subject.backend.put_schedule(row).await.unwrap();
+    subject.backend.put_schedule(row, None).await.unwrap();
     let elsewhere = Store::connect(subject.store.config().clone())
         .await
         .unwrap();

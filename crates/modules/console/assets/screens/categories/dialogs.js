@@ -33,7 +33,7 @@ export async function createCategory(tree, parent) {
           { pointer: "/name", message: "belongs to another category here" },
         ],
       });
-    // A renamed or moved category keeps its key, and a PUT would replace it.
+    // A renamed or moved category keeps its key, and a PUT would change it.
     const wanted = [parent, name.replaceAll("/", "-")]
       .filter(Boolean)
       .join("/")

@@ -190,7 +190,10 @@ impl Places {
 
     async fn save(&self, location: &Location) -> Result<(), ImportFailure> {
         if let Some(sales) = &self.writer {
-            sales.put_location(location).await.map_err(to_catalog)?;
+            sales
+                .put_location(location.into())
+                .await
+                .map_err(to_catalog)?;
         }
         Ok(())
     }
