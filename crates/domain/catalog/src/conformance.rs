@@ -6,6 +6,7 @@ mod images;
 mod lists;
 mod prices;
 mod reads;
+mod retention;
 mod searches;
 mod slugs;
 mod variants;
@@ -50,6 +51,8 @@ macro_rules! conformance_cases {
             writes::a_merge_patch_changes_only_its_fields,
             writes::a_deleted_product_cannot_be_read_and_has_a_new_version,
             writes::a_deleted_sku_can_be_used_again,
+            retention::a_deleted_product_is_removed_after_30_days,
+            retention::pruning_is_bounded_and_skips_products_with_images,
             writes::a_rollback_undoes_all_writes_of_a_shared_transaction,
             writes::a_rejected_write_fails_its_whole_batch,
             writes::a_stale_write_is_skipped_and_the_rest_of_its_batch_is_stored,

@@ -21,6 +21,7 @@ mod public_url;
 mod query;
 mod read_batcher;
 mod reads;
+mod retention;
 mod revisions;
 mod row;
 mod search_misses;

@@ -11,7 +11,7 @@ use stanchion_testkit::{Database, Plan, Postgres, SqliteFile};
 use crate::sql::{Dialect, Sql};
 use crate::{
     Catalog, ListQuery, MIGRATIONS, ProductInput, Sort, View, Write, categories, lists, owners,
-    popularity, prices, reads, revisions, variants, writer,
+    popularity, prices, reads, retention, revisions, variants, writer,
 };
 
 const PRODUCTS: usize = 20_000;
@@ -129,6 +129,10 @@ fn lookups() -> Vec<Case> {
             vec![],
             "memberships_by_product",
         ),
+        (&retention::PRODUCTS, vec![], "products_deleted"),
+        (&retention::FORMER_SLUGS, vec![], "former_slugs_by_product"),
+        (&retention::IMAGE_LISTS, vec![], "product_id"),
+        (&retention::VIEWS, vec![], "product_id"),
         (&categories::ACTIVE, vec![], "category"),
         (&categories::IN_USE, vec![], "category"),
         (&prices::ANY_DUE, vec![], "variants_by_price_change"),
@@ -211,6 +215,7 @@ async fn check_on_postgres(database: &Database, mut cases: Vec<Case>) {
                 " memberships",
                 " images",
                 " views",
+                " image_lists",
             ];
             if step.contains("Scan") && tables.iter().any(|table| step.contains(table)) {
                 let next = steps.get(at + 1);

@@ -3,6 +3,7 @@
 pub(crate) mod cache;
 mod popularity;
 mod prices;
+mod retention;
 mod stock;
 mod unreadable;
 
@@ -35,6 +36,11 @@ pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: 
         "sale-dates",
         products.catalog().clone(),
         prices::follow_sales,
+    );
+    background.run(
+        "product-prune",
+        products.catalog().clone(),
+        retention::prune,
     );
     background.run("stock-sweep", stock.clone(), stock::sweep);
     background.run("stock-prune", stock.clone(), stock::prune);

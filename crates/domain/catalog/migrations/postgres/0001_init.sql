@@ -24,7 +24,7 @@ CREATE TABLE stanchion_catalog.shop (
     currency text COLLATE "C" NOT NULL CHECK (length(currency) = 3)
 );
 
--- A deleted product keeps its row, so that caches can tell its last version.
+-- A deleted product keeps its row for 30 days.
 CREATE TABLE stanchion_catalog.products (
     id uuid PRIMARY KEY,
     -- NULL once the product is deleted.
@@ -60,6 +60,7 @@ CREATE UNIQUE INDEX products_by_slug ON stanchion_catalog.products (slug);
 CREATE INDEX products_newest ON stanchion_catalog.products (listing, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_name ON stanchion_catalog.products (listing, name_key, id) WHERE deleted_at IS NULL;
 CREATE INDEX products_by_popularity ON stanchion_catalog.products (listing, popularity, id) WHERE deleted_at IS NULL;
+CREATE INDEX products_deleted ON stanchion_catalog.products (deleted_at) WHERE deleted_at IS NOT NULL;
 
 -- Every writer of a variant locks its product first.
 CREATE TABLE stanchion_catalog.variants (
@@ -145,6 +146,7 @@ CREATE TABLE stanchion_catalog.former_slugs (
     slug text COLLATE "C" PRIMARY KEY,
     product_id uuid NOT NULL
 );
+CREATE INDEX former_slugs_by_product ON stanchion_catalog.former_slugs (product_id);
 
 CREATE FUNCTION stanchion_catalog.remember_slug() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN

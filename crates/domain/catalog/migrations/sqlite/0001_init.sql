@@ -23,7 +23,7 @@ CREATE TABLE stanchion_catalog_shop (
     currency TEXT NOT NULL CHECK (currency GLOB '[A-Z][A-Z][A-Z]')
 ) STRICT;
 
--- A deleted product keeps its row, so that caches can tell its last version. Long columns come last, here and in the variants, because
+-- A deleted product keeps its row for 30 days. Long columns come last, here and in the variants, because
 -- SQLite reads a row from its start.
 CREATE TABLE stanchion_catalog_products (
     id BLOB PRIMARY KEY CHECK (length(id) = 16),
@@ -60,6 +60,7 @@ CREATE INDEX stanchion_catalog_products_newest ON stanchion_catalog_products (li
 CREATE INDEX stanchion_catalog_products_by_name ON stanchion_catalog_products (listing, name_key, id) WHERE deleted_at_us IS NULL;
 CREATE INDEX stanchion_catalog_products_by_popularity
     ON stanchion_catalog_products (listing, popularity, id) WHERE deleted_at_us IS NULL;
+CREATE INDEX stanchion_catalog_products_deleted ON stanchion_catalog_products (deleted_at_us) WHERE deleted_at_us IS NOT NULL;
 
 CREATE TABLE stanchion_catalog_variants (
     id BLOB PRIMARY KEY CHECK (length(id) = 16),
@@ -140,6 +141,7 @@ CREATE TABLE stanchion_catalog_former_slugs (
     slug TEXT PRIMARY KEY,
     product_id BLOB NOT NULL CHECK (length(product_id) = 16)
 ) STRICT, WITHOUT ROWID;
+CREATE INDEX stanchion_catalog_former_slugs_by_product ON stanchion_catalog_former_slugs (product_id);
 
 CREATE TRIGGER stanchion_catalog_slug_changed AFTER UPDATE OF slug ON stanchion_catalog_products
 WHEN old.slug IS NOT NULL AND old.slug IS NOT new.slug

@@ -8,7 +8,7 @@ use super::{Subject, changes, product_in_sizes};
 use crate::model::{ImageEdit, ImageList, ImageState, ListedImage, Original, Product, Rendition};
 use crate::{CatalogError, IMAGE_TOPIC, LockedImages, TOPIC};
 
-fn id(n: u8) -> Uuid {
+pub(super) fn id(n: u8) -> Uuid {
     Uuid::from_u128(n.into())
 }
 
@@ -38,7 +38,7 @@ async fn change(
     subject.read(product).await.expect("a product")
 }
 
-async fn add(subject: &Subject, n: u8, product: Uuid) -> Product {
+pub(super) async fn add(subject: &Subject, n: u8, product: Uuid) -> Product {
     change(subject, product, |locked| {
         locked.add(id(n), original(n), false);
     })

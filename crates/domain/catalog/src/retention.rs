@@ -1,0 +1,52 @@
+//! The final removal of deleted products.
+
+use std::time::Duration;
+
+use stanchion_kernel::Uuid;
+use stanchion_store::StoreError;
+
+use crate::Catalog;
+use crate::sql::{Sql, json};
+
+/// Time for which a deleted product keeps its row.
+const RETENTION: Duration = Duration::from_hours(30 * 24);
+
+const NAME: &str = "product_prune";
+pub(crate) static PRODUCTS: Sql = Sql::new(NAME, include_str!("retention/products.sql"));
+pub(crate) static FORMER_SLUGS: Sql = Sql::new(
+    NAME,
+    "DELETE FROM stanchion_catalog.former_slugs WHERE product_id {in ids $1}",
+);
+pub(crate) static IMAGE_LISTS: Sql = Sql::new(
+    NAME,
+    "DELETE FROM stanchion_catalog.image_lists WHERE product_id {in ids $1}",
+);
+pub(crate) static VIEWS: Sql = Sql::new(
+    NAME,
+    "DELETE FROM stanchion_catalog.views WHERE product_id {in ids $1}",
+);
+
+impl Catalog {
+    /// Removes up to `limit` products that were deleted more than 30 days ago, and returns their number. Only their former prices remain.
+    ///
+    /// The change feed gets no entry, because it has already reported the deletion. Several servers can call this at the same time.
+    pub async fn prune_deleted(&self, limit: u32) -> Result<usize, StoreError> {
+        let mut tx = self.store.begin().await?;
+        let products = PRODUCTS
+            .query(&self.store)
+            .bind_duration(RETENTION)
+            .bind(i64::from(limit));
+        let ids: Vec<Uuid> = products.run_in(&mut tx, |row| row.get("id")).await?;
+        if ids.is_empty() {
+            // An empty commit would count as the end of a disk fault.
+            tx.rollback().await?;
+            return Ok(0);
+        }
+        for sql in [&FORMER_SLUGS, &IMAGE_LISTS, &VIEWS] {
+            let query = sql.query(&self.store).bind(json(&ids));
+            query.run_in(&mut tx, |_| Ok(())).await?;
+        }
+        tx.commit().await?;
+        Ok(ids.len())
+    }
+}
