@@ -20,7 +20,7 @@ use tokio::sync::Semaphore;
 pub use content::restore_mark;
 pub use session::SqliteTx;
 
-use crate::feed::Hint;
+use crate::feed::{Audience, Hint};
 use crate::{Reserved, StoreConfig, StoreError, observe};
 use connection::{Deadline, LOCK_POLL, Role, bound_time, open};
 use content::Source;
@@ -290,7 +290,7 @@ impl Sqlite {
 
     fn hint_after<T, E>(&self, result: Result<T, E>) -> Result<T, E> {
         if result.is_ok() {
-            self.0.hint.give();
+            self.0.hint.give(Audience::Feed);
         }
         result
     }

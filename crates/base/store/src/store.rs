@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use stanchion_kernel::{Clock, Entropy};
 
 use crate::barrier::{Barrier, Barriers};
-use crate::feed::{Hint, Listener, Start, position_at};
+use crate::feed::{Audience, Hint, Listener, Start, position_at};
 use crate::observe::Fault;
 use crate::{Instance, Postgres, Reserved, Sqlite, StoreConfig, StoreError, Tx, TxKind};
 
@@ -235,12 +235,22 @@ impl Store {
     /// Tells consumers that the feed may have new entries. Only a crate that appends in its own transaction needs this.
     /// Do not call it without new entries, because a hint costs a commit on PostgreSQL.
     pub fn hint(&self) {
-        self.0.hint.give();
+        self.0.hint.give(Audience::Feed);
+    }
+
+    /// Like [`Store::hint`], but also tells workers that there may be jobs to claim.
+    pub fn hint_jobs(&self) {
+        self.0.hint.give(Audience::FeedAndWorkers);
     }
 
     /// Subscribes to hints of all processes.
     pub fn listen(&self) -> Listener {
-        Listener::new(&self.0.hint)
+        Listener::new(self.0.hint.subscribe())
+    }
+
+    /// Like [`Store::listen`], but only for hints about jobs.
+    pub fn listen_for_jobs(&self) -> Listener {
+        Listener::new(self.0.hint.subscribe_to_jobs())
     }
 
     /// Source of randomness for secrets and ids.

@@ -2,6 +2,7 @@ use sqlx::{PgConnection, Postgres as Pg};
 use stanchion_kernel::Clock;
 use tokio::sync::OwnedSemaphorePermit;
 
+use crate::feed::Audience;
 use crate::{Backend, SqliteTx, Store, StoreError};
 
 /// A transaction that several crates can share. The caller commits it.
@@ -11,6 +12,7 @@ use crate::{Backend, SqliteTx, Store, StoreError};
 pub struct Tx {
     kind: TxKind,
     store: Store,
+    audience: Audience,
     _permit: Option<OwnedSemaphorePermit>,
 }
 
@@ -29,6 +31,7 @@ impl Tx {
         Self {
             kind,
             store,
+            audience: Audience::Feed,
             _permit: permit,
         }
     }
@@ -69,7 +72,7 @@ impl Tx {
                 ));
             }
         }
-        self.store.hint();
+        self.store.hints().give(self.audience);
         Ok(())
     }
 
@@ -104,6 +107,9 @@ pub trait Transaction: Send {
     /// # Errors
     /// [`StoreError::Config`] if the transaction is on PostgreSQL.
     fn sqlite(&mut self) -> Result<(&mut SqliteTx, &Clock), StoreError>;
+
+    /// Makes the commit notify workers, as [`Store::hint_jobs`] does. It has no effect on a `sqlx` transaction.
+    fn hint_jobs_on_commit(&mut self) {}
 }
 
 impl Transaction for Tx {
@@ -119,6 +125,10 @@ impl Transaction for Tx {
             TxKind::Sqlite(tx, clock) => Ok((tx, clock)),
             TxKind::Postgres(_) => Err(other_database()),
         }
+    }
+
+    fn hint_jobs_on_commit(&mut self) {
+        self.audience = Audience::FeedAndWorkers;
     }
 }
 

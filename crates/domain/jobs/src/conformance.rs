@@ -70,6 +70,7 @@ macro_rules! conformance_cases {
             settlements::a_parked_job_waits_for_a_worker_that_knows_its_kind,
             settlements::a_parked_job_waits_for_a_worker_of_its_queue,
             transactions::a_job_is_enqueued_only_if_its_transaction_commits,
+            transactions::only_a_commit_with_jobs_wakes_workers,
             transactions::an_effect_and_the_completion_are_atomic,
             transactions::a_job_is_dead_only_if_its_transaction_commits,
             transactions::a_held_job_is_not_rescued,

@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::sync::{Notify, watch};
@@ -6,8 +7,10 @@ use tokio::task::JoinHandle;
 
 use crate::Postgres;
 
-const NOTIFY: &str = "SELECT pg_notify($1, '')";
+const NOTIFY: &str = "SELECT pg_notify($1, $2)";
 const CHANNEL: &str = "stanchion_feed";
+/// Payload of a notification for [`Audience::FeedAndWorkers`].
+const JOBS: &str = "jobs";
 /// Shortest interval between two `NOTIFY` statements. Hints within the process have no delay.
 const SEND_PAUSE: Duration = Duration::from_millis(2);
 /// Pause before a listener reconnects. Consumers still poll in the meantime.
@@ -15,19 +18,51 @@ const RECONNECT_AFTER: Duration = Duration::from_millis(500);
 /// Time without notifications after which a listener reconnects, because it cannot detect a dead server.
 const SILENCE: Duration = Duration::from_mins(1);
 
-/// Tells consumers on all servers that the feed may have new entries.
+/// Recipients of a hint. Most commits have no jobs, and each idle worker would respond to their hints with a claim.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Audience {
+    Feed,
+    /// Includes the feed, because dead letters appear in it.
+    FeedAndWorkers,
+}
+
+/// The subscribers in this process.
+#[derive(Clone, Debug, Default)]
+struct Subscribers {
+    feed: watch::Sender<u64>,
+    workers: watch::Sender<u64>,
+}
+
+impl Subscribers {
+    fn wake(&self, audience: Audience) {
+        let increment = |count: &mut u64| *count = count.wrapping_add(1);
+        self.feed.send_modify(increment);
+        if audience == Audience::FeedAndWorkers {
+            self.workers.send_modify(increment);
+        }
+    }
+}
+
+/// The hints that wait for the next `NOTIFY`.
+#[derive(Debug, Default)]
+struct Pending {
+    wanted: Notify,
+    has_jobs: AtomicBool,
+}
+
+/// Tells all servers that the feed may have new entries, or that there may be jobs to claim.
 ///
 /// On PostgreSQL, `NOTIFY` is sent after the commit and not in the transaction, because PostgreSQL commits transactions with
 /// `NOTIFY` one after another. Hints in quick succession are combined.
 #[derive(Clone, Debug)]
 pub(crate) struct Hint {
-    here: watch::Sender<u64>,
+    here: Subscribers,
     notifier: Option<Arc<Notifier>>,
 }
 
 #[derive(Debug)]
 struct Notifier {
-    wanted: Arc<Notify>,
+    pending: Arc<Pending>,
     tasks: [JoinHandle<()>; 2],
 }
 
@@ -41,36 +76,43 @@ impl Hint {
     /// Creates hints within this process.
     pub(crate) fn local() -> Self {
         Self {
-            here: watch::Sender::new(0),
+            here: Subscribers::default(),
             notifier: None,
         }
     }
 
     /// Creates hints within this process and by `NOTIFY`.
     pub(crate) fn postgres(postgres: &Postgres) -> Self {
-        let here = watch::Sender::new(0);
-        let wanted = Arc::new(Notify::new());
+        let here = Subscribers::default();
+        let pending = Arc::new(Pending::default());
         let tasks = [
-            tokio::spawn(send(postgres.clone(), Arc::clone(&wanted))),
+            tokio::spawn(send(postgres.clone(), Arc::clone(&pending))),
             tokio::spawn(listen(postgres.clone(), here.clone())),
         ];
         Self {
             here,
-            notifier: Some(Arc::new(Notifier { wanted, tasks })),
+            notifier: Some(Arc::new(Notifier { pending, tasks })),
         }
     }
 
     /// Sends a hint.
-    pub(crate) fn give(&self) {
-        self.here
-            .send_modify(|count| *count = count.wrapping_add(1));
+    pub(crate) fn give(&self, audience: Audience) {
+        self.here.wake(audience);
         if let Some(notifier) = &self.notifier {
-            notifier.wanted.notify_one();
+            // The flag comes first, so that the sender sees it when it wakes up.
+            if audience == Audience::FeedAndWorkers {
+                notifier.pending.has_jobs.store(true, Ordering::SeqCst);
+            }
+            notifier.pending.wanted.notify_one();
         }
     }
 
     pub(crate) fn subscribe(&self) -> watch::Receiver<u64> {
-        self.here.subscribe()
+        self.here.feed.subscribe()
+    }
+
+    pub(crate) fn subscribe_to_jobs(&self) -> watch::Receiver<u64> {
+        self.here.workers.subscribe()
     }
 }
 
@@ -79,8 +121,8 @@ impl Hint {
 pub struct Listener(watch::Receiver<u64>);
 
 impl Listener {
-    pub(crate) fn new(hint: &Hint) -> Self {
-        Self(hint.subscribe())
+    pub(crate) fn new(hints: watch::Receiver<u64>) -> Self {
+        Self(hints)
     }
 
     /// Waits up to `at_most` for a new hint. Returns whether there was one.
@@ -95,10 +137,15 @@ impl Listener {
     }
 }
 
-async fn send(postgres: Postgres, wanted: Arc<Notify>) {
+async fn send(postgres: Postgres, pending: Arc<Pending>) {
     loop {
-        wanted.notified().await;
-        let notify = sqlx::query(NOTIFY).bind(CHANNEL).execute(postgres.pool());
+        pending.wanted.notified().await;
+        let has_jobs = pending.has_jobs.swap(false, Ordering::SeqCst);
+        let payload = if has_jobs { JOBS } else { "" };
+        let notify = sqlx::query(NOTIFY)
+            .bind(CHANNEL)
+            .bind(payload)
+            .execute(postgres.pool());
         if let Err(error) = postgres.timed("feed_notify", notify).await {
             tracing::debug!(%error, "cannot send a change notification; consumers fall back to polling");
         }
@@ -107,7 +154,7 @@ async fn send(postgres: Postgres, wanted: Arc<Notify>) {
     }
 }
 
-async fn listen(postgres: Postgres, here: watch::Sender<u64>) {
+async fn listen(postgres: Postgres, here: Subscribers) {
     loop {
         match receive(&postgres, &here).await {
             Ok(true) => {}
@@ -121,17 +168,19 @@ async fn listen(postgres: Postgres, here: watch::Sender<u64>) {
 }
 
 /// Receives hints until the connection is silent. Returns `false` if there can be none.
-async fn receive(postgres: &Postgres, here: &watch::Sender<u64>) -> Result<bool, sqlx::Error> {
+async fn receive(postgres: &Postgres, here: &Subscribers) -> Result<bool, sqlx::Error> {
     let Some(mut listener) = postgres.pool().listener().await? else {
         return Ok(false);
     };
     listener.listen(CHANNEL).await?;
     loop {
-        // `None` means that the connection was replaced. Hints may have been lost, so that consumers must poll.
         let Ok(heard) = tokio::time::timeout(SILENCE, listener.try_recv()).await else {
             return Ok(true);
         };
-        heard?;
-        here.send_modify(|count| *count = count.wrapping_add(1));
+        here.wake(match heard? {
+            Some(notification) if notification.payload() != JOBS => Audience::Feed,
+            // `None` means that the connection was replaced, so hints for either audience may have been lost.
+            _ => Audience::FeedAndWorkers,
+        });
     }
 }

@@ -10,7 +10,7 @@ use stanchion_testkit::{Database, PgBouncer, Postgres, PostgresOptions, eventual
 use crate::databases::{backend, migrated};
 use crate::feed::{change, commit};
 
-const LISTENERS: &str = "SELECT count(*) FROM pg_stat_activity
+pub(crate) const LISTENERS: &str = "SELECT count(*) FROM pg_stat_activity
     WHERE datname = current_database() AND query LIKE 'LISTEN%'";
 
 async fn pooled() -> (PgBouncer, Database, StoreConfig) {

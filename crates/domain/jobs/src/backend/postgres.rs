@@ -93,7 +93,7 @@ impl PostgresJobs {
     /// Notifies workers if there may be jobs to claim.
     fn hint_if(&self, is_needed: bool) {
         if is_needed {
-            self.store.hint();
+            self.store.hint_jobs();
         }
     }
 }
@@ -108,7 +108,7 @@ fn start_time(starts: &[Position]) -> Timestamp {
 #[async_trait]
 impl JobStore for PostgresJobs {
     fn listen(&self) -> Listener {
-        self.store.listen()
+        self.store.listen_for_jobs()
     }
 
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
@@ -201,6 +201,7 @@ impl JobStore for PostgresJobs {
         tx: &mut dyn Transaction,
         jobs: Vec<NewJob>,
     ) -> Result<Vec<Enqueued>, StoreError> {
+        tx.hint_jobs_on_commit();
         enqueue::enqueue_with_spares(tx.postgres()?, &jobs).await
     }
 
@@ -209,6 +210,7 @@ impl JobStore for PostgresJobs {
         tx: &mut dyn Transaction,
         settlements: Vec<Settlement>,
     ) -> Result<Vec<Verdict>, StoreError> {
+        tx.hint_jobs_on_commit();
         settle::settle(tx.postgres()?, settlements).await
     }
 

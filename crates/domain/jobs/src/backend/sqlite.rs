@@ -79,7 +79,7 @@ impl SqliteJobs {
     /// Notifies workers if there may be jobs to claim.
     fn hint_if(&self, is_needed: bool) {
         if is_needed {
-            self.store.hint();
+            self.store.hint_jobs();
         }
     }
 }
@@ -87,7 +87,7 @@ impl SqliteJobs {
 #[async_trait]
 impl JobStore for SqliteJobs {
     fn listen(&self) -> Listener {
-        self.store.listen()
+        self.store.listen_for_jobs()
     }
 
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
@@ -140,6 +140,7 @@ impl JobStore for SqliteJobs {
         tx: &mut dyn Transaction,
         jobs: Vec<NewJob>,
     ) -> Result<Vec<Enqueued>, StoreError> {
+        tx.hint_jobs_on_commit();
         self.write_in(tx, move |connection, now| {
             enqueue::enqueue(connection, now, &jobs)
         })
@@ -151,6 +152,7 @@ impl JobStore for SqliteJobs {
         tx: &mut dyn Transaction,
         settlements: Vec<Settlement>,
     ) -> Result<Vec<Verdict>, StoreError> {
+        tx.hint_jobs_on_commit();
         self.write_in(tx, move |connection, now| {
             settle::settle(connection, now, settlements)
         })

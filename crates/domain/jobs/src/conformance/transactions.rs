@@ -26,6 +26,36 @@ pub(super) async fn a_job_is_enqueued_only_if_its_transaction_commits(subject: S
     assert!(subject.claim(9, LONG).await.is_empty());
 }
 
+pub(super) async fn only_a_commit_with_jobs_wakes_workers(subject: Subject) {
+    let mut worker = subject.backend.listen();
+    let tx = subject.store.begin().await.expect("begun");
+    tx.commit().await.expect("committed");
+    assert!(!worker.wait(Duration::ZERO).await, "woken without a job");
+
+    let mut tx = subject.store.begin().await.expect("begun");
+    let jobs = vec![subject.work("a")];
+    let enqueued = subject.backend.enqueue_in(&mut tx, jobs).await;
+    enqueued.expect("enqueued");
+    assert!(!worker.wait(Duration::ZERO).await, "woken too early");
+    tx.commit().await.expect("committed");
+    assert!(worker.wait(Duration::ZERO).await, "missed a new job");
+
+    let given_back = vec![Settlement {
+        fence: subject.claim_one().await.fence,
+        outcome: Outcome::GiveBack,
+    }];
+    let mut tx = subject.store.begin().await.expect("begun");
+    let settled = subject.backend.settle_in(&mut tx, given_back).await;
+    assert_eq!(settled.expect("a result"), [Verdict::Held]);
+    let mut worker = subject.backend.listen();
+    tx.commit().await.expect("committed");
+    assert!(worker.wait(Duration::ZERO).await, "missed a returned job");
+
+    let mut worker = subject.backend.listen();
+    subject.enqueue_one("b").await;
+    assert!(worker.wait(Duration::ZERO).await, "missed a single job");
+}
+
 /// The effect is another job.
 pub(super) async fn an_effect_and_the_completion_are_atomic(subject: Subject) {
     let id = subject.enqueue_one("a").await;
