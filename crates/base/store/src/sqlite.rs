@@ -153,11 +153,7 @@ impl Sqlite {
         // The writer is last, because a connection deletes the log only if it is the only one.
         inner.writer.close().await;
         // Two processes that close the file at the same moment see each other, so that both keep the log.
-        if inner
-            .path
-            .canonicalize()
-            .is_ok_and(|path| content::log_of(&path).exists())
-        {
+        if self.wal_bytes().is_some() {
             drop(open(&inner.path, &inner.config, Role::Reader));
         }
     }
@@ -170,6 +166,12 @@ impl Sqlite {
     /// Path of the file.
     pub fn path(&self) -> &Path {
         &self.0.path
+    }
+
+    /// Returns the size of the write-ahead log; `None` if it is missing or inaccessible.
+    pub fn wal_bytes(&self) -> Option<u64> {
+        let log = content::log_of(&self.0.path.canonicalize().ok()?);
+        Some(log.metadata().ok()?.len())
     }
 
     /// Name of the file for `ATTACH`. Use it only within [`Sqlite::timed`].

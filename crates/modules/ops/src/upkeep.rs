@@ -12,7 +12,7 @@ use crate::disks::{self, Directory};
 
 /// Interval at which old changes and idempotency keys are deleted.
 const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
-/// Interval at which the metrics of the connection pool are updated.
+/// Interval at which the metrics of the connection pool and of SQLite's log are updated.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval at which an SQLite database is checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(15);
@@ -43,19 +43,24 @@ pub(crate) async fn prune(store: Store) {
     }
 }
 
-/// Updates the metrics of the connection pool, and runs the maintenance of the metrics recorder.
+/// Updates the metrics of the connection pool or of SQLite's log, and runs the maintenance of the metrics recorder.
 async fn sample((store, metrics): (Store, PrometheusHandle)) {
     let mut ticks = tokio::time::interval(SAMPLE_INTERVAL);
     loop {
         ticks.tick().await;
         metrics.run_upkeep();
-        if let Backend::Postgres(postgres) = store.backend() {
-            let open = postgres.pool().size();
-            let idle = postgres.pool().num_idle();
-            let idle = u32::try_from(idle).unwrap_or(u32::MAX);
-            gauge!("stanchion_db_pool_connections", "state" => "idle").set(f64::from(idle));
-            gauge!("stanchion_db_pool_connections", "state" => "used")
-                .set(f64::from(open.saturating_sub(idle)));
+        match store.backend() {
+            Backend::Sqlite(sqlite) => {
+                gauge!("stanchion_db_wal_bytes").set(sqlite.wal_bytes().unwrap_or(0) as f64);
+            }
+            Backend::Postgres(postgres) => {
+                let open = postgres.pool().size();
+                let idle = postgres.pool().num_idle();
+                let idle = u32::try_from(idle).unwrap_or(u32::MAX);
+                gauge!("stanchion_db_pool_connections", "state" => "idle").set(f64::from(idle));
+                gauge!("stanchion_db_pool_connections", "state" => "used")
+                    .set(f64::from(open.saturating_sub(idle)));
+            }
         }
     }
 }

@@ -1,7 +1,8 @@
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use serde_json::Value;
-use stanchion_testkit::assert_contains;
+use stanchion_testkit::{assert_contains, eventually};
 
 use crate::alerts::read;
 use crate::server::Server;
@@ -147,5 +148,12 @@ async fn a_server_on_sqlite_has_metrics_of_its_writer() {
     let exposition = server.text("/metrics").await;
     assert_contains(&exposition, "\nstanchion_db_write_queue_depth ");
     assert_contains(&exposition, "\nstanchion_db_group_commit_writes_bucket{");
+    eventually("the log is measured", Duration::from_secs(30), || async {
+        let exposition = server.text("/metrics").await;
+        let mut lines = exposition.lines();
+        let bytes = lines.find_map(|line| line.strip_prefix("stanchion_db_wal_bytes "));
+        bytes.is_some_and(|bytes| bytes != "0")
+    })
+    .await;
     server.stop().await;
 }

@@ -23,6 +23,9 @@ const WRITER_CACHE_KIB: i32 = 64 * 1024;
 /// Size of the log, in pages of 4 KiB, at which it is copied to the file. With a larger log, pages that change often are copied less
 /// often.
 const CHECKPOINT_PAGES: i64 = 8_192;
+/// Size to which a larger log is truncated once it has been copied. It is twice the usual size, because overwriting a file is faster than
+/// extending it.
+const KEPT_LOG_BYTES: i64 = 2 * CHECKPOINT_PAGES * 4_096;
 /// Interval at which a waiting writer tries to get the lock. It is short, so that other writes succeed between two batches of an
 /// import.
 pub(super) const LOCK_POLL: Duration = Duration::from_millis(1);
@@ -58,6 +61,7 @@ pub(super) fn open(
     };
     connection.pragma_update(None, "cache_size", -cache)?;
     connection.pragma_update_and_check(None, "wal_autocheckpoint", CHECKPOINT_PAGES, |_| Ok(()))?;
+    connection.pragma_update_and_check(None, "journal_size_limit", KEPT_LOG_BYTES, |_| Ok(()))?;
     connection.set_prepared_statement_cache_capacity(STATEMENT_CACHE);
     // These limits bound the cost of malicious values. All statements are compile-time constants.
     connection.set_limit(Limit::SQLITE_LIMIT_LENGTH, 64 * 1024 * 1024)?;

@@ -233,6 +233,30 @@ async fn a_closed_store_leaves_one_complete_file() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_log_shrinks_after_a_long_reader() {
+    const MIB: u64 = 1024 * 1024;
+    let (store, _guard) = sqlite().await;
+    table(&store).await;
+    let reader = Connection::open(file(&store).path()).unwrap();
+    reader.execute_batch("BEGIN").unwrap();
+    let rows = reader.query_row("SELECT count(*) FROM t", [], |row| row.get(0));
+    assert_eq!(rows, Ok(0));
+    let add_8_mib = |connection: &Connection| -> Result<usize, StoreError> {
+        Ok(connection.execute("INSERT INTO t (text) VALUES (zeroblob(8 << 20))", [])?)
+    };
+    for _ in 0..9 {
+        file(&store).write("add", add_8_mib).await.unwrap();
+    }
+    assert!(file(&store).wal_bytes().unwrap() > 72 * MIB);
+    drop(reader);
+    // The first commit copies the log, and the second starts it again.
+    insert(&store, 100).await.unwrap();
+    insert(&store, 101).await.unwrap();
+    assert_eq!(file(&store).wal_bytes(), Some(64 * MIB));
+    assert_eq!(count(&store).await, 11);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn closing_interrupts_a_survey() {
     let (store, _guard) = sqlite().await;
     let (started, wait) = tokio::sync::oneshot::channel();
