@@ -2,11 +2,13 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use axum::http::HeaderMap;
+use axum::http::header::FORWARDED;
+use axum::http::{HeaderMap, HeaderName};
 use ipnet::IpNet;
 
 use crate::config::ForwardedHeader;
 
+const X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 /// Maximum number of hops that are evaluated.
 const MAX_HOPS: usize = 32;
 
@@ -44,8 +46,7 @@ impl TrustedProxies {
 
     /// Checks whether a request has a forwarding header, but none that is used.
     pub(crate) fn ignores(&self, peer: IpAddr, headers: &HeaderMap) -> bool {
-        let is_forwarded =
-            headers.contains_key("x-forwarded-for") || headers.contains_key("forwarded");
+        let is_forwarded = headers.contains_key(X_FORWARDED_FOR) || headers.contains_key(FORWARDED);
         is_forwarded && (!self.trusts(peer.to_canonical()) || self.hops(headers).next().is_none())
     }
 
@@ -58,8 +59,8 @@ impl TrustedProxies {
     /// Hops from the right; `None` for an invalid hop.
     fn hops<'a>(&self, headers: &'a HeaderMap) -> Box<dyn Iterator<Item = Option<IpAddr>> + 'a> {
         let name = match self.header {
-            ForwardedHeader::XForwardedFor => "x-forwarded-for",
-            ForwardedHeader::Forwarded => "forwarded",
+            ForwardedHeader::XForwardedFor => X_FORWARDED_FOR,
+            ForwardedHeader::Forwarded => FORWARDED,
         };
         let fields = headers.get_all(name).into_iter().rev();
         let elements = fields.flat_map(|field| field.to_str().unwrap_or("?").rsplit(','));

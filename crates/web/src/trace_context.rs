@@ -1,8 +1,10 @@
 //! W3C trace context: continues the trace of the client, or starts a new one.
 
-use axum::http::{HeaderMap, HeaderValue};
+use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use stanchion_kernel::Entropy;
 
+const TRACE_PARENT: HeaderName = HeaderName::from_static("traceparent");
+const TRACE_STATE: HeaderName = HeaderName::from_static("tracestate");
 /// Maximum length of a forwarded `tracestate` in bytes.
 const MAX_STATE: usize = 512;
 const TEXT: usize = 55;
@@ -46,7 +48,7 @@ impl TraceContext {
         match remote(headers) {
             Some((trace_id, parent_id, sampled)) => {
                 let state = headers
-                    .get("tracestate")
+                    .get(TRACE_STATE)
                     .filter(|state| state.len() <= MAX_STATE);
                 Self {
                     trace_id,
@@ -86,7 +88,7 @@ impl TraceText {
 }
 
 fn remote(headers: &HeaderMap) -> Option<([u8; 16], [u8; 8], bool)> {
-    let mut fields = headers.get_all("traceparent").iter();
+    let mut fields = headers.get_all(TRACE_PARENT).iter();
     let field = fields.next()?.as_bytes();
     if fields.next().is_some() || field.len() < TEXT {
         return None;
