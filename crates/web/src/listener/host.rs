@@ -36,13 +36,15 @@ fn parse(field: &HeaderValue) -> Result<Authority, &'static str> {
 
 /// Whether the authority consists of a host and an optional port.
 fn is_host(authority: &Authority) -> bool {
-    let port = authority.as_str().strip_prefix(authority.host());
-    !authority.host().is_empty()
-        && port.is_some_and(|port| {
-            let number = port.strip_prefix(':').unwrap_or(port);
-            let is_number = number.bytes().all(|byte| byte.is_ascii_digit());
-            is_number && (number.is_empty() || authority.port_u16().is_some())
-        })
+    let host = authority.host();
+    let is_port =
+        |text: &str| text.bytes().all(|byte| byte.is_ascii_digit()) && text.parse::<u16>().is_ok();
+    let has_valid_end = match authority.as_str().strip_prefix(host) {
+        Some("" | ":") => true,
+        Some(rest) => rest.strip_prefix(':').is_some_and(is_port),
+        None => false,
+    };
+    !host.is_empty() && has_valid_end
 }
 
 #[cfg(test)]
