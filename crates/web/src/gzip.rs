@@ -165,9 +165,8 @@ pub(crate) fn accepts_gzip(request: &HeaderMap) -> bool {
         .flat_map(|field| field.split(','));
     codings.any(|coding| {
         let (name, weight) = coding.split_once(';').unwrap_or((coding, "q=1"));
-        let weight = weight.trim().strip_prefix("q=").map(str::parse::<f32>);
-        name.trim().eq_ignore_ascii_case("gzip")
-            && matches!(weight, Some(Ok(weight)) if weight > 0.0)
+        let weight = || weight.trim().strip_prefix("q=")?.parse::<f32>().ok();
+        name.trim().eq_ignore_ascii_case("gzip") && weight().is_some_and(|weight| weight > 0.0)
     })
 }
 
