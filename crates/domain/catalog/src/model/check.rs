@@ -68,7 +68,7 @@ pub fn is_slug(text: &str) -> bool {
     !longer_than(text, MAX_SLUG)
         && text.chars().all(is_allowed)
         && text.contains(char::is_alphanumeric)
-        && text.parse::<Uuid>().is_err()
+        && Uuid::try_parse(text).is_err()
 }
 
 /// Normalizes a SKU to Unicode NFC, the form in which it is stored. `Ü` is then the same SKU with one code point or two.

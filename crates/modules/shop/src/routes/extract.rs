@@ -34,7 +34,7 @@ impl<S: Send + Sync> FromRequestParts<S> for ProductRef {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
-        let read = |text: String| match text.parse() {
+        let read = |text: String| match Uuid::try_parse(&text) {
             Ok(id) => Some(Self::Id(id)),
             Err(_) => is_slug(&text).then_some(Self::Slug(text)),
         };
