@@ -22,8 +22,8 @@ pub(super) const NO_STORE: HeaderValue = HeaderValue::from_static("private, no-s
 /// A cache must not give a public response to a caller with credentials, who may see more. A 304 has the same value as a 200.
 const VARIES_BY: HeaderValue = HeaderValue::from_static("authorization, accept-encoding");
 const CACHE_STATUS: HeaderName = HeaderName::from_static("cache-status");
-/// Number of headers of a response with rate limits.
-const USUAL_HEADERS: usize = 12;
+/// Number of headers of a compressed response with rate limits.
+const USUAL_HEADERS: usize = 14;
 
 /// Headers of a request that concern caches.
 pub(crate) struct CacheHeaders {
