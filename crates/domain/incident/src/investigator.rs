@@ -97,7 +97,7 @@ pub enum Command {
     Start(Uuid, Suggestion),
     /// Give the mitigation of an incident a new time to live.
     Renew(Uuid),
-    /// End the mitigation of an incident, because it has no effect.
+    /// End the mitigation of an incident, because it has no effect or does harm.
     End(Uuid),
 }
 

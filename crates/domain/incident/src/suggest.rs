@@ -1,6 +1,7 @@
 //! Chooses a mitigation for a cause in a Stanchion server.
 
 mod callers;
+mod guardrail;
 mod reach;
 
 use std::collections::BTreeSet;
@@ -13,6 +14,7 @@ use crate::window::per_second;
 use crate::{
     CauseKind, IncidentCause, Name, Operation, Period, Suggestion, SuggestionKind, Tag, Window,
 };
+pub(crate) use guardrail::Guardrail;
 use reach::Reach;
 
 /// Class with the reservations, and class that needs no database.
@@ -36,6 +38,11 @@ impl TrafficClass {
     fn requests(&self, window: &Window, service: &str, period: &Period) -> Sketch {
         let latency = |name: &String| window.latency(&Operation::new(service, name), period);
         Sketch::sum(&self.routes.iter().map(latency).collect::<Vec<_>>())
+    }
+
+    fn goodput(&self, window: &Window, service: &str, period: &Period) -> f64 {
+        let requests = self.requests(window, service, period);
+        per_second(requests.successes_within(f64::MAX), period)
     }
 
     fn rate(&self, window: &Window, service: &str, period: &Period) -> f64 {

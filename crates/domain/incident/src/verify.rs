@@ -10,8 +10,8 @@ use crate::statistics::{median, millis, number, percent, ratio};
 use crate::{Micros, Name, Operation, Period, Question, RecoveryCheck, SECOND, SeriesKey, Window};
 
 /// Number and length of the consecutive intervals in which the p95 must be normal.
-const INTERVALS: Micros = 3;
-const INTERVAL: Micros = 8 * SECOND;
+pub(crate) const INTERVALS: Micros = 3;
+pub(crate) const INTERVAL: Micros = 8 * SECOND;
 /// Length of a verification.
 pub(crate) const VERIFICATION: Micros = INTERVALS * INTERVAL;
 /// Smallest goodput relative to the baseline.

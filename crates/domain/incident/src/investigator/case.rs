@@ -9,7 +9,7 @@ use super::{ActiveMitigation, Command, InvestigatorConfig};
 use crate::detect::Symptom;
 use crate::runbook::{self, Context, Measure};
 use crate::sketch::Sketch;
-use crate::suggest::suggest;
+use crate::suggest::{Guardrail, suggest};
 use crate::verify::{Baseline, Health, Limits, VERIFICATION};
 use crate::{
     Incident, IncidentEvent, IncidentEventKind as Kind, IncidentStatus, Micros, Name, Operation,
@@ -56,6 +56,12 @@ pub(super) struct Case {
     /// Time of the last start or end of a mitigation.
     changed: Option<Micros>,
     trial: Option<mitigation::Trial>,
+    /// Guardrails of the suggested mitigation.
+    guardrails: Vec<Guardrail>,
+    /// Description of the loss for which the automatic mitigation was ended.
+    harm: Option<String>,
+    /// Whether further mitigations are left to an operator, even after a relapse.
+    is_manual: bool,
     attempts: u32,
     next_attempt: Micros,
 }
@@ -65,7 +71,7 @@ fn examine(
     config: &InvestigatorConfig,
     window: &Window,
     question: &Question,
-) -> Option<(Incident, Baseline, Vec<Measure>)> {
+) -> Option<(Incident, Baseline, Vec<Measure>, Vec<Guardrail>)> {
     let context = Context::new(window, question);
     let endpoint = question.endpoint.as_ref()?;
     let (mut incident, measures) = runbook::run(&context, config.slo);
@@ -82,12 +88,16 @@ fn examine(
             config.ttl_seconds,
         )
     });
+    let guardrails = match &incident.suggestion {
+        Some(suggestion) => Guardrail::all(&context, config, suggestion),
+        None => Vec::new(),
+    };
     incident.status = IncidentStatus::Open;
     let min_shift = config
         .detector
         .min_shift_of(window.endpoints.get(endpoint)?);
     let baseline = Baseline::new(&context, endpoint, measures.first(), min_shift);
-    Some((incident, baseline, measures))
+    Some((incident, baseline, measures, guardrails))
 }
 
 impl Case {
@@ -98,7 +108,7 @@ impl Case {
         question: Question,
         now: Micros,
     ) -> Option<Self> {
-        let (incident, baseline, measures) = examine(config, window, &question)?;
+        let (incident, baseline, measures, guardrails) = examine(config, window, &question)?;
         let onset = question.incident.start;
         let endpoint = question.endpoint.clone()?;
         let event = Symptom::of(window, &question).event();
@@ -123,6 +133,9 @@ impl Case {
             mitigations: Vec::new(),
             changed: None,
             trial: None,
+            guardrails,
+            harm: None,
+            is_manual: false,
             attempts: 0,
             next_attempt: now,
         };
@@ -205,15 +218,18 @@ impl Case {
         let charts = runbook::charts(window, &whole, &self.measures);
         runbook::extend_charts(&mut self.incident.charts, charts);
         self.update_status(&health, &delay);
-        self.judge_trial(&health, now)
+        self.check_guardrails(config, window)
+            .or_else(|| self.judge_trial(&health, now))
             .or_else(|| self.renew(config, &health, now))
-            .or_else(|| self.mitigate(config, &health, &delay))
+            .or_else(|| self.mitigate(config, window, &health, &delay))
     }
 
     fn review(&mut self, config: &InvestigatorConfig, window: &Window, delay: &Period) {
         self.reviews_left -= 1;
         self.question.incident.end = delay.start;
-        let Some((incident, baseline, measures)) = examine(config, window, &self.question) else {
+        let Some((incident, baseline, measures, guardrails)) =
+            examine(config, window, &self.question)
+        else {
             return;
         };
         let cause = |incident: &Incident| {
@@ -231,6 +247,7 @@ impl Case {
         };
         self.baseline = baseline;
         self.measures = measures;
+        self.guardrails = guardrails;
         if has_changed {
             let cause = report::verdict(&self.incident);
             self.note(

@@ -66,6 +66,8 @@ pub enum MitigationEnd {
     Expired,
     /// The server ended it, because it did not help.
     NoEffect,
+    /// The server ended it, because fewer requests succeeded with it than without it.
+    Harmful,
     /// An operator ended or overruled it.
     Operator,
 }
@@ -88,6 +90,7 @@ impl IncidentEvent {
             None => "",
             Some(MitigationEnd::Expired) => ", because it expired",
             Some(MitigationEnd::NoEffect) => ", because it had no effect",
+            Some(MitigationEnd::Harmful) => ", because fewer requests succeeded with it",
             Some(MitigationEnd::Operator) => ", because an operator ended or overruled it",
         };
         let text = format!("The mitigation {name} ended{why}.");

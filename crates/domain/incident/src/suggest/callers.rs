@@ -92,6 +92,6 @@ pub(super) fn limit(reach: &Reach<'_>, callers: &[&str]) -> Choice {
     callers.sort_unstable();
     let target = format!("{scope}:{}", callers.join(","));
     let mut choice = (SuggestionKind::Limit, target, 0.0);
-    choice.2 = (1.5 * reach.rates(&choice)[0]).max(1.0);
+    choice.2 = (1.5 * reach.usual_rate(&choice)).max(1.0);
     choice
 }

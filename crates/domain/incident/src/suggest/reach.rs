@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 
 use super::{Choice, SALES, TrafficClass};
 use crate::runbook::Context;
-use crate::statistics::ratio;
-use crate::window::per_second;
+use crate::statistics::{Share, ratio};
+use crate::window::{SLOT, floor, per_second};
 use crate::{Micros, Name, Outcome, Period, SECOND, Span, SpanKind, SuggestionKind, Tag};
 
 /// Time by which a load can precede the onset of its symptom, as while a queue fills. It does not count as usual traffic.
 const LEAD: Micros = 16 * SECOND;
 /// Length of the period before it that shows the usual traffic.
 const USUAL: Micros = 60 * SECOND;
+/// Number of standard errors by which a sampled rate must fall to rule out chance.
+const MIN_DEVIATION: f64 = 3.0;
 /// Routes that `stale-reads` changes.
 const CACHED_LISTS: [&str; 2] = ["GET /v1/products", "GET /v1/categories"];
 
@@ -53,6 +55,8 @@ impl Sample<'_> {
 pub(super) struct Reach<'a> {
     pub(super) before: Vec<Sample<'a>>,
     pub(super) after: Vec<Sample<'a>>,
+    /// Share of each class's requests that the service has admitted since the onset.
+    admitted: BTreeMap<&'a str, f64>,
 }
 
 impl<'a> Reach<'a> {
@@ -73,10 +77,13 @@ impl<'a> Reach<'a> {
             }
             samples
         };
-        let Period { start, end } = context.question.baseline;
-        let end = (end - LEAD).max(start.midpoint(end));
+        let admitted = |class: &'a TrafficClass| {
+            let requests = class.requests(context.window, service, &context.question.incident);
+            (&*class.name, ratio(requests.admitted(), requests.total()))
+        };
         Self {
-            before: samples(&(start.max(end - USUAL)..end)),
+            admitted: classes.iter().map(admitted).collect(),
+            before: samples(&usual_period(context)),
             after: samples(&context.question.incident),
         }
     }
@@ -87,6 +94,39 @@ impl<'a> Reach<'a> {
             let included = samples.iter().filter(|sample| sample.is_in(choice));
             included.map(|sample| sample.rate).sum()
         })
+    }
+
+    /// Whether a mitigation applies to any request to a route.
+    pub(super) fn includes(&self, choice: &Choice, route: &str) -> bool {
+        let mut samples = self.before.iter().chain(&self.after);
+        samples.any(|sample| &*sample.span.operation.name == route && sample.is_in(choice))
+    }
+
+    /// Returns the usual requests per second that a mitigation applies to.
+    pub(super) fn usual_rate(&self, choice: &Choice) -> f64 {
+        self.usual(choice).values().map(|share| share.events).sum()
+    }
+
+    /// Returns the part of each class's usual traffic that a mitigation applies to.
+    ///
+    /// A caller is new load only as far as its class has grown. The rest it has taken over from other callers, as a storefront with a
+    /// new API key does. Callers that a flood merely crowds out of the server, or out of the sample, have not been taken over.
+    fn usual(&self, choice: &Choice) -> BTreeMap<&str, Share> {
+        let mut usual = shares(&self.before, choice);
+        if choice.0 != SuggestionKind::Limit {
+            return usual;
+        }
+        for (class, new) in shares(&self.after, choice) {
+            let old = usual.entry(class).or_default();
+            let others = (old.trials - old.events) * self.admitted.get(class).unwrap_or(&1.0);
+            let missing = others - (new.trials - new.events);
+            let samples = self.after.iter().filter(|sample| sample.class == class);
+            let variance: f64 = samples.map(|sample| sample.rate.powi(2)).sum();
+            if missing > MIN_DEVIATION * (variance * ratio(others, new.trials)).sqrt() {
+                old.events = new.events.clamp(old.events, old.events + missing);
+            }
+        }
+        usual
     }
 
     /// Returns the largest share of one class that a mitigation affects. Among all requests, a few sales would vanish behind many reads.
@@ -102,13 +142,18 @@ impl<'a> Reach<'a> {
             _ => 1.0,
         };
         let is_aimed = *kind == SuggestionKind::Limit || target.starts_with("route:");
-        let after = self
-            .after
-            .iter()
-            .filter(|sample| !is_aimed || sample.class == SALES);
-        let usual = largest_share(self.before.iter(), choice);
-        rejected * usual.max(largest_share(after, choice))
+        let mut after = shares(&self.after, choice);
+        after.retain(|class, _| !is_aimed || *class == SALES);
+        let all = self.usual(choice).into_values().chain(after.into_values());
+        rejected * all.map(Share::value).fold(0.0, f64::max)
     }
+}
+
+/// Returns the period that shows the usual traffic.
+pub(super) fn usual_period(context: &Context<'_>) -> Period {
+    let Period { start, end } = context.question.baseline;
+    let end = floor((end - LEAD).max(start.midpoint(end)), SLOT);
+    start.max(end - USUAL)..end
 }
 
 fn class_of<'a>(classes: &'a [TrafficClass], route: &str) -> &'a str {
@@ -118,13 +163,12 @@ fn class_of<'a>(classes: &'a [TrafficClass], route: &str) -> &'a str {
     class.map_or("", |class| &class.name)
 }
 
-fn largest_share<'a>(samples: impl Iterator<Item = &'a Sample<'a>>, choice: &Choice) -> f64 {
-    let mut classes = BTreeMap::<&str, (f64, f64)>::new();
+/// Returns the part of each class that a mitigation applies to, in requests per second.
+fn shares<'a>(samples: &[Sample<'a>], choice: &Choice) -> BTreeMap<&'a str, Share> {
+    let mut classes = BTreeMap::<_, Share>::new();
     for sample in samples {
-        let (affected, all) = classes.entry(sample.class).or_default();
-        *affected += sample.rate * f64::from(sample.is_in(choice));
-        *all += sample.rate;
+        let share = classes.entry(sample.class).or_default();
+        share.count(sample.is_in(choice), sample.rate);
     }
-    let shares = classes.values().map(|(part, all)| ratio(*part, *all));
-    shares.fold(0.0, f64::max)
+    classes
 }

@@ -13,5 +13,6 @@ mod life_cycle;
 mod otlp;
 mod recordings;
 mod shop;
+mod storefront;
 mod symptoms;
 mod tap;

@@ -197,7 +197,7 @@ impl Actions {
     fn end(&self, incident: Uuid) -> Result<(), Box<dyn Error>> {
         let (own, _) = self.find(incident)?;
         let origin = Origin {
-            reason: Some(format!("no effect on incident {incident}")),
+            reason: Some(format!("did not help with incident {incident}")),
             ..own.entry.origin
         };
         self.mitigations

@@ -110,6 +110,7 @@ impl Case {
             self.incident
                 .suggestion
                 .clone_from(&new.incident.suggestion);
+            self.guardrails.clone_from(&new.guardrails);
             // The next pause of the same length must not count as a recovery.
             self.hold = self.hold.max(2 * (onset - since)).min(MAX_PAUSE);
             self.unaided_since = now;
@@ -127,6 +128,7 @@ impl Case {
             self.incident.timeline = std::mem::take(&mut new.incident.timeline);
             self.mitigations = std::mem::take(&mut new.mitigations);
             self.changed = new.changed;
+            self.is_manual = new.is_manual;
             self.hold = self.hold.max(new.hold);
             let cause = report::verdict(&self.incident);
             let text =

@@ -4,7 +4,7 @@ use super::Case;
 use crate::verify::Health;
 use crate::{
     ActiveMitigation, Command, ConfidenceLevel, IncidentEvent, IncidentEventKind as Kind,
-    InvestigatorConfig, Micros, MitigationEnd, Period, SECOND, Suggestion, SuggestionKind,
+    InvestigatorConfig, Micros, MitigationEnd, Period, SECOND, Suggestion, SuggestionKind, Window,
 };
 
 /// Time after which a mitigation must have an effect.
@@ -75,7 +75,9 @@ impl Case {
         {
             // Mitigations expire by another clock, which is coarse.
             let has_expired = ended.until <= now + SECOND;
-            let end = if has_failed {
+            let end = if self.harm.is_some() {
+                MitigationEnd::Harmful
+            } else if has_failed {
                 MitigationEnd::NoEffect
             } else if has_expired {
                 MitigationEnd::Expired
@@ -83,10 +85,16 @@ impl Case {
                 MitigationEnd::Operator
             };
             let reason = (ended.incident == id).then_some(end);
-            let event = IncidentEvent::mitigation_ended(now, &ended.name, reason);
-            match reason {
-                Some(_) => self.incident.announce(event),
-                None => self.incident.record(event),
+            let mut event = IncidentEvent::mitigation_ended(now, &ended.name, reason);
+            if reason.is_some() {
+                event
+                    .text
+                    .extend(self.harm.take().map(|harm| format!(" {harm}")));
+                self.incident.announce(event);
+            } else {
+                // Servers that investigate the same problem separately must not take turns at a harmful mitigation.
+                self.is_manual |= ended.name == ActiveMitigation::AUTOMATIC && !has_expired;
+                self.incident.record(event);
             }
             self.changed = Some(now);
             self.trial = None;
@@ -110,6 +118,20 @@ impl Case {
             self.changed = Some(now);
             self.trial = Some(Trial::default());
         }
+    }
+
+    /// Ends an automatic mitigation that costs a class its goodput. This can begin at any time, as during a rolling deployment.
+    pub(super) fn check_guardrails(
+        &mut self,
+        config: &InvestigatorConfig,
+        window: &Window,
+    ) -> Option<Command> {
+        let period = self.own_mitigation()?.since..self.counted;
+        let mut guardrails = self.guardrails.iter();
+        let harm = guardrails.find_map(|rail| rail.breach(window, &config.service, &period))?;
+        self.harm = Some(harm);
+        self.is_manual = true;
+        Some(Command::End(self.incident.id))
     }
 
     /// Ends an automatic mitigation that has reduced neither the p95 nor the backlog.
@@ -158,6 +180,7 @@ impl Case {
     pub(super) fn mitigate(
         &mut self,
         config: &InvestigatorConfig,
+        window: &Window,
         health: &Health,
         delay: &Period,
     ) -> Option<Command> {
@@ -177,6 +200,8 @@ impl Case {
             "an alert or the telemetry of another service has started this investigation"
         } else if self.incident.cause.as_ref()?.confidence_level != ConfidenceLevel::High {
             "the confidence is too low"
+        } else if self.is_manual {
+            "an automatic mitigation was ended early during this incident"
         } else if suggestion.affected_share > config.max_share {
             "it would affect too many requests of one class"
         } else if suggestion.kind == SuggestionKind::Disable
@@ -184,6 +209,9 @@ impl Case {
         {
             "requests are slow but still succeed"
         } else {
+            for guardrail in &mut self.guardrails {
+                guardrail.arm(window, &config.service, delay.start);
+            }
             return Some(Command::Start(self.incident.id, suggestion.clone()));
         };
         let text = format!("The mitigation needs an operator, because {obstacle}.");
