@@ -24,6 +24,8 @@ pub(crate) enum Quantity {
     CpuLimit,
     /// Idle share of each core of the host, in the series with the label `idle`.
     HostCpu,
+    /// Share of the time in which an event loop was busy or blocked.
+    LoopShare,
     /// Seconds for which an event loop did not run.
     LoopDelay,
     /// Seconds of garbage collection per second.
@@ -50,7 +52,7 @@ pub(crate) enum Quantity {
 #[rustfmt::skip]
 const METRICS: &[(Quantity, &[&str])] = &[
     (CpuShare, &[
-        "process.cpu.utilization", "nodejs.eventloop.utilization", "jvm.cpu.recent_utilization", "process.runtime.jvm.cpu.utilization",
+        "process.cpu.utilization", "jvm.cpu.recent_utilization", "process.runtime.jvm.cpu.utilization",
         "k8s.pod.cpu_limit_utilization", "k8s.container.cpu_limit_utilization", "k8s.container.cpu.limit_utilization", "cpu.utilization",
     ]),
     (CpuCores, &[
@@ -62,6 +64,7 @@ const METRICS: &[(Quantity, &[&str])] = &[
         "k8s.container.cpu_limit", "k8s.container.cpu.limit",
     ]),
     (HostCpu, &["system.cpu.utilization"]),
+    (LoopShare, &["nodejs.eventloop.utilization"]),
     (LoopDelay, &["nodejs.eventloop.delay.p99", "nodejs.eventloop.delay.max", "nodejs.eventloop.lag.p99"]),
     (Pauses, &[
         "jvm.gc.duration", "process.runtime.jvm.gc.duration", "jvm.gc.pause", "jvm.gc.collection", "v8js.gc.duration", "nodejs.gc.duration",
@@ -111,7 +114,7 @@ impl Quantity {
     pub(crate) fn title(metric: &str) -> Option<(&'static str, Unit)> {
         const MEGABYTES: Unit = ("MB", 1e-6);
         Some(match Self::of(metric)? {
-            CpuShare if metric.contains("eventloop") => ("Event loop utilization", PERCENT),
+            LoopShare => ("Event loop utilization", PERCENT),
             CpuShare => ("CPU utilization", PERCENT),
             CpuCores => ("CPU time", ("cores", 1.0)),
             HostCpu => ("CPU utilization of the host", PERCENT),

@@ -1,14 +1,12 @@
 //! Telemetry and questions, which are the input, and incidents, which are the output.
 
 mod cause_kind;
-mod confidence;
 mod incident;
 mod question;
 mod telemetry;
 mod timeline;
 
 pub use cause_kind::CauseKind;
-pub use confidence::{ConfidenceLevel, Strength};
 pub use incident::*;
 pub use question::Question;
 pub use telemetry::*;

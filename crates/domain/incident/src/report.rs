@@ -6,9 +6,7 @@ mod text;
 use stanchion_kernel::Timestamp;
 
 use crate::statistics::{number, percent};
-use crate::{
-    CauseKind, Exemplar, ExemplarKind, FailureGroup, Incident, IncidentChart, RunbookStep, SECOND,
-};
+use crate::{Difference, Exemplar, ExemplarKind, FailureGroup, Incident, IncidentChart, SECOND};
 pub use html::html;
 pub use text::{markdown, plain};
 
@@ -21,6 +19,8 @@ enum Block<'a> {
     List(Vec<(String, Option<&'a str>)>),
     /// Blocks of a step without findings. HTML collapses them.
     Quiet(Vec<Block<'a>>),
+    /// Rows, of which the first is the header.
+    Table(Vec<[String; 4]>),
     Command(&'a str),
     Charts(&'a [IncidentChart]),
     Waterfall(&'a Exemplar),
@@ -45,6 +45,13 @@ fn blocks(incident: &Incident) -> Vec<Block<'_>> {
         Block::Heading(1, incident.title.clone()),
         list(summary(incident)),
     ];
+    if !incident.differences.is_empty() {
+        let header = ["Property", "Affected requests", "Other requests", "Before"];
+        let mut rows = vec![header.map(str::to_owned)];
+        rows.extend(incident.differences.iter().map(row));
+        blocks.push(Block::Heading(2, "What differs".to_owned()));
+        blocks.push(Block::Table(rows));
+    }
     for (index, cause) in incident.causes.iter().enumerate() {
         let title = match index {
             0 => "Evidence".to_owned(),
@@ -60,6 +67,7 @@ fn blocks(incident: &Incident) -> Vec<Block<'_>> {
             Block::Paragraph(format!("Next step: {}", cause.advice)),
         ]);
     }
+    blocks.extend(section("Also at the onset", incident.coincidences.clone()));
     blocks.push(Block::Charts(&incident.charts));
     if let Some(exemplar) = &incident.exemplar {
         let what = match exemplar.kind {
@@ -82,6 +90,17 @@ fn blocks(incident: &Incident) -> Vec<Block<'_>> {
     blocks.extend(response(incident));
     blocks.extend(analysis(incident));
     blocks
+}
+
+fn row(row: &Difference) -> [String; 4] {
+    let [affected, others, before] = [&row.affected, &row.others, &row.before].map(|count| {
+        let share = format!("{} of {}", count.matching, count.total);
+        match &count.median {
+            Some(median) => format!("median {median} ({share})"),
+            None => share,
+        }
+    });
+    [row.property.clone(), affected, others, before]
 }
 
 /// Returns the mitigation, the timeline and the verification.
@@ -115,7 +134,7 @@ fn response(incident: &Incident) -> Vec<Block<'_>> {
 fn analysis(incident: &Incident) -> Vec<Block<'_>> {
     let mut blocks = vec![Block::Heading(2, "Runbook".to_owned())];
     for (number, result) in (1..).zip(&incident.steps) {
-        let title = format!("{number}. {}", result.step.title());
+        let title = format!("{number}. {:?}", result.step);
         let evidence = result.evidence.iter();
         let has_changed = evidence.clone().any(|evidence| evidence.is_change);
         let evidence = evidence.map(|evidence| (evidence.text.clone(), Some(&*evidence.query)));
@@ -124,8 +143,7 @@ fn analysis(incident: &Incident) -> Vec<Block<'_>> {
             Block::Paragraph(result.finding.clone()),
             Block::List(evidence.collect()),
         ];
-        // The scope always describes the affected requests.
-        if result.step == RunbookStep::Scope || has_changed {
+        if has_changed {
             blocks.extend(step);
         } else {
             blocks.push(Block::Quiet(step));
@@ -161,14 +179,6 @@ fn summary(incident: &Incident) -> Vec<String> {
     lines.extend(
         new_failure(incident).map(|group| format!("Most common new error: {}", failure(group))),
     );
-    match &incident.cause {
-        Some(cause) if cause.kind == CauseKind::SharedSlowdown => {}
-        Some(cause) => lines.push(format!(
-            "Service: {} ({} confidence)",
-            cause.service, cause.service_confidence_level
-        )),
-        None => {}
-    }
     lines.push(format!("Onset: {}", time(incident.onset)));
     lines.push(format!("Status: {}", incident.status.as_str()));
     let impact = &incident.impact;

@@ -3,6 +3,7 @@
 mod budget;
 mod charts;
 mod critical_path;
+mod differences;
 mod failures;
 mod finding;
 mod lasting;
@@ -10,7 +11,6 @@ mod load;
 mod logs;
 mod measure;
 mod metrics;
-mod patterns;
 mod place;
 mod ranking;
 mod resources;
@@ -31,6 +31,7 @@ use crate::{
 };
 use budget::Budget;
 pub(crate) use charts::{charts, extend_charts};
+use differences::MAX_COINCIDENCES;
 use finding::Finding;
 pub(crate) use measure::Measure;
 pub(crate) use metrics::likely_onsets;
@@ -85,6 +86,11 @@ impl Observation {
 
     fn is_unknown(&self) -> bool {
         matches!(&self.measure, Some(Measure::Series(key)) if measure::title(&key.metric).0 == &*key.metric)
+    }
+
+    /// Whether the process stands still at times. A blocked event loop does so without naming a cause.
+    fn stalls_process(&self) -> bool {
+        self.is_label && (self.kind.is_in_process() || self.kind == CauseKind::RelatedChange)
     }
 
     fn changed(mut self, surprise: f64) -> Self {
@@ -263,45 +269,40 @@ fn analyze<'a>(context: &Context<'_>, budget: &'a Budget<'a>) -> Analysis<'a> {
     observations.sort_by(|one, other| other.surprise.total_cmp(&one.surprise));
     let stalled = observations
         .iter()
-        .filter(|observation| observation.is_label && observation.kind.is_in_process());
+        .filter(|observation| observation.stalls_process());
     let places = place::places(
         context,
         budget,
         &stalled.map(|observation| &observation.service).collect(),
     );
-    let patterns = places
-        .iter()
-        .take(finding::MAX_CAUSES)
-        .flat_map(|place| patterns::observe(context, budget, place));
-    let symptoms = budget
-        .changes
-        .iter()
-        .map(|change| wording::observation(budget, change));
-    observations.splice(..0, symptoms.chain(patterns).collect::<Vec<_>>());
+    observations.splice(..0, budget.changes.iter().map(wording::observation));
 
     let mut findings = finding::of_traces(context, budget, &places, &observations);
-    let is_traced = findings
-        .iter()
-        .any(|finding| places.iter().any(|place| *place.service == finding.service));
+    let has_place = |finding: &Finding| {
+        places
+            .iter()
+            .any(|place| **place.service == finding.cause.service)
+    };
+    let is_traced = findings.iter().any(has_place);
     let suspects = ranking::suspects(&observations);
     if findings.is_empty() {
         findings.extend(ranking::finding(context, &suspects, &observations));
     }
     let traced = places
         .iter()
-        .map(|place| place.service)
+        .map(|place| &**place.service)
         .filter(|_| is_traced);
     let ranked = findings
         .iter()
-        .map(|finding| &finding.service)
+        .map(|finding| &*finding.cause.service)
         .chain(traced)
-        .chain(suspects.iter().map(|suspect| suspect.service));
+        .chain(suspects.iter().map(|suspect| &**suspect.service));
     let mut known = BTreeSet::new();
     let services = ranked
         .filter(|service| known.insert(*service))
         .take(MAX_SERVICES);
     Analysis {
-        services: services.map(Name::to_string).collect(),
+        services: services.map(str::to_owned).collect(),
         main: places
             .first()
             .filter(|_| is_traced)
@@ -318,7 +319,27 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> (Incident, Vec<Measure>) {
     let question = context.question;
     let budget = context.budget();
     let analysis = analyze(context, &budget);
-    let causes: Vec<_> = analysis.findings.iter().map(Finding::cause).collect();
+    let findings = analysis.findings.iter();
+    let causes: Vec<_> = findings.map(|finding| finding.cause.clone()).collect();
+    let table = analysis
+        .main
+        .map_or_else(Vec::new, |main| differences::table(&budget, main));
+    let mut coincidences = Vec::new();
+    if let Some(cause) = causes.first() {
+        let metrics = analysis.observations.iter().filter(|seen| {
+            let is_metric = matches!(seen.measure, Some(Measure::Series(_))) && !seen.is_symptom;
+            is_metric
+                && seen.evidence.is_change
+                && !seen.is_unknown()
+                && !cause.evidence.contains(&seen.evidence)
+        });
+        coincidences = differences::coincidences(context, &table);
+        coincidences.extend(
+            metrics
+                .take(MAX_COINCIDENCES)
+                .map(|seen| seen.evidence.text.clone()),
+        );
+    }
     let measures = analysis
         .findings
         .first()
@@ -336,8 +357,10 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> (Incident, Vec<Measure>) {
         services: analysis.services,
         exemplar: analysis.main.and_then(exemplar),
         failures,
+        differences: table,
+        coincidences,
         limitations: limitations(context, &budget),
-        steps: steps(context, &budget, &analysis.observations),
+        steps: steps(context, &analysis.observations),
         suggestion: None,
         checks: Vec::new(),
         impact: impact(context, slo).unwrap_or_default(),
@@ -369,7 +392,7 @@ fn limitations(context: &Context<'_>, budget: &Budget<'_>) -> Vec<String> {
     let untraced = budget
         .changes
         .iter()
-        .filter(|change| budget.untraced_callee(&change.part).is_some());
+        .filter(|change| change.part.is_untraced());
     let untraced = ratio(untraced.map(|change| change.harm).sum(), budget.harm());
     #[rustfmt::skip]
     let limitations = [
@@ -383,11 +406,7 @@ fn limitations(context: &Context<'_>, budget: &Budget<'_>) -> Vec<String> {
     limitations.into_iter().flatten().collect()
 }
 
-fn steps(
-    context: &Context<'_>,
-    budget: &Budget<'_>,
-    observations: &[Observation],
-) -> Vec<RunbookResult> {
+fn steps(context: &Context<'_>, observations: &[Observation]) -> Vec<RunbookResult> {
     use RunbookStep::*;
     let result = |step| {
         // Metrics without a known meaning have no name and no unit for readers, and many of them change in any incident.
@@ -407,28 +426,20 @@ fn steps(
         let count = all.len();
         let changed = all.partition_point(|observation| observation.evidence.is_change);
         let shown = if changed == 0 { 2 } else { changed.min(5) };
-        let mut evidence: Vec<_> = all
+        let evidence = all
             .iter()
             .take(shown)
             .map(|observation| observation.evidence.clone())
             .collect();
-        let mut finding = match (count, changed) {
+        let finding = match (count, changed) {
             (0, _) if step == Traces && context.has_traces() => {
                 "No part of the requests has a lasting change.".to_owned()
             }
             (0, _) if matches!(step, Traces | Logs) => "No data.".to_owned(),
             (0, _) => "No metrics.".to_owned(),
-            _ if step == Traces => wording::describe(budget),
             (_, 0) => format!("No significant change. Checked values: {count}."),
             _ => format!("Changed values: {changed} of {count}."),
         };
-        if step == Scope
-            && let Some((affected, distribution)) = scope::describe(context)
-        {
-            finding = format!("{affected} Traffic and switches: {finding}");
-            evidence.truncate(4);
-            evidence.insert(0, distribution);
-        }
         RunbookResult {
             step,
             finding,

@@ -67,7 +67,7 @@ pub(crate) const SIGNALS: &[Signal] = &[
     signal(SWITCH, ("State of the switch", ("", 1.0)),
         ExpensiveFeature, 1.0, Formula::Gauge, "stanchion_guard_switch_enabled", "switch"),
     signal(STREAMS, ("Running imports and exports", ("", 1.0)),
-        MetricShift, 1.0, Formula::Gauge, "stanchion_http_streams_in_flight", ""),
+        RelatedChange, 1.0, Formula::Gauge, "stanchion_http_streams_in_flight", ""),
     signal("threads_waiting_for_cpu", ("Wait for a CPU", ("threads", 1.0)),
         CpuLoad, 0.5, Formula::Gauge, "stanchion_cpu_waiting_threads", ""),
     signal("cpu_throttled_share", ("CPU throttling", PERCENT),

@@ -160,16 +160,15 @@ fn choose(
             route.ends_with("/jobs") || route.ends_with("/jobs/bulk") || route.ends_with("/images")
         }),
         ColdCache | NetworkDelay => Some((SuggestionKind::Degrade, "stale-reads".to_owned(), 0.0)),
-        SlowStatement | SlowCode | SlowDependency | RepeatedCalls => feature(),
+        SlowStatement | Slowdown | SlowDependency | RepeatedCalls => feature(),
         // Other routes do not hold the lock or fill the queue, and a limit on sales would also reject the buyers of other SKUs.
         LockPileUp | Queueing => feature().or_else(|| slow_route().filter(no_sale)),
         PoolExhaustion | CpuLoad | MemoryPressure | IoSaturation => feature()
             .or_else(|| shed_streams(context, service))
             .or_else(|| shed_class(context, service, classes, kind))
             .or_else(|| slow_route().filter(|choice| has_only_sales || no_sale(choice))),
-        MetricShift | Errors | SkippedCode | GarbageCollection | LogStorm | Deployment
-        | RetryStorm | ServiceDown | SlowInstance | DatabaseDown | GreedyClient | TrafficDrop
-        | StalledConsumer | ClientErrors | SharedSlowdown => None,
+        RelatedChange | Errors | GarbageCollection | LogStorm | FailedCalls | DatabaseDown
+        | GreedyClient | TrafficDrop | StalledConsumer | ClientErrors => None,
     }
 }
 

@@ -271,15 +271,13 @@ async fn read_incident(store: &Store, id: Uuid) -> Result<Option<Incident>, Stor
     Ok(incidents.find(|incident| incident.id == id))
 }
 
-/// Returns the fields of an incident that may leave the server. Each is listed here, because others contain the error messages and
-/// log lines of services, which can have personal data.
+/// Returns the fields of an incident that may leave the server. Each is listed here, because others contain the error messages,
+/// attributes and log lines of services, which can have personal data.
 fn finding(incident: &Incident) -> Value {
     let cause = incident.cause.as_ref().map(|cause| {
         json!({
             "kind": cause.kind, "service": cause.service, "subject": cause.subject,
-            "confidence": cause.confidence, "service_confidence": cause.service_confidence,
             "confidence_level": cause.confidence_level,
-            "service_confidence_level": cause.service_confidence_level,
         })
     });
     json!({

@@ -364,7 +364,7 @@ async fn an_incident_is_detected_while_postgres_is_stopped_and_stored_afterwards
     assert_contains(&receiver.text("/v1/incidents").await, "\"complete\":false");
     assert_contains(
         &succeed(receiver.command("investigate")).await,
-        "Cause: Slow code in web",
+        "Cause: Added time in web",
     );
     assert_eq!(notify().await[0]["outcome"], "duplicate");
     postgres.start_again().await;
@@ -393,7 +393,7 @@ async fn files_are_investigated_without_a_database() {
         (5, r#""cause":null"#),
         (
             90,
-            r#""cause":{"kind":"metric-shift","title":"Related change","service":"carts""#,
+            r#""cause":{"kind":"related-change","title":"Related change","service":"carts""#,
         ),
     ] {
         site.write(

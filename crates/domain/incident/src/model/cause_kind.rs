@@ -3,7 +3,10 @@ use utoipa::ToSchema;
 
 use crate::RunbookStep;
 
-/// Kind of a cause.
+const UNEXPLAINED: &str =
+    "The telemetry shows the place, but does not prove a cause. Start with what differs.";
+
+/// Kind of a finding. Those from `traffic-drop` to `repeated-calls` only say what was observed. The others name a measured cause.
 // Each kind is declared after all kinds that it can explain.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize, ToSchema,
@@ -20,16 +23,12 @@ pub enum CauseKind {
     ClientErrors,
     /// More operations fail.
     Errors,
-    /// The service fails, and its callers wait between their retries.
-    RetryStorm,
-    /// The service itself needs more time.
-    SlowCode,
-    /// Calls fail without reaching the service, or it has stopped sending telemetry.
-    ServiceDown,
-    /// A metric without a known meaning has changed. This locates a service, but names no cause.
-    MetricShift,
-    /// Requests skip a part of the code, because of an exception or an early return.
-    SkippedCode,
+    /// Requests spend more time at this place.
+    Slowdown,
+    /// Calls to the service fail, and it has no spans for them.
+    FailedCalls,
+    /// A metric or a log line has changed. This locates a service, but names no cause.
+    RelatedChange,
     /// Requests make more calls than before.
     RepeatedCalls,
     /// Another service responds slowly.
@@ -44,10 +43,8 @@ pub enum CauseKind {
     LockPileUp,
     /// More reads miss the cache.
     ColdCache,
-    /// Round trips need more time.
+    /// A Stanchion server's round trips to its database need more time.
     NetworkDelay,
-    /// One instance is slower than the others.
-    SlowInstance,
     /// Disks or file descriptors are saturated.
     IoSaturation,
     /// The CPU is saturated or throttled.
@@ -58,12 +55,8 @@ pub enum CauseKind {
     MemoryPressure,
     /// The service writes many more log lines.
     LogStorm,
-    /// All services are slower by a similar factor. The service of such a cause is only the one with the most added time.
-    SharedSlowdown,
     /// Jobs fail repeatedly.
     PoisonJobs,
-    /// A new version is running.
-    Deployment,
     /// The whole traffic has increased.
     TrafficSurge,
     /// The use of a feature has increased.
@@ -82,17 +75,15 @@ impl CauseKind {
         use CauseKind::*;
         place < self
             && match (self, place) {
-                (Deployment | DatabaseDown, _) => true,
-                (_, ServiceDown | ClientErrors) => false,
+                (DatabaseDown, _) => true,
+                (_, FailedCalls | ClientErrors) => false,
                 // A backlog also causes a CPU load, and most requests create no jobs.
-                (_, QueueBacklog) => matches!(
-                    self,
-                    PoisonJobs | SlowInstance | GarbageCollection | MemoryPressure
-                ),
-                (RetryStorm, _) => place == Errors,
+                (_, QueueBacklog) => {
+                    matches!(self, PoisonJobs | GarbageCollection | MemoryPressure)
+                }
                 (ColdCache, _) => true,
-                (_, RepeatedCalls) => self > Deployment,
-                (QueueBacklog | PoisonJobs | SlowStatement | SkippedCode | ServiceDown, _) => false,
+                (_, RepeatedCalls) => self >= TrafficSurge,
+                (QueueBacklog | PoisonJobs | SlowStatement, _) => false,
                 _ => self >= SlowDependency,
             }
     }
@@ -110,46 +101,34 @@ impl CauseKind {
     pub(crate) fn step(self) -> RunbookStep {
         use CauseKind::*;
         match self {
-            MetricShift | SlowInstance | Deployment | TrafficSurge | ExpensiveFeature
-            | GreedyClient | HotSku | TrafficDrop | SharedSlowdown => RunbookStep::Scope,
+            RelatedChange | TrafficSurge | ExpensiveFeature | GreedyClient | HotSku
+            | TrafficDrop => RunbookStep::Scope,
             IoSaturation | CpuLoad | GarbageCollection | MemoryPressure => RunbookStep::Saturation,
             PoolExhaustion | SlowStatement | LockPileUp | DatabaseDown => RunbookStep::Database,
             ColdCache => RunbookStep::Cache,
             Queueing | QueueBacklog | PoisonJobs | StalledConsumer => RunbookStep::Queues,
-            SlowCode | Errors | SlowDependency | NetworkDelay | RepeatedCalls | RetryStorm
-            | ServiceDown | ClientErrors => RunbookStep::Dependencies,
-            SkippedCode | LogStorm => RunbookStep::Logs,
+            Slowdown | Errors | SlowDependency | NetworkDelay | RepeatedCalls | FailedCalls
+            | ClientErrors => RunbookStep::Dependencies,
+            LogStorm => RunbookStep::Logs,
         }
     }
 
-    pub(crate) fn title(self) -> &'static str {
-        self.texts().0
-    }
-
-    /// Returns the next step. It names a resource only if the evidence for this kind is a change of that resource.
-    pub(crate) fn advice(self) -> &'static str {
-        self.texts().1
-    }
-
+    /// Returns the title and the next step.
     #[rustfmt::skip]
     pub(crate) fn texts(self) -> (&'static str, &'static str) {
         match self {
-            Self::MetricShift => ("Related change", "The cause is unknown. Check the meaning of the metric with the owner of the service."),
+            Self::RelatedChange => ("Related change", UNEXPLAINED),
             Self::TrafficDrop => ("Traffic drop", "Requests no longer arrive or no longer finish. Send one yourself, and check DNS, the certificate, the load balancer and the last release of the clients. If it works, only the spans are missing."),
             Self::StalledConsumer => ("Stalled consumer", "Check that the consumer runs and is connected to its queue, and look at the length of the queue in the broker."),
-            Self::ClientErrors => ("Rejected requests", "Look at the status. An expired credential causes 401 or 403, a changed route or format 400 or 404, and a limit 429."),
-            Self::SharedSlowdown => ("Everything is slower", "No single service is at fault. Look at what they share, such as a host, a cluster or a network."),
-            Self::RetryStorm => ("Retry storm", "Fix the failing service, and give its callers a retry budget."),
-            Self::ServiceDown => ("Service down", "Check the exit status and the last log lines of the service, and restart it."),
-            Self::SlowInstance => ("Slow instance", "Remove the instance from the load balancer, and compare its host with the others."),
+            Self::ClientErrors => ("Rejected requests", UNEXPLAINED),
+            Self::FailedCalls => ("Failed calls", UNEXPLAINED),
             Self::Queueing => ("Queueing", "Find the work that occupies the queue, or add servers."),
-            Self::SlowCode => ("Slow code", "The time is in code without spans. Profile the service, and add spans around its calls."),
-            Self::Errors => ("Errors", "Start with the error message and the failed request in this report."),
-            Self::SkippedCode => ("Exception or early return", "Review the code between the two log lines."),
-            Self::RepeatedCalls => ("Repeated calls", "Limit the retries, or combine the calls in a batch."),
+            Self::Slowdown => ("Added time", UNEXPLAINED),
+            Self::Errors => ("Errors", UNEXPLAINED),
+            Self::RepeatedCalls => ("More calls", UNEXPLAINED),
             Self::SlowDependency => ("Slow dependency", "Check the dependency and its timeout."),
             Self::PoolExhaustion => ("Exhausted connection pool", "Find the holders of the connections before you enlarge the pool."),
-            Self::SlowStatement => ("Slow statement", "Check the plan of the statement with EXPLAIN, and the statistics of its tables."),
+            Self::SlowStatement => ("Slow statement", "Check whether the statement waits for a lock or for the network, and check its plan with EXPLAIN."),
             Self::QueueBacklog => ("Queue backlog", "Add consumers, speed up their work, or slow down the producer."),
             Self::LockPileUp => ("Lock pile-up", "End the blocking transaction. On PostgreSQL, pg_blocking_pids() finds it."),
             Self::ColdCache => ("Cold cache", "Check the size of the cache, and look for bulk writes."),
@@ -160,7 +139,6 @@ impl CauseKind {
             Self::MemoryPressure => ("Memory pressure", "Take a heap profile to find what the memory holds, and restart the process before it runs out."),
             Self::LogStorm => ("Log storm", "Raise the log level, or limit the rate of the line."),
             Self::PoisonJobs => ("Poison jobs", "Read the failure reasons, and cancel the jobs or correct their input."),
-            Self::Deployment => ("Deployment", "Compare the versions, and roll back if only the new one is affected."),
             Self::TrafficSurge => ("Traffic surge", "Find the source of the traffic, and add servers or limit it."),
             Self::ExpensiveFeature => ("Expensive feature", "Reduce the cost of the feature before you enable it again."),
             Self::GreedyClient => ("Greedy client", "Configure a permanent rate limit for each client."),

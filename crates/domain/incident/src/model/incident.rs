@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use utoipa::ToSchema;
 
-use crate::{CauseKind, ConfidenceLevel, IncidentEvent, Strength};
+use crate::{CauseKind, IncidentEvent};
 
 /// A latency shift, a rise of errors or an outage, with its causes, evidence and history.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize, ToSchema)]
@@ -29,6 +29,10 @@ pub struct Incident {
     pub services: Vec<String>,
     /// Up to five groups of failures since the onset. The most common new one is first.
     pub failures: Vec<FailureGroup>,
+    /// Up to 15 properties that set the affected requests apart; empty if the traces show no symptom.
+    pub differences: Vec<Difference>,
+    /// Up to 16 operations, attributes, log lines and metrics that changed at the onset. They can be causes, effects or unrelated.
+    pub coincidences: Vec<String>,
     /// Missing signals and other problems with the telemetry.
     pub limitations: Vec<String>,
     /// Results of the runbook.
@@ -89,18 +93,8 @@ pub struct IncidentCause {
     pub service: String,
     /// Statement, queue, client or other object; may be empty.
     pub subject: String,
-    /// Probability from 0 to 1 that both the service and the kind are right, as measured for `strength`.
-    pub confidence: f64,
-    /// `confidence` as a word.
+    /// How direct the evidence is.
     pub confidence_level: ConfidenceLevel,
-    /// Strength of the evidence for the kind of cause.
-    pub strength: Strength,
-    /// Probability from 0 to 1 that the service is right, as measured for `service_strength`.
-    pub service_confidence: f64,
-    /// `service_confidence` as a word.
-    pub service_confidence_level: ConfidenceLevel,
-    /// Strength of the evidence for the service.
-    pub service_strength: Strength,
     /// Observations that support the cause, the most specific first.
     pub evidence: Vec<Evidence>,
     /// What to do next.
@@ -109,15 +103,55 @@ pub struct IncidentCause {
 
 impl fmt::Display for IncidentCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.title)?;
-        if self.kind != CauseKind::SharedSlowdown {
-            write!(f, " in {}", self.service)?;
+        match self.kind {
+            CauseKind::FailedCalls => write!(f, "{} to {}", self.title, self.service)?,
+            _ => write!(f, "{} in {}", self.title, self.service)?,
         }
         if !self.subject.is_empty() {
             write!(f, ": {}", self.subject)?;
         }
-        write!(f, " ({} confidence)", self.confidence_level)
+        f.write_str(match self.confidence_level {
+            ConfidenceLevel::High => " (high confidence)",
+            ConfidenceLevel::Medium => " (medium confidence)",
+            ConfidenceLevel::Low => " (low confidence)",
+        })
     }
+}
+
+/// How direct the evidence for a finding is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ConfidenceLevel {
+    /// The traces show the place, and the cause was measured. Only such a cause can start an automatic mitigation.
+    High,
+    /// The traces show the place, but nothing proves a cause.
+    Medium,
+    /// The traces are incomplete or ambiguous, or only metrics and logs point to the service.
+    Low,
+}
+
+/// A property in three groups of requests to the same endpoints.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+pub struct Difference {
+    /// An attribute without secrets, a number of spans or a time, with its service.
+    pub property: String,
+    /// Requests since the onset that have the symptom.
+    pub affected: RequestCount,
+    /// The other requests since the onset.
+    pub others: RequestCount,
+    /// Requests before the onset.
+    pub before: RequestCount,
+}
+
+/// The requests of a group that have a property. The counts are estimates if traces were sampled.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
+pub struct RequestCount {
+    /// Number of requests with the property.
+    pub matching: u64,
+    /// Number of all requests in the group.
+    pub total: u64,
+    /// For a quantity, the median of each matching request's largest value, such as `55 ms`; otherwise `null`.
+    pub median: Option<String>,
 }
 
 /// Failures that start in the same service with the same message.
@@ -141,7 +175,7 @@ pub struct FailureGroup {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RunbookStep {
-    /// Affected requests, and changes of traffic, versions and switches.
+    /// Changes of traffic and switches.
     Scope,
     /// CPU, memory, garbage collection, disks and file descriptors.
     Saturation,
@@ -157,22 +191,6 @@ pub enum RunbookStep {
     Traces,
     /// New, frequent and missing log lines.
     Logs,
-}
-
-impl RunbookStep {
-    /// Returns the heading of the step in a report.
-    pub(crate) fn title(self) -> &'static str {
-        match self {
-            Self::Scope => "Scope",
-            Self::Saturation => "Saturation",
-            Self::Database => "Database",
-            Self::Cache => "Cache",
-            Self::Queues => "Queues",
-            Self::Dependencies => "Dependencies",
-            Self::Traces => "Traces",
-            Self::Logs => "Logs",
-        }
-    }
 }
 
 /// Result of a step.

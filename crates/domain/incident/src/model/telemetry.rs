@@ -120,6 +120,12 @@ impl Operation {
     }
 }
 
+impl fmt::Display for Operation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} in {}", self.name, self.service)
+    }
+}
+
 /// One execution of an operation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Span {
@@ -253,9 +259,9 @@ pub enum Tag {
     Status,
     /// Status message or exception of a failed span, without secrets.
     Message,
-    /// Any other attribute of the process. The value has the form `key=value`.
-    Resource,
-    /// Any other attribute of the span. The value has the form `key=value`.
+    /// Host and port that a call goes to.
+    Peer,
+    /// Any other attribute of the span, of its events or of its process. The value has the form `key=value`.
     Other,
 }
 
@@ -278,14 +284,15 @@ impl Tag {
             Self::Version => "service.version",
             Self::Status => "http.response.status_code",
             Self::Message => "exception.message",
-            Self::Resource | Self::Other => "",
+            Self::Peer => "server.address",
+            Self::Other => "",
         }
     }
 
     /// Returns the key and the value of the attribute in OTLP.
     pub(crate) fn pair(self, value: &str) -> (&str, &str) {
         match self {
-            Self::Resource | Self::Other => value.split_once('=').unwrap_or(("", value)),
+            Self::Other => value.split_once('=').unwrap_or(("", value)),
             _ => (self.attribute(), value),
         }
     }

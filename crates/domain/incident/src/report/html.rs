@@ -41,11 +41,22 @@ fn render(blocks: &[Block<'_>], incident: &Incident) -> String {
                 render(evidence, incident)
             )
         }
+        Block::Table(rows) => table(rows),
         Block::Command(command) => code(command),
         Block::Charts(charts) => self::charts(charts, incident),
         Block::Waterfall(exemplar) => waterfall(exemplar),
     };
     blocks.iter().map(block).collect()
+}
+
+fn table(rows: &[[String; 4]]) -> String {
+    let mut html = "<table class=\"differences\">".to_owned();
+    for (index, row) in rows.iter().enumerate() {
+        let tag = if index == 0 { "<th>" } else { "<td>" };
+        html += "\n<tr>";
+        html.extend(row.iter().map(|cell| format!("{tag}{}", escape(cell))));
+    }
+    html + "\n</table>\n"
 }
 
 fn code(text: &str) -> String {

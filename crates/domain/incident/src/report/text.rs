@@ -45,6 +45,7 @@ fn render(
                     .map(|(item, query)| format!("* {}{}", escape_item(item), code(*query)))
                     .collect()
             }
+            Block::Table(rows) => table(&rows, escape),
             Block::Command(command) => vec![format!("    {command}")],
             Block::Charts(_) | Block::Quiet(_) => Vec::new(),
             Block::Waterfall(exemplar) => {
@@ -70,10 +71,30 @@ fn render(
     format!("{}\n", text.trim_start())
 }
 
-/// Escapes the characters that start HTML, links, code and emphasis.
+fn table(rows: &[[String; 4]], escape: fn(&str) -> String) -> Vec<String> {
+    let mut lines = vec!["|".to_owned(); rows.len() + 1];
+    for column in 0..4 {
+        let mut cells: Vec<_> = rows.iter().map(|row| escape(&row[column])).collect();
+        // One long statement must not widen all rows.
+        let width = cells.iter().map(String::len).fold(0, usize::max).min(60);
+        cells.insert(1, "-".repeat(width));
+        for (line, cell) in lines.iter_mut().zip(cells) {
+            *line += &format!(" {cell:width$} |");
+        }
+    }
+    lines
+}
+
+/// Escapes the characters that start HTML, links, code, emphasis and cells.
 fn escape(text: &str) -> String {
     text.chars()
-        .flat_map(|c| "\\`*<[]".contains(c).then_some('\\').into_iter().chain([c]))
+        .flat_map(|c| {
+            "\\`*<[]|"
+                .contains(c)
+                .then_some('\\')
+                .into_iter()
+                .chain([c])
+        })
         .collect()
 }
 

@@ -4,16 +4,18 @@
 use foldhash::{HashMap, HashSet};
 
 use super::critical_path::{Segment, Tree};
-use super::lasting::{MIN_SEARCHED_LIKELIHOOD, Rise, Sample, rise};
+use super::lasting::{MIN_SEARCHED_LIKELIHOOD, Rise, Sample, mean, rise};
 use crate::detect::{FAILURE_COST, MIN_CLIENT_ERRORS, MIN_ERRORS, MIN_RISE};
 use crate::statistics::{Share, median, ratio, weighted_quantile};
 use crate::window::Trace;
-use crate::{Micros, Name, Operation, Outcome, Period, Question, Span, SpanKind, Tag, Window};
+use crate::{Name, Operation, Outcome, Period, Question, Span, SpanKind, Tag, Window};
 
 /// Smallest increase that makes one call slow, in microseconds.
-const MIN_SLOWDOWN: f64 = 2_000.0;
+pub(super) const MIN_SLOWDOWN: f64 = 2_000.0;
 /// Smallest increase of the calls per request.
 const MIN_CALLS: f64 = 0.25;
+/// Smallest number of calls per request that must be on the critical path.
+const MIN_CRITICAL: f64 = 0.05;
 /// Added time that a user notices in the fastest and in the slowest requests, in microseconds. Between them, it is half the duration.
 pub(super) const NOTICEABLE: [f64; 2] = [20_000.0, 100_000.0];
 /// Largest number of parts that are compared, because each comparison visits all requests.
@@ -21,6 +23,9 @@ const MAX_PARTS: usize = 200;
 
 /// Whether a span counts as a request. The second argument says whether it is a root of its trace.
 pub(super) type IsRequest<'a> = &'a dyn Fn(&Span, bool) -> bool;
+
+/// Service that a call to an address usually reaches; `None` if there are several.
+type Callees<'a> = HashMap<(&'a Operation, Option<&'a Name>), Option<&'a Name>>;
 
 /// Use of the time in a part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -35,7 +40,7 @@ pub(super) enum Role {
     Failed,
     /// A response with a 4xx status.
     Refused,
-    /// A failed call without spans of the callee, and without its response.
+    /// A failed call without spans of the callee.
     Unreached,
     /// A call that has failed although the callee succeeded, as after a timeout.
     Abandoned,
@@ -49,12 +54,9 @@ impl Role {
     /// Returns the role of a span in which a failure starts.
     fn of_failure(segment: &Segment<'_>) -> Self {
         let span = segment.span;
-        // A proxy sends these statuses in place of a callee that is down.
-        let is_response = |status: &Name| !["502", "503", "504"].contains(&&**status);
         match segment.callee {
             _ if span.outcome == Outcome::ClientError => Self::Refused,
             _ if span.kind != SpanKind::Dependency => Self::Failed,
-            _ if span.tag(Tag::Status).is_some_and(is_response) => Self::Failed,
             Some(_) => Self::Abandoned,
             None => Self::Unreached,
         }
@@ -67,26 +69,37 @@ pub(super) struct Part<'a> {
     pub(super) operation: &'a Operation,
     pub(super) kind: SpanKind,
     pub(super) role: Role,
-    /// Service that this span calls.
-    callee: Option<&'a Name>,
+    /// Service that this span calls, also if its spans are missing.
+    pub(super) callee: Option<&'a Name>,
+}
+
+impl Part<'_> {
+    /// Whether this is a successful call that lacks the usual spans of its callee.
+    pub(super) fn is_untraced(&self) -> bool {
+        self.role == Role::Own && self.callee.is_some()
+    }
 }
 
 /// Use of a part by one request.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Usage {
+struct Usage {
     /// Index in [`Phase::requests`].
-    pub(super) request: usize,
-    pub(super) time: f64,
+    request: usize,
+    /// Time on the critical path, and the time whether or not the request waited for it.
+    time: f64,
+    own: f64,
+    /// Largest number of parallel calls below the part.
+    width: f64,
     /// Duration of the calls, including their children.
     duration: f64,
-    pub(super) calls: f64,
+    calls: f64,
     /// Number of calls without an error. Retries are no additional work of the caller.
     successes: f64,
 }
 
 impl Usage {
-    pub(super) fn per_call(&self) -> f64 {
-        self.time / self.calls
+    fn per_call(&self) -> f64 {
+        self.own / self.calls
     }
 }
 
@@ -109,7 +122,12 @@ pub(super) struct Phase<'a> {
 
 impl<'a> Phase<'a> {
     /// Collects the requests that end in a period. Their own clocks decide, because those of their callees can differ.
-    fn new(traces: &[&'a Trace], period: &Period, matches: IsRequest<'_>) -> Self {
+    fn new(
+        traces: &[&'a Trace],
+        period: &Period,
+        matches: IsRequest<'_>,
+        callees: &mut Callees<'a>,
+    ) -> Self {
         let mut phase = Self::default();
         let is_request =
             |span: &Span, is_root| period.contains(&span.end()) && matches(span, is_root);
@@ -133,27 +151,40 @@ impl<'a> Phase<'a> {
                 });
                 tree.segments(root)
                     .iter()
-                    .for_each(|segment| phase.add(segment));
+                    .for_each(|segment| phase.add(segment, callees));
             }
         }
         phase
     }
 
-    fn add(&mut self, segment: &Segment<'a>) {
+    fn add(&mut self, segment: &Segment<'a>, callees: &mut Callees<'a>) {
         let span = segment.span;
         let request = self.requests.len() - 1;
+        let target = (&span.operation, span.tag(Tag::Peer));
+        let mut callee = segment.callee.map(|callee| &callee.operation.service);
+        if callee.is_some() {
+            let usual = callees.entry(target).or_insert(callee);
+            usual.take_if(|usual| Some(*usual) != callee);
+        } else if span.kind == SpanKind::Dependency {
+            callee = callees.get(&target).copied().flatten();
+        }
         let mut add = |role, time, duration| {
             let part = Part {
                 operation: &span.operation,
                 kind: span.kind,
                 role,
-                callee: segment.callee.map(|callee| &callee.operation.service),
+                callee,
             };
             let usages = self.parts.entry(part).or_default();
             let earlier = usages.pop_if(|usage| usage.request == request);
             let mut usage = earlier.unwrap_or_default();
             usage.request = request;
             usage.time += time;
+            usage.own += match role {
+                Role::Pause => time,
+                _ => segment.own,
+            };
+            usage.width = usage.width.max(segment.width);
             usage.duration += duration;
             usage.calls += 1.0;
             usage.successes += f64::from(role == Role::Pause || !span.has_error());
@@ -166,11 +197,7 @@ impl<'a> Phase<'a> {
             add(Role::Own, segment.time, duration);
         }
         if segment.is_first_failure {
-            let time = if segment.callee.is_some() {
-                0.0
-            } else {
-                segment.time
-            };
+            let time = segment.callee.map_or(segment.time, |_| 0.0);
             add(Role::of_failure(segment), time, duration);
             self.requests[request].failures.push(span);
         }
@@ -179,17 +206,12 @@ impl<'a> Phase<'a> {
         }
     }
 
-    pub(super) fn usages(&self, part: &Part<'a>) -> &[Usage] {
+    fn usages(&self, part: &Part<'a>) -> &[Usage] {
         self.parts.get(part).map_or(&[], Vec::as_slice)
     }
 
-    /// Lists the parts with their uses.
-    pub(super) fn parts(&self) -> impl Iterator<Item = (&Part<'a>, &Vec<Usage>)> {
-        self.parts.iter()
-    }
-
     /// Returns the sum of a quantity in a part, divided by the number of all requests.
-    pub(super) fn mean(&self, part: &Part<'a>, quantity: impl Fn(&Usage) -> f64) -> f64 {
+    fn mean(&self, part: &Part<'a>, quantity: impl Fn(&Usage) -> f64) -> f64 {
         let weighted = |usage: &Usage| self.requests[usage.request].weight * quantity(usage);
         ratio(self.usages(part).iter().map(weighted).sum(), self.weight)
     }
@@ -235,9 +257,8 @@ impl<'a> Phase<'a> {
 pub(super) fn time_per_request(window: &Window, operation: &Operation, period: &Period) -> f64 {
     let mut traces = window.traces.within(period);
     traces.retain(|trace| trace.spans.iter().any(|span| span.operation == *operation));
-    let phase = Phase::new(&traces, period, &|span, is_root| {
-        is_root && span.outcome != Outcome::Rejection
-    });
+    let is_request = |span: &Span, is_root| is_root && span.outcome != Outcome::Rejection;
+    let phase = Phase::new(&traces, period, &is_request, &mut Callees::default());
     let parts = phase
         .parts
         .keys()
@@ -255,6 +276,8 @@ pub(super) enum Way {
     Slower,
     /// Requests make more calls.
     More,
+    /// Fewer calls run in parallel.
+    Serial,
     /// More requests fail.
     Failing,
 }
@@ -263,8 +286,10 @@ pub(super) enum Way {
 pub(super) struct Change<'a> {
     pub(super) part: Part<'a>,
     pub(super) way: Way,
-    /// Duration of a call, calls per request or share of failed requests, in the baseline and in the incident.
-    pub(super) levels: [f64; 2],
+    /// Duration of a call, calls per request, parallel calls or share of failed requests, in the baseline and in the incident.
+    pub(super) means: [f64; 2],
+    /// Mean duration of a call in the incident, in microseconds.
+    pub(super) duration: f64,
     /// Added time of a request that uses the part, in microseconds. A failure counts as [`FAILURE_COST`].
     pub(super) delay: f64,
     /// The same as a mean of all requests.
@@ -272,8 +297,7 @@ pub(super) struct Change<'a> {
     pub(super) likelihood: f64,
     /// Whether the delay is large enough for a user to notice.
     pub(super) is_noticeable: bool,
-    /// Requests of the incident that could have the symptom, and those that have it, in ascending order.
-    pub(super) peers: Vec<usize>,
+    /// Requests of the incident that have the symptom, in ascending order.
     pub(super) affected: Vec<usize>,
 }
 
@@ -292,8 +316,6 @@ pub(super) struct Budget<'a> {
     pub(super) phases: [Phase<'a>; 2],
     /// Lasting symptoms, the most harmful first.
     pub(super) changes: Vec<Change<'a>>,
-    /// Service that a client span usually calls; `None` if there are several.
-    callees: HashMap<&'a Operation, Option<&'a Name>>,
 }
 
 impl<'a> Budget<'a> {
@@ -302,16 +324,10 @@ impl<'a> Budget<'a> {
         question: &Question,
         is_request: IsRequest<'_>,
     ) -> Self {
+        let callees = &mut Callees::default();
         let phases = question
             .periods()
-            .map(|period| Phase::new(traces, period, is_request));
-        let mut callees = HashMap::default();
-        for part in phases.iter().flat_map(|phase| phase.parts.keys()) {
-            if let Some(callee) = part.callee {
-                let known = callees.entry(part.operation).or_insert(Some(callee));
-                known.take_if(|known| *known != callee);
-            }
-        }
+            .map(|period| Phase::new(traces, period, is_request, callees));
         let mut parts: Vec<_> = phases[1].parts.keys().copied().collect();
         parts.sort_by_cached_key(|part| {
             let cost =
@@ -321,7 +337,6 @@ impl<'a> Budget<'a> {
         let mut budget = Self {
             phases,
             changes: Vec::new(),
-            callees,
         };
         let parts = parts.into_iter().take(MAX_PARTS);
         let mut changes: Vec<_> = parts
@@ -344,7 +359,7 @@ impl<'a> Budget<'a> {
         budget
     }
 
-    fn changes_of(&self, part: Part<'a>) -> [Option<Change<'a>>; 2] {
+    fn changes_of(&self, part: Part<'a>) -> [Option<Change<'a>>; 3] {
         // The mix of requests varies, so a part is compared among the requests to the endpoints that use it.
         let [old, new] = &self.phases;
         let endpoint = |usage: &Usage| &new.requests[usage.request].span.operation;
@@ -363,49 +378,48 @@ impl<'a> Budget<'a> {
             .collect();
         let peers = [before, peers(new, &endpoints)];
         if part.role.is_failure() {
-            [self.failing(part, &peers), None]
+            [self.failing(part, &peers), None, None]
         } else {
-            [self.slower(part, &peers), self.more(part, &peers)]
+            [Self::slower, Self::more, Self::serial].map(|test| test(self, part, &peers))
         }
     }
 
     fn slower(&self, part: Part<'a>, peers: &[Vec<usize>; 2]) -> Option<Change<'a>> {
         let [old, new] = &self.phases;
-        let before = match self.untraced_callee(&part) {
-            Some(callee) => {
-                let role = Role::Gap;
-                let callee = Some(callee);
-                let traced = Part {
-                    role,
-                    callee,
-                    ..part
-                };
-                old.of_users(&traced, |usage| usage.duration / usage.calls)
-            }
-            None => old.of_users(&part, Usage::per_call),
+        let before = if part.is_untraced() {
+            let role = Role::Gap;
+            old.of_users(&Part { role, ..part }, |usage| usage.duration / usage.calls)
+        } else {
+            old.of_users(&part, Usage::per_call)
         };
-        let rise = rise(
-            &[before, new.of_users(&part, Usage::per_call)],
-            MIN_SLOWDOWN,
-        )?;
-        let calls = ratio(
-            new.mean(&part, |usage| usage.calls),
-            new.mean(&part, |_| 1.0),
-        );
+        let after = new.of_users(&part, Usage::per_call);
+        let rise = rise(&[before, after], MIN_SLOWDOWN)?;
+        // Six parallel calls delay a request only once.
+        let time = new.mean(&part, |usage| usage.time);
+        let critical = ratio(time, new.mean(&part, |usage| usage.own));
+        let calls = critical * mean(&new.of_users(&part, |usage| usage.calls));
         let is_slow = |usage: &Usage| usage.per_call() > rise.usual + rise.excess / 2.0;
-        let mut change = self.change(part, Way::Slower, &rise, calls, peers, is_slow);
-        change.peers = new
-            .usages(&part)
-            .iter()
-            .map(|usage| usage.request)
-            .collect();
-        Some(change)
+        (calls >= MIN_CRITICAL)
+            .then(|| self.change(part, Way::Slower, &rise, calls, peers, is_slow))
+    }
+
+    fn serial(&self, part: Part<'a>, peers: &[Vec<usize>; 2]) -> Option<Change<'a>> {
+        let phases = self.phases.each_ref();
+        let sample =
+            |quantity: fn(&Usage) -> f64| phases.map(|phase| phase.of_users(&part, quantity));
+        // A span that fails early also has fewer calls in progress.
+        let mut narrower = rise(&sample(|usage| usage.successes.min(1.0) / usage.width), 0.0)?;
+        let longer = rise(&sample(|usage| usage.duration - usage.own), MIN_SLOWDOWN)?;
+        narrower.means = sample(|usage| usage.width).map(|samples| mean(&samples));
+        // Half as many parallel calls can at most double the time.
+        let cost = (longer.excess / narrower.excess).min(ratio(longer.usual, narrower.usual));
+        let is_serial = |usage: &Usage| usage.width * MIN_RISE <= narrower.means[0];
+        let change = self.change(part, Way::Serial, &narrower, cost, peers, is_serial);
+        (!change.affected.is_empty()).then_some(change)
     }
 
     fn more(&self, part: Part<'a>, peers: &[Vec<usize>; 2]) -> Option<Change<'a>> {
-        if (part.kind == SpanKind::Request && part.role == Role::Own)
-            || self.untraced_callee(&part).is_some()
-        {
+        if (part.kind == SpanKind::Request && part.role == Role::Own) || part.is_untraced() {
             return None;
         }
         let calls = [0, 1].map(|phase| {
@@ -463,26 +477,14 @@ impl<'a> Budget<'a> {
         Change {
             part,
             way,
-            levels: [rise.usual, rise.usual + rise.excess],
+            means: rise.means,
+            duration: mean(&new.of_users(&part, |usage| usage.duration / usage.calls)),
             delay,
             harm: delay * ratio(rise.weight, new.weight),
             likelihood: rise.likelihood,
             is_noticeable: delay >= (usual / 2.0).clamp(NOTICEABLE[0], NOTICEABLE[1]),
-            peers: peers[1].clone(),
             affected: affected.map(|usage| usage.request).collect(),
         }
-    }
-
-    /// Returns the service that a part calls, also if its spans are missing.
-    pub(super) fn callee(&self, part: &Part<'a>) -> Option<&'a Name> {
-        let usual = || *self.callees.get(part.operation)?;
-        part.callee
-            .or_else(|| usual().filter(|_| part.kind == SpanKind::Dependency))
-    }
-
-    /// Returns the callee of a successful call that lacks the usual spans of that callee.
-    pub(super) fn untraced_callee(&self, part: &Part<'a>) -> Option<&'a Name> {
-        self.callee(part).filter(|_| part.role == Role::Own)
     }
 
     /// Lists the pairs of caller and callee.
@@ -521,10 +523,5 @@ impl<'a> Budget<'a> {
             }
         }
         (split.inside + split.outside > 0.0).then_some(split)
-    }
-
-    /// Returns the end of the request with this index in the incident.
-    pub(super) fn end_of(&self, request: usize) -> Micros {
-        self.phases[1].requests[request].span.end()
     }
 }

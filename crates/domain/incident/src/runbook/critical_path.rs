@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use foldhash::HashMap;
 
 use crate::window::Trace;
-use crate::{Micros, Period, Span, SpanKind};
+use crate::{Micros, Period, Span, SpanKind, Tag};
 
 /// Largest depth of a trace. Deeper spans count for their ancestor.
 const MAX_DEPTH: u32 = 64;
@@ -29,6 +29,10 @@ pub(super) struct Segment<'a> {
     pub(super) offset: Micros,
     /// Time on the critical path without the time of the children.
     pub(super) time: f64,
+    /// Time without that of the children, whether or not the request waited for it.
+    pub(super) own: f64,
+    /// Largest number of calls that this span had in progress at once; at least 1.
+    pub(super) width: f64,
     /// Span of the callee. `time` is then the gap between client and server.
     pub(super) callee: Option<&'a Span>,
     /// Time on the critical path between this failed call and its retry.
@@ -102,12 +106,11 @@ impl<'a> Tree<'a> {
             _ => None,
         };
         // Concurrent time belongs to the longest call. An internal span without children only waits for its siblings.
-        children.sort_by_key(|child| {
-            (
-                spans[*child].kind == SpanKind::Internal && self.children[*child].is_empty(),
-                Reverse(spans[*child].duration),
-            )
-        });
+        let is_passive = |child: usize| {
+            spans[child].kind == SpanKind::Internal && self.children[child].is_empty()
+        };
+        children.sort_by_key(|child| (is_passive(*child), Reverse(spans[*child].duration)));
+        let calls = children.iter().filter(|child| !is_passive(**child));
         let mut free: Vec<Period> = std::iter::once(0..span.duration).collect();
         let claim = |child: &usize| {
             let start = start_within(span, &spans[*child]);
@@ -124,6 +127,8 @@ impl<'a> Tree<'a> {
             depth,
             offset,
             time: critical * own as f64,
+            own: own as f64,
+            width: width(calls.map(|child| &spans[*child])),
             callee,
             pause: 0.0,
             is_first_failure: false,
@@ -145,6 +150,21 @@ impl<'a> Tree<'a> {
     }
 }
 
+/// Returns the largest number of spans that overlap by more than rounding explains.
+fn width<'a>(spans: impl Iterator<Item = &'a Span>) -> f64 {
+    let mut edges = Vec::new();
+    for span in spans.filter(|span| span.duration > ROUNDING) {
+        edges.extend([(span.start + ROUNDING, 1), (span.end(), -1)]);
+    }
+    edges.sort_unstable();
+    let mut open = 0;
+    let levels = edges.iter().map(|(_, step)| {
+        open += step;
+        open
+    });
+    f64::from(levels.fold(1, i32::max))
+}
+
 /// Removes the time between each failed call and its retry from the free periods. A claim has the start and the place of a child.
 fn take_pauses(
     tree: &Tree<'_>,
@@ -158,9 +178,10 @@ fn take_pauses(
             .map(|child| &spans[*child].operation.service);
         services.find(|service| **service != spans[call].operation.service)
     };
+    let target = |call: usize| (&spans[call].operation, spans[call].tag(Tag::Peer));
     let is_retry = |call: usize, other: usize| match (callee(call), callee(other)) {
         (Some(first), Some(second)) => first == second,
-        _ => spans[call].operation == spans[other].operation,
+        _ => target(call) == target(other),
     };
     let pause = |(next, (start, child, _)): (usize, &(Micros, usize, Micros))| {
         let call = Some(&spans[*child]).filter(|call| is_failed_call(call))?;

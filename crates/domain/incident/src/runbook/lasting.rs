@@ -30,6 +30,8 @@ pub(super) struct Sample {
 
 /// A lasting rise of a value.
 pub(super) struct Rise {
+    /// Means of all samples in the baseline and in the incident.
+    pub(super) means: [f64; 2],
     /// Typical mean of a slot in the baseline.
     pub(super) usual: f64,
     /// Typical increase of the mean in the bad slots.
@@ -45,6 +47,11 @@ struct Slot {
     weight: f64,
     mean: f64,
     p95: f64,
+}
+
+pub(super) fn mean(samples: &[Sample]) -> f64 {
+    let sum = samples.iter().map(|sample| sample.value * sample.weight);
+    ratio(sum.sum(), samples.iter().map(|sample| sample.weight).sum())
 }
 
 fn slots(samples: &[Sample]) -> Vec<Slot> {
@@ -77,6 +84,7 @@ pub(super) fn rise(samples: &[Vec<Sample>; 2], margin: f64) -> Option<Rise> {
         let before = Share::new(old.iter().filter(is_bad).count() as f64, old.len() as f64);
         let after = Share::new(bad.len() as f64, new.len() as f64);
         let rise = Rise {
+            means: samples.each_ref().map(|samples| mean(samples)),
             usual,
             excess: median(&bad.iter().map(|slot| slot.mean - usual).collect::<Vec<_>>()),
             weight: bad.iter().map(|slot| slot.weight).sum(),

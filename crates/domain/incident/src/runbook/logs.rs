@@ -58,7 +58,7 @@ fn rate(context: &Context<'_>, id: u32, template: &Template) -> Option<Observati
             // Callers log the errors of their callees, so these lines are weak evidence.
             seen(CauseKind::Errors).changed((after / (before + 1.0)).ln() / 2.0)
         } else {
-            seen(CauseKind::MetricShift)
+            seen(CauseKind::RelatedChange)
         }
     })
 }
@@ -96,7 +96,7 @@ fn broken_successions(context: &Context<'_>) -> Vec<Observation> {
         // A fault removes the line from most requests. Its callers and a changed request mix remove fewer.
         let lost = 1.0 - new.value() / old.value();
         let surprise = SATURATION * (old.exceeds(new) / SATURATION).asinh() * lost.sqrt();
-        let seen = observation(missing, CauseKind::SkippedCode, text);
+        let seen = observation(missing, CauseKind::RelatedChange, text);
         (surprise > 1.0).then(|| seen.changed(surprise))
     };
     keys.into_iter().filter_map(observe).collect()

@@ -1,13 +1,13 @@
 //! Charges each lasting symptom to a service. Waiting belongs to whatever is waited for.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use super::budget::{Budget, Change, NOTICEABLE, Part, Role, Way};
+use super::budget::{Budget, Change, NOTICEABLE, Role, Way};
 use super::{Context, Measure, load};
 use crate::CauseKind::{self, *};
 use crate::detect::{FAILURE_COST, MIN_FACTOR, MIN_RISE};
-use crate::statistics::{number, ratio};
-use crate::{Evidence, Name, Operation, SpanKind};
+use crate::statistics::ratio;
+use crate::{Name, Operation, SpanKind};
 
 /// Smallest ratio of two slowdowns that can have the same cause.
 pub(super) const COMPARABLE: f64 = 1.0 / 3.0;
@@ -48,7 +48,11 @@ pub(super) fn places<'a>(
     for wait in waits {
         // A slow statement exhausts any pool, and a slow callee fills the queue of its caller.
         let reached = reachable(budget, wait.service);
-        let min_delay = NOTICEABLE[1].min(COMPARABLE * wait.change.delay);
+        let min_delay = match wait.change.part.role {
+            // A small delay can exceed a tight timeout.
+            Role::Abandoned => NOTICEABLE[0],
+            _ => NOTICEABLE[1].min(COMPARABLE * wait.change.delay),
+        };
         // The delay must also matter if it is spread over all requests that wait. A few slow calls cannot explain 150 timeouts.
         let min_harm = COMPARABLE * min_delay * ratio(wait.harm, wait.change.delay);
         let explains = |place: &&mut Place<'_>| {
@@ -58,10 +62,10 @@ pub(super) fn places<'a>(
                 && reached.contains(place.service)
                 // If only the consumer's own code is slower, the lag says more.
                 && !(wait.kind == QueueBacklog
-                    && place.kind == SlowCode
+                    && place.kind == Slowdown
                     && place.service == wait.service)
-                && (wait.kind != ServiceDown || place.service != wait.service)
-                && (wait.kind != RetryStorm
+                && (wait.kind != FailedCalls || place.service != wait.service)
+                && (wait.change.part.role != Role::Pause
                     || (place.service != wait.service && place.change.way == Way::Failing))
         };
         match all[..work].iter_mut().find(explains) {
@@ -69,7 +73,7 @@ pub(super) fn places<'a>(
                 cause.harm += wait.harm;
                 cause.wait.get_or_insert(wait.change);
             }
-            None => all.push(wait),
+            None => all.push(wait.unexplained()),
         }
     }
     all.sort_by(|one, other| other.harm.total_cmp(&one.harm));
@@ -90,11 +94,19 @@ pub(super) fn places<'a>(
 impl Place<'_> {
     fn is_wait(&self) -> bool {
         let is_timeout = self.change.delay >= FAILURE_COST + NOTICEABLE[1];
-        matches!(
-            self.kind,
-            Queueing | PoolExhaustion | QueueBacklog | RetryStorm
-        ) || (self.kind == ServiceDown && is_timeout)
-            || self.change.part.role == Role::Abandoned
+        matches!(self.kind, Queueing | PoolExhaustion | QueueBacklog)
+            || (self.kind == FailedCalls && is_timeout)
+            || matches!(self.change.part.role, Role::Abandoned | Role::Pause)
+    }
+
+    /// Returns the place of a wait for a service in which nothing has become slower.
+    fn unexplained(mut self) -> Self {
+        match self.change.part.role {
+            Role::Abandoned => self.service = &self.change.part.operation.service,
+            Role::Gap => self.kind = Slowdown,
+            _ => {}
+        }
+        self
     }
 
     /// Returns the operation, with its service if that is a caller.
@@ -103,14 +115,14 @@ impl Place<'_> {
         if service == self.service {
             name.clone()
         } else {
-            format!("calls from {service} ({name})").into()
+            format!("{name} from {service}").into()
         }
     }
 
-    /// Returns the quantity that shows the end of the symptom. Failures have their own check.
+    /// Returns the quantity that shows the end of the symptom. Failures and the total latency have their own checks.
     pub(super) fn measure(&self) -> Option<Measure> {
         let operation = self.change.part.operation.clone();
-        (self.change.way != Way::Failing).then_some(Measure::Time(operation))
+        matches!(self.change.way, Way::Slower | Way::More).then_some(Measure::Time(operation))
     }
 }
 
@@ -135,11 +147,12 @@ fn owner<'a>(
     change: &Change<'a>,
 ) -> (&'a Name, CauseKind) {
     let part = &change.part;
-    let callee = budget.callee(&change.part);
+    let callee = change.part.callee;
     let caller = &part.operation.service;
     let is_call = matches!(part.kind, SpanKind::Statement | SpanKind::Dependency);
-    // One new statement that is slow is no loop.
-    let is_loop = change.way == Way::More && change.levels[1] >= MIN_FACTOR;
+    // In Stanchion, one additional statement is no loop but a miss of the cache, or a feature that was rarely used.
+    let is_loop =
+        change.way == Way::More && (change.means[1] >= MIN_FACTOR || !context.is_stanchion(caller));
     // Stanchion runs some statements in batches, whose wait for a connection has no span of its own.
     let is_pool_wait = || {
         let mut waits = budget
@@ -152,11 +165,11 @@ fn owner<'a>(
         context.is_stanchion(caller) && waits.any(is_similar)
     };
     let kind = match (part.role, part.kind) {
-        (Role::Pause, _) => RetryStorm,
+        _ if change.way == Way::Serial => return (caller, Slowdown),
         (Role::Refused, _) => ClientErrors,
-        (Role::Unreached, _) if callee.is_some() => ServiceDown,
+        (Role::Unreached, _) if callee.is_some() => FailedCalls,
         (_, SpanKind::PoolWait) => PoolExhaustion,
-        (Role::Failed | Role::Unreached | Role::Abandoned, _) => Errors,
+        (Role::Pause | Role::Failed | Role::Unreached | Role::Abandoned, _) => Errors,
         _ if is_call && is_loop => return (caller, RepeatedCalls),
         (Role::Gap, _) if change.way == Way::More => return (caller, RepeatedCalls),
         (Role::Gap, _) => return gap_owner(context, budget, stalled, change),
@@ -165,7 +178,7 @@ fn owner<'a>(
         (_, SpanKind::Dependency) => SlowDependency,
         (_, SpanKind::QueueWait) => Queueing,
         (_, SpanKind::JobWait) => QueueBacklog,
-        (_, SpanKind::Request | SpanKind::Internal | SpanKind::Idle) => SlowCode,
+        (_, SpanKind::Request | SpanKind::Internal | SpanKind::Idle) => Slowdown,
     };
     (callee.unwrap_or(caller), kind)
 }
@@ -178,11 +191,11 @@ fn gap_owner<'a>(
     gap: &Change<'a>,
 ) -> (&'a Name, CauseKind) {
     let caller = &gap.part.operation.service;
-    let callee = budget.callee(&gap.part).unwrap_or(caller);
+    let callee = gap.part.callee.unwrap_or(caller);
     // A delay at the network interface of a service affects both its requests and its calls.
     let leads_to_caller = |other: &Change<'a>| {
         (other.part.role, other.way) == (Role::Gap, Way::Slower)
-            && budget.callee(&other.part) == Some(caller)
+            && other.part.callee == Some(caller)
             && other.delay >= COMPARABLE * gap.delay
     };
     let is_occupied = || {
@@ -195,56 +208,8 @@ fn gap_owner<'a>(
         .find(|service| stalled.contains(service))
     {
         Some(service) => (service, Queueing),
-        None if budget.changes.iter().any(leads_to_caller) => (caller, NetworkDelay),
+        None if budget.changes.iter().any(leads_to_caller) => (caller, Slowdown),
         None if is_occupied() => (callee, Queueing),
-        None => (callee, NetworkDelay),
-    }
-}
-
-/// Recognizes a fault that several services share: their code, their calls and their statements are all slower by a similar factor.
-pub(super) fn shared_slowdown(budget: &Budget<'_>) -> Option<Evidence> {
-    let main = budget
-        .changes
-        .first()
-        .filter(|change| change.way == Way::Slower)?;
-    let mut groups: BTreeMap<_, [[f64; 2]; 2]> = BTreeMap::new();
-    for (index, phase) in budget.phases.iter().enumerate() {
-        for (part, _) in phase.parts().filter(|(part, _)| part.role <= Role::Gap) {
-            let group = (&part.operation.service, class(part));
-            let [time, calls] = &mut groups.entry(group).or_default()[index];
-            *time += phase.mean(part, |usage| usage.time);
-            *calls += phase.mean(part, |usage| usage.calls);
-        }
-    }
-    groups.retain(|(_, class), [old, new]| *class != "waiting" && old[0] > 0.0 && new[0] > 0.0);
-    let services = groups
-        .keys()
-        .map(|(service, _)| service)
-        .collect::<BTreeSet<_>>()
-        .len();
-    let factor = |[old, new]: &[[f64; 2]; 2]| (new[0] / new[1]) / (old[0] / old[1]);
-    let least = groups.values().map(factor).reduce(f64::min)?;
-    let most = ratio(main.levels[1], main.levels[0]);
-    let is_shared =
-        services > 1 && groups.len() > services && least >= MIN_RISE.max(COMPARABLE * most);
-    is_shared.then(|| Evidence {
-        text: format!(
-            "The code and the calls of all {services} services take at least {} times as long as before.",
-            number(least)
-        ),
-        query: "{ kind = server } | quantile_over_time(duration, .5) by (resource.service.name)".to_owned(),
-        is_change: true,
-    })
-}
-
-/// Returns the use of the time in a part, for readers.
-pub(super) fn class(part: &Part<'_>) -> &'static str {
-    match (part.role, part.kind) {
-        (role, _) if role.is_failure() => "failed operations",
-        (Role::Gap, _) => "gaps between services",
-        (Role::Own, SpanKind::Statement) => "database",
-        (Role::Own, SpanKind::Dependency) => "other calls",
-        (Role::Own, SpanKind::Request | SpanKind::Internal) => "self time",
-        _ => "waiting",
+        None => (callee, Slowdown),
     }
 }

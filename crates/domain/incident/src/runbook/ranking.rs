@@ -8,8 +8,7 @@ use std::collections::BTreeMap;
 use super::finding::Finding;
 use super::{Context, Observation};
 use crate::CauseKind::*;
-use crate::detect::MIN_RISE;
-use crate::{Name, RunbookStep, Strength};
+use crate::{ConfidenceLevel, Name, RunbookStep};
 
 /// Smallest surprise of a service for a finding, and that for an onset that is the best of several.
 const MIN_SURPRISE: [f64; 2] = [2.5, 4.0];
@@ -76,37 +75,23 @@ pub(super) fn finding(
     let is_known = symptoms.peek().is_some();
     let has_symptom = symptoms.any(|observation| observation.evidence.is_change);
     // Requests that are as fast and as successful as before can still skip their work, but no metric can have harmed them.
-    let is_skipped = strongest.kind == SkippedCode && strongest.surprise >= min_surprise;
+    let is_skipped = (strongest.step, strongest.kind) == (RunbookStep::Logs, RelatedChange)
+        && strongest.surprise >= min_surprise;
     if !is_skipped && (context.has_requests() || (is_known && !has_symptom)) {
         return None;
     }
-    let leads = suspects
-        .get(1)
-        .is_none_or(|next| first.surprise >= MIN_RISE * next.surprise);
-    let service = if leads && (has_symptom || is_skipped) {
-        Strength::Correlated
-    } else {
-        Strength::Weak
-    };
-    let mut finding = Finding::new(strongest, [service, Strength::Weak]);
-    let others = first.evidence[1..]
-        .iter()
-        .map(|observation| observation.evidence.clone());
-    finding
-        .evidence
-        .extend(others.filter(|evidence| evidence.is_change));
-    let labels = observations
-        .iter()
-        .filter(|observation| observation.is_label && observation.service == *first.service);
-    if let Some(label) = labels
-        .min_by_key(|observation| std::cmp::Reverse(observation.kind))
-        .filter(|_| !is_skipped)
-    {
-        finding
-            .evidence
-            .retain(|evidence| *evidence != label.evidence);
-        finding.label(label);
-        finding.strengths[1] = service;
+    let is_label =
+        |seen: &&Observation| seen.is_label && seen.service == *first.service && !is_skipped;
+    let labels = observations.iter().filter(is_label);
+    let label = labels.min_by_key(|label| std::cmp::Reverse(label.kind));
+    let mut all = first.evidence.clone();
+    let lead = label.unwrap_or(strongest);
+    all.retain(|seen| seen.evidence.is_change && seen.evidence != lead.evidence);
+    // A resource that has risen without reaching its limit is no cause.
+    let mut lead = lead.clone();
+    if !lead.is_label && !lead.is_symptom {
+        lead.kind = RelatedChange;
     }
-    Some(finding)
+    all.insert(0, &lead);
+    Finding::new(&all, ConfidenceLevel::Low)
 }

@@ -5,16 +5,14 @@ use std::collections::BTreeMap;
 use super::budget::Budget;
 use super::finding::MIN_SHARE;
 use super::load::request_rate;
-use super::measure::title;
 use super::metrics::{LOCAL, Shift, UNKNOWN, observation};
-use super::place::COMPARABLE;
 use super::{Context, Observation};
 use crate::conventions::Quantity::{self, *};
-use crate::detect::MIN_FACTOR;
+use crate::detect::{MIN_FACTOR, MIN_RISE};
 use crate::signals::has_word;
-use crate::statistics::{median, quantile, ratio};
+use crate::statistics::{median, ratio};
 use crate::window::Series;
-use crate::{CauseKind, Name, SECOND, SeriesKey};
+use crate::{CauseKind, RunbookStep, SECOND, SeriesKey};
 
 /// Levels from which a resource can be a cause.
 const CPU_SHARE: f64 = 0.7;
@@ -22,8 +20,6 @@ const MEMORY_SHARE: f64 = 0.75;
 const PAUSE_SHARE: f64 = 0.05;
 const LOOP_DELAY_SECONDS: f64 = 0.1;
 const POOL_WAIT_SECONDS: f64 = 0.005;
-/// Growth in each third of an incident that caches and buffers of a healthy process do not reach, in bytes and as a share.
-const LEAK: (f64, f64) = (4e6, 0.08);
 
 /// Series of one metric in one process.
 type Parts<'a> = Vec<(&'a SeriesKey, &'a Series)>;
@@ -53,24 +49,7 @@ pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observa
         };
         found.extend(resource.observe(*quantity));
     }
-    // The subject names an instance only if the others are healthy.
-    let labels: Vec<_> = found
-        .iter()
-        .filter(|(observation, _)| observation.is_label)
-        .map(|(observation, metric)| (observation.service.clone(), *metric))
-        .collect();
-    let name = |(mut seen, metric): (Observation, &Name)| {
-        if labels
-            .iter()
-            .filter(|(service, other_metric)| *service == seen.service && *other_metric == metric)
-            .count()
-            > 1
-        {
-            seen.subject = title(metric).0.into();
-        }
-        seen
-    };
-    found.into_iter().map(name).collect()
+    found
 }
 
 /// Adds the series of a metric, such as those of each heap space.
@@ -103,9 +82,8 @@ struct Resource<'a> {
     total: Series,
 }
 
-impl<'a> Resource<'a> {
-    /// Also returns the name of the metric.
-    fn observe(&self, quantity: Quantity) -> Option<(Observation, &'a Name)> {
+impl Resource<'_> {
+    fn observe(&self, quantity: Quantity) -> Option<Observation> {
         let key = self.parts[0].0;
         let shift = Shift::new(key, &self.total, self.context.question)?;
         let (kind, size) = self.size(quantity, &shift)?;
@@ -115,27 +93,27 @@ impl<'a> Resource<'a> {
             seen.evidence
                 .text
                 .replacen(&format!(" ({})", self.largest().labels), "", 1);
-        // On a busy host, a process that computes all the time gets only a part of a core.
-        let is_contended = kind == CauseKind::CpuLoad
-            && (COMPARABLE..1.0).contains(&size)
-            && COMPARABLE * shift.after >= shift.before;
-        seen.is_doubtful = is_contended || (quantity == CpuCores && self.cores().is_none());
+        if kind == CauseKind::RelatedChange {
+            seen.step = RunbookStep::Saturation;
+        }
+        seen.is_doubtful = quantity == Requests || (quantity == CpuCores && self.cores().is_none());
         let surprise = shift.surprise.max(1.0).ln()
             * match quantity {
                 HostCpu | Requests => UNKNOWN,
                 _ if shift.after > shift.before => LOCAL * size.clamp(0.0, 1.0),
                 _ => 0.0,
             };
-        let seen = match size {
+        Some(match size {
             _ if shift.after <= shift.before || shift.surprise <= 1.0 => {
                 Observation { surprise, ..seen }
             }
             // The host says little about one process.
-            _ if quantity != HostCpu && (size >= 1.0 || is_contended) => seen.label(surprise),
-            0.5.. => seen.changed(surprise),
+            _ if quantity != HostCpu && size >= 1.0 => seen.label(surprise),
+            _ if size >= 0.5 || (quantity == Memory && shift.after >= MIN_RISE * shift.before) => {
+                seen.changed(surprise)
+            }
             _ => Observation { surprise, ..seen },
-        };
-        Some((seen, &key.metric))
+        })
     }
 
     /// Returns the kind of the resource, and its level as a multiple of the one from which it can be a cause.
@@ -151,7 +129,9 @@ impl<'a> Resource<'a> {
         Some(match quantity {
             CpuShare | HostCpu => (CpuLoad, after / CPU_SHARE),
             CpuCores => (CpuLoad, after / self.cores().unwrap_or(1.0) / CPU_SHARE),
-            LoopDelay => (CpuLoad, (rise / LOOP_DELAY_SECONDS).min(covers(rise))),
+            // A synchronous call blocks an event loop without using the CPU.
+            LoopShare => (RelatedChange, after / CPU_SHARE),
+            LoopDelay => (RelatedChange, (rise / LOOP_DELAY_SECONDS).min(covers(rise))),
             Pauses => {
                 // A pause delays all requests in progress, and at least one.
                 let rate = request_rate(self.context.window, service, None, incident);
@@ -163,7 +143,7 @@ impl<'a> Resource<'a> {
             }
             Memory => {
                 let fullness = ratio(after, self.limit(MemoryLimit)) / MEMORY_SHARE;
-                (MemoryPressure, self.leak().max(fullness))
+                (MemoryPressure, fullness)
             }
             MemoryShare => (MemoryPressure, after / MEMORY_SHARE),
             PoolWaiters => (PoolExhaustion, rise),
@@ -195,21 +175,6 @@ impl<'a> Resource<'a> {
         parts
             .filter_map(|(_, series)| Some(series.points.last()?.1))
             .sum()
-    }
-
-    /// Returns the growth of the memory as a multiple of [`LEAK`]. Its lowest and highest levels must keep rising, unlike those of garbage.
-    fn leak(&self) -> f64 {
-        let values = self.total.values(&self.context.question.incident);
-        if values.len() < 3 {
-            return 0.0;
-        }
-        let third =
-            |number: usize| &values[values.len() * number / 3..values.len() * (number + 1) / 3];
-        let rises = [(0, 0.0), (1, 0.0), (0, 1.0), (1, 1.0)].map(|(number, level)| {
-            quantile(third(number + 1), level) - quantile(third(number), level)
-        });
-        let rise = quantile(&rises, 0.0);
-        (rise / LEAK.0.max(LEAK.1 * quantile(&values, 0.0))).max(0.0)
     }
 
     /// Returns the series with the largest increase, which later shows the recovery.

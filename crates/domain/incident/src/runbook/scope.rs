@@ -1,4 +1,4 @@
-//! Affected requests, and changes of the traffic.
+//! Changes of the traffic.
 
 use std::collections::BTreeSet;
 
@@ -6,9 +6,9 @@ use super::load::{Loads, request_rate};
 use super::{Context, Measure, Observation, traceql};
 use crate::CauseKind::{self, *};
 use crate::detect::{MIN_FACTOR, MIN_RISE};
-use crate::statistics::{millis, number, percent, ratio};
+use crate::statistics::{number, ratio};
 use crate::window::per_second;
-use crate::{Evidence, Name, Span, Tag};
+use crate::{Name, Span, Tag};
 
 /// Smallest growth of a group, relative to the growth of the other requests.
 const MIN_GROWTH: f64 = 3.0;
@@ -38,9 +38,13 @@ fn traffic(context: &Context<'_>, service: &Name) -> Vec<Observation> {
     let is_queue = |endpoint| context.window.is_queue(endpoint);
     let is_surge =
         outside >= MIN_FACTOR && !context.question.endpoint.as_ref().is_some_and(is_queue);
-    let all = observation(service, None, TrafficSurge, total);
+    let mut routes = context.window.routes(service);
+    let is_own = context.is_stanchion(service) || routes.any(|(_, route)| route.is_own);
+    let mut all = observation(service, None, TrafficSurge, total);
+    // The capacity of another service is unknown, and so is the meaning of its attributes.
+    all.is_doubtful = !is_own;
     let mut found = vec![if is_surge { all.label(0.0) } else { all }];
-    for (group, load) in &after.groups {
+    for (group, load) in after.groups.iter().filter(|_| is_own) {
         let rates = [
             per_second(before.requests(group), periods[0]),
             per_second(load.requests, periods[1]),
@@ -58,19 +62,11 @@ fn traffic(context: &Context<'_>, service: &Name) -> Vec<Observation> {
         let is_additional = total[1] - total[0] >= (rates[1] - rates[0]) / 4.0;
         let kind = match group.0 {
             Tag::Client if is_surge && is_additional => GreedyClient,
-            Tag::Other if is_surge && outside >= MIN_RISE => GreedyClient,
             Tag::Sku if is_surge => HotSku,
             Tag::Feature if is_surge => ExpensiveFeature,
-            Tag::Version if rates[0] == 0.0 => Deployment,
             _ => continue,
         };
-        let seen = observation(service, Some(group), kind, rates);
-        // Most deployments before an incident are unrelated, so a new version alone is no label.
-        found.push(if kind == Deployment {
-            seen.changed(0.0)
-        } else {
-            seen.label(0.0)
-        });
+        found.push(observation(service, Some(group), kind, rates).label(0.0));
     }
     found
 }
@@ -117,57 +113,4 @@ pub(crate) fn slow_group(context: &Context<'_>, tag: Tag) -> Option<Name> {
             && fast.requests(group) < 0.2 * fast.total.requests
     };
     Some(slow.groups.keys().find(is_typical)?.1.clone())
-}
-
-/// Describes the affected requests, and the change of the latency distribution.
-pub(super) fn describe(context: &Context<'_>) -> Option<(String, Evidence)> {
-    let window = context.window;
-    let question = context.question;
-    let endpoint = question.endpoint.as_ref()?;
-    let [old, new] = window.latencies(endpoint, question);
-    let name = &*endpoint.name;
-    let slow = percent(ratio(new.slower_than(2.0 * old.p95()), new.admitted()));
-    let what = if window.is_queue(endpoint) {
-        "waits in the queue"
-    } else {
-        "requests to"
-    };
-    let mut affected = format!("{slow} of the {what} {name} take more than twice the usual p95.");
-    for tag in Tag::ALL {
-        if let Some(value) = slow_group(context, tag) {
-            affected += &format!(" The slow requests have {} {value}.", tag.attribute());
-        }
-    }
-    let p95 =
-        |buckets: String| format!("histogram_quantile(0.95, sum by (le) (rate({buckets}[1m])))");
-    let query = match name.split_once(' ') {
-        _ if !context.is_stanchion(&endpoint.service) && window.is_queue(endpoint) => {
-            traceql(&endpoint.service, "kind = consumer") + " | rate()"
-        }
-        _ if !context.is_stanchion(&endpoint.service) => {
-            let name = format!("name = {}", endpoint.name.quoted());
-            traceql(&endpoint.service, &name) + " | quantile_over_time(duration, .95)"
-        }
-        Some((method, route)) => p95(format!(
-            "stanchion_http_request_duration_seconds_bucket{{method={method:?},route={route:?}}}"
-        )),
-        None => p95(format!(
-            "stanchion_jobs_wait_seconds_bucket{{queue={name:?}}}"
-        )),
-    };
-    let [median, p95, p99] = [0.5, 0.95, 0.99].map(|quantile| {
-        [&old, &new]
-            .map(|sketch| millis(sketch.quantile(quantile)))
-            .join(" to ")
-    });
-    let text = format!("Median {median}, p95 {p95}, p99 {p99}.");
-    let is_change = false;
-    Some((
-        affected,
-        Evidence {
-            text,
-            query,
-            is_change,
-        },
-    ))
 }

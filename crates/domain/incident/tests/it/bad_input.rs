@@ -25,7 +25,7 @@ fn defects_are_reported_and_keep_the_cause() {
     let defects: [(Edit<'_>, _); 4] = [
         (
             &spans(|span| span.id >= 3, |span| span.start -= 3 * SECOND),
-            Strength::Unclear,
+            ConfidenceLevel::Low,
         ),
         (
             &|_, batch| {
@@ -33,24 +33,24 @@ fn defects_are_reported_and_keep_the_cause() {
                     .spans
                     .retain(|span| span.id != 3 || span.trace % 5 != 0);
             },
-            Strength::Unclear,
+            ConfidenceLevel::Low,
         ),
         (
             &|_, batch| {
                 batch.points = Vec::new();
                 batch.logs = Vec::new();
             },
-            Strength::Confirmed,
+            ConfidenceLevel::High,
         ),
         (
             &spans(|span| span.trace % 4 == 0, |span| span.duration = -1),
-            Strength::Confirmed,
+            ConfidenceLevel::High,
         ),
     ];
-    for (defect, strength) in defects {
+    for (defect, confidence) in defects {
         let incident = incident(slow, defect);
         assert_cause(&incident, SlowStatement, "shop");
-        assert_eq!(incident.causes[0].strength, strength);
+        assert_eq!(incident.causes[0].confidence_level, confidence);
         assert!(!incident.limitations.is_empty());
     }
 }
@@ -237,7 +237,9 @@ let defects: [(Edit<'_>, _); 3] = [
         let incident = incident(slow, defect);
         let text = report::plain(&incident);
         assert!(
-            incident.cause.is_none_or(|cause| cause.confidence < 0.7),
+            incident
+                .cause
+                .is_none_or(|cause| cause.confidence_level == ConfidenceLevel::Low),
             "{text}"
         );
         assert!(incident.limitations.concat().contains(limitation), "{text}");

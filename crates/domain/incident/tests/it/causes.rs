@@ -22,11 +22,11 @@ fn fail(request: &mut Request) {
 fn each_fault_is_charged_to_the_callee() {
     let faults: [(Fault, _); 6] = [
         (slow, SlowStatement),
-        (slow_network, NetworkDelay),
-        (slow_code, SlowCode),
+        (slow_network, Slowdown),
+        (slow_code, Slowdown),
         (|request| request.statements = 20, RepeatedCalls),
         (fail, Errors),
-        (|request| request.lines.truncate(1), SkippedCode),
+        (|request| request.lines.truncate(1), RelatedChange),
     ];
     for (fault, kind) in faults {
         assert_cause(&incident(fault, |_, _| {}), kind, "shop");
@@ -78,34 +78,23 @@ fn a_resource_explains_only_the_time_that_it_can_produce() {
     let cases = [
         (code, "shop", "process.cpu.utilization", 0.95, CpuLoad),
         (code, "shop", "process_cpu_seconds_total", 0.95, CpuLoad),
-        (code, "shop", "process.cpu.utilization", 0.1, SlowCode),
-        (code, "other", "process.cpu.utilization", 0.95, SlowCode),
+        (code, "shop", "process.cpu.utilization", 0.1, Slowdown),
+        (code, "other", "process.cpu.utilization", 0.95, Slowdown),
         (code, "shop", "v8js.gc.duration", 0.4, GarbageCollection),
-        (code, "shop", "v8js.gc.duration", 0.01, SlowCode),
+        (code, "shop", "v8js.gc.duration", 0.01, Slowdown),
         (code, "shop", "db.client.connection.pending_requests", 5.0, PoolExhaustion),
-        (code, "shop", "cpython.gc.collected_objects", 1e6, SlowCode),
-        (code, "shop", "cpu", 1e6, SlowCode),
+        (code, "shop", "cpython.gc.collected_objects", 1e6, Slowdown),
+        (code, "shop", "cpu", 1e6, Slowdown),
+        (code, "shop", "nodejs.eventloop.utilization", 1.0, Slowdown),
+        (code, "shop", "memory.utilization", 0.9, MemoryPressure),
         (statement, "shop", "jvm.gc.duration", 0.4, SlowStatement),
-        (gap, "shop", "nodejs.eventloop.delay.p99", 0.2, CpuLoad),
-        (gap, "web", "nodejs.eventloop.delay.p99", 0.2, CpuLoad),
+        (gap, "shop", "nodejs.eventloop.delay.p99", 0.2, Slowdown),
+        (gap, "web", "nodejs.eventloop.delay.p99", 0.2, Slowdown),
     ];
     for (fault, service, name, level, kind) in cases {
         let value = |at| if at < ONSET { 0.001 } else { level };
         let blamed = if service == "other" { "shop" } else { service };
         assert_cause(&incident(fault, metric(service, name, value)), kind, blamed);
-    }
-}
-
-#[test]
-fn memory_must_keep_growing() {
-    for kind in [MemoryPressure, SlowCode] {
-        let bytes = |at: i64| match kind {
-            MemoryPressure => (30 + (at - ONSET).max(0)) as f64 * 1e6,
-            _ if at > ONSET + 2 => 80e6,
-            _ => 30e6,
-        };
-        let heap = metric("shop", "v8js.memory.heap.used", bytes);
-        assert_cause(&incident(slow_code, heap), kind, "shop");
     }
 }
 
@@ -123,24 +112,8 @@ fn the_queue_behind_a_slow_statement_is_no_sign_of_a_busy_process() {
 }
 
 #[test]
-fn a_gap_is_the_network_only_if_the_metrics_of_the_callee_show_that_it_is_idle() {
-    for (name, is_sure) in [("process.cpu.utilization", true), ("unknown", false)] {
-        let incident = incident(slow_network, metric("shop", name, |_| 0.1));
-        let cause = incident.cause.unwrap();
-        let strength = if is_sure {
-            Strength::Excluded
-        } else {
-            Strength::Located
-        };
-        assert_eq!((cause.kind, cause.strength), (NetworkDelay, strength));
-        assert_eq!(cause.title.contains("busy callee"), !is_sure);
-        assert_eq!(cause.service_confidence_level, ConfidenceLevel::High);
-    }
-}
-
-#[test]
 fn failed_calls_and_the_pauses_between_them_belong_to_the_callee() {
-    for (pause, kind) in [(400_000, RetryStorm), (0, ServiceDown)] {
+    for (pause, kind) in [(400_000, Errors), (0, FailedCalls)] {
         let retry = |at, batch: &mut Batch| {
             if at < ONSET {
                 return;
@@ -166,29 +139,6 @@ fn failed_calls_and_the_pauses_between_them_belong_to_the_callee() {
 }
 
 #[test]
-fn an_attribute_of_only_the_slow_requests_is_named() {
-    for (tag, [slow, normal], kind) in [
-        (Tag::Instance, ["shop-b", "shop-a"], SlowInstance),
-        (Tag::Version, ["2.1", "2.0"], Deployment),
-        (Tag::Other, ["tenant=acme", "tenant=other"], SlowCode),
-    ] {
-        let label = spans(
-            |span| span.id == 3,
-            |span| {
-                let value = if span.duration > 50_000 { slow } else { normal };
-                span.tags = vec![(tag, value.into()), (Tag::Other, "region=eu".into())];
-            },
-        );
-        let incident = incident(
-            |request| request.code = if request.number < 6 { 200 } else { 1 },
-            label,
-        );
-        assert_cause(&incident, kind, "shop");
-        assert_contains(&incident.cause.unwrap().subject, slow);
-    }
-}
-
-#[test]
 fn faults_in_two_services_are_two_causes() {
     let late = |span: &Span| span.id == 1 && span.start >= ONSET * SECOND;
     let incident = incident(slow, spans(late, |span| span.duration += 60_000));
@@ -197,43 +147,7 @@ fn faults_in_two_services_are_two_causes() {
         .iter()
         .map(|cause| (cause.kind, &*cause.service))
         .collect();
-    assert_eq!(causes, [(SlowStatement, "shop"), (SlowCode, "web")]);
-    assert!(
-        incident
-            .causes
-            .iter()
-            .all(|cause| cause.service_confidence > 0.9)
-    );
-}
-
-#[test]
-fn a_wait_that_ends_with_another_request_is_a_pool() {
-    // The statements of 10 ms start every 25 ms, or directly after each other in groups of four.
-    for (is_queued, kind) in [(true, PoolExhaustion), (false, SlowCode)] {
-        let wait = spans(
-            |span| span.start >= ONSET * SECOND,
-            |span| {
-                let wait = 100_000 - i64::from(is_queued) * (span.start / 25_000 % 4) * 15_000;
-                match span.id {
-                    4 => {
-                        span.start += wait;
-                        span.duration = 10_000;
-                    }
-                    _ => span.duration = wait + 10_000 + (3 - span.id as i64) * 1_000,
-                }
-            },
-        );
-        assert_cause(&incident(healthy, wait), kind, "shop");
-    }
-}
-
-#[test]
-fn the_same_delay_of_all_statements_is_the_network() {
-    let rename = spans(
-        |span| span.id == 4,
-        |span| span.operation.name = (span.trace % 3).to_string().into(),
-    );
-    assert_cause(&incident(slow, rename), NetworkDelay, "shop");
+    assert_eq!(causes, [(SlowStatement, "shop"), (Slowdown, "web")]);
 }
 
 #[test]
@@ -252,13 +166,16 @@ fn a_surge_of_one_group_explains_a_slow_statement_and_a_deployment_does_not() {
                 request.tags = vec![(tag, "new".into())];
             }
         };
-        assert_cause(&incident(fault, |_, _| {}), kind, "shop");
+        let of_stanchion = metric("shop", "switch_enabled", |_| 1.0);
+        assert_cause(&incident(fault, of_stanchion), kind, "shop");
+        let foreign = report::verdict(&incident(fault, |_, _| {}));
+        assert!(!foreign.contains("new"), "{foreign}");
     }
 }
 
 #[test]
 fn a_small_rise_across_a_threshold_explains_nothing() {
-    for (after, kind) in [(0.6, SlowCode), (6.0, CpuLoad)] {
+    for (after, kind) in [(0.6, Slowdown), (6.0, CpuLoad)] {
         let waiting = |at| (at % 3) as f64 / 20.0 + if at < ONSET { 0.35 } else { after };
         let cpu = metric("shop", "threads_waiting_for_cpu", waiting);
         let incident = incident(slow_code, cpu);
@@ -291,7 +208,7 @@ fn evidence_names_the_service_and_one_of_several_instances() {
             .push(point("shop", "hikaricp.connections.pending", at, 1.0));
     };
     let text = report::plain(&incident(slow_code, add));
-    assert_contains(&text, "CPU load in shop: CPU time on b ");
+    assert_contains(&text, "CPU load in shop: CPU time ");
     assert_contains(
         &text,
         "CPU utilization in shop on b: 10 % before, 90 % after.",
@@ -326,13 +243,13 @@ fn levels(metrics: &[(&str, f64, f64)]) -> impl Fn(i64, &mut Batch) {
 /// Returns the kind of the cause, and whether it has evidence of its own.
 fn finding(incident: &Incident) -> Option<(CauseKind, bool)> {
     let cause = incident.cause.as_ref()?;
-    Some((cause.kind, cause.strength == Strength::Confirmed))
+    Some((cause.kind, cause.confidence_level == ConfidenceLevel::High))
 }
 
 #[test]
 fn ids_in_span_names_do_not_multiply_the_parts() {
     for (kind, text) in [
-        (SpanKind::Internal, "Slow code in shop: render {id} "),
+        (SpanKind::Internal, "Added time in shop: render {id} "),
         (SpanKind::Statement, "Cause: none found"),
     ] {
         let name = |span: &Span| format!("render {}?token=a", span.start).into();
@@ -348,9 +265,12 @@ fn ids_in_span_names_do_not_multiply_the_parts() {
 #[test]
 fn without_traces_a_resource_needs_a_symptom() {
     for (other, expected) in [
-        (("latency", 0.1, 0.5), Some((CpuLoad, Strength::Correlated))),
+        (("latency", 0.1, 0.5), Some((CpuLoad, ConfidenceLevel::Low))),
         (("latency", 0.1, 0.1), None),
-        (("error_budget", 0.1, 0.5), Some((CpuLoad, Strength::Weak))),
+        (
+            ("error_budget", 0.1, 0.5),
+            Some((CpuLoad, ConfidenceLevel::Low)),
+        ),
     ] {
         let edit = |at, batch: &mut Batch| {
             batch.spans.clear();
@@ -358,7 +278,9 @@ fn without_traces_a_resource_needs_a_symptom() {
         };
         let incident = incident(healthy, edit);
         assert_eq!(
-            incident.cause.map(|cause| (cause.kind, cause.strength)),
+            incident
+                .cause
+                .map(|cause| (cause.kind, cause.confidence_level)),
             expected
         );
         assert_eq!(incident.services[0], "shop");
@@ -370,7 +292,7 @@ fn cpu_time_counts_against_the_cores_that_the_process_can_use() {
     let limit = ("k8s.container.cpu_limit", 0.25, 0.25);
     for (old, new, other, expected) in [
         (0.05, 0.25, limit, (CpuLoad, true)),
-        (0.25, 0.25, limit, (SlowCode, false)),
+        (0.25, 0.25, limit, (Slowdown, false)),
         (0.1, 0.8, ("unknown", 1.0, 1.0), (CpuLoad, false)),
         (0.1, 0.8, ("v8js.gc.duration", 0.0, 0.0), (CpuLoad, true)),
     ] {
@@ -386,30 +308,7 @@ fn the_cpu_of_the_host_does_not_explain_a_symptom() {
         levels(&[("system.cpu.utilization", 0.999, 0.0)])(at, batch);
         batch.points[1].key.labels = "idle".into();
     };
-    assert_cause(&incident(slow_code, idle), SlowCode, "shop");
-}
-
-#[test]
-fn a_callee_that_responds_or_reports_late_is_not_down() {
-    for (status, delay, expected) in [
-        ("500", 0, (Errors, true)),
-        ("503", 0, (ServiceDown, true)),
-        ("503", 40, (Errors, false)),
-    ] {
-        let mut window = Window::new(WindowConfig::default());
-        for (at, mut batch) in (0..).zip(batches(fail)) {
-            window.advance((at + 1 + delay) * SECOND);
-            if at >= ONSET {
-                batch.spans.retain(|span| span.id < 3);
-                batch.points.clear();
-                let tag = |span: &mut Span| span.tags = vec![(Tag::Status, status.into())];
-                batch.spans.iter_mut().for_each(tag);
-            }
-            window.add(batch);
-        }
-        window.advance(END * SECOND);
-        assert_eq!(finding(&explain(&window)), Some(expected), "{status}");
-    }
+    assert_cause(&incident(slow_code, idle), Slowdown, "shop");
 }
 
 #[test]
@@ -431,19 +330,7 @@ fn a_call_to_another_service_is_no_retry() {
         }
         batch.spans.extend(others);
     };
-    assert_cause(&incident(healthy, calls), SlowCode, "web");
-}
-
-#[test]
-fn a_new_process_during_a_surge_is_no_greedy_client() {
-    for (tag, kind) in [(Tag::Other, GreedyClient), (Tag::Resource, TrafficSurge)] {
-        let surge = |request: &mut Request| {
-            request.statement = 80;
-            request.weight = 5.0;
-            request.tags = vec![(tag, "name=new".into())];
-        };
-        assert_cause(&incident(surge, |_, _| {}), kind, "shop");
-    }
+    assert_cause(&incident(healthy, calls), Slowdown, "web");
 }
 
 #[test]

@@ -72,7 +72,7 @@ fn the_onset_in_otlp_lines_is_detected() {
         .map(line)
         .collect();
     let incident = explain_files(&[("traces.jsonl", &text)], None).unwrap();
-    assert_cause(&incident, CauseKind::SlowCode, "shop");
+    assert_cause(&incident, CauseKind::Slowdown, "shop");
     assert_eq!(incident.onset.as_micros(), ONSET * SECOND);
 
     // A byte order mark and an unfinished last request change nothing.

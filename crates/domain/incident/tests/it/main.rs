@@ -8,6 +8,7 @@ mod backend;
 mod bad_input;
 mod causes;
 mod detection;
+mod differences;
 mod files;
 mod life_cycle;
 mod otlp;

@@ -94,19 +94,28 @@ fn spans_keep_sql_peers_and_plain_attributes_but_no_secrets() {
         ("contact", "x@y.z"),
         ("tenant", "acme"),
     ]);
-    assert_eq!(&*call.operation.name, "get bank:81");
-    assert_eq!(call.tags, [(Tag::Other, "tenant=acme".into())]);
+    assert_eq!(&*call.operation.name, "get bank");
+    assert_eq!(
+        call.tags,
+        [
+            (Tag::Peer, "bank:81".into()),
+            (Tag::Other, "tenant=acme".into())
+        ]
+    );
 }
 
 #[test]
-fn a_call_keeps_its_error_status_but_no_ids_and_a_resource_has_its_own_tag() {
+fn a_call_keeps_its_error_status_but_no_ids_and_a_request_has_the_attributes_of_its_resource() {
     let json = br#"{"resourceSpans": [{"resource": {"attributes": [{"key": "zone", "value": {"stringValue": "a"}}]}, "scopeSpans": [{"spans": [
         {"kind": 2}, {"kind": 3, "name": "GET /7?token=x", "attributes": [{"key": "http.status_code", "value": {"intValue": 500}},
             {"key": "server.address", "value": {"stringValue": "10.0.0.1"}}]}]}]}]}"#;
     let spans = decode(json).spans;
-    assert_eq!(spans[0].tags, [(Tag::Resource, "zone=a".into())]);
-    assert_eq!(spans[1].tags, [(Tag::Status, "500".into())]);
-    assert_eq!(&*spans[1].operation.name, "GET /{id} 10.0.0.1");
+    assert_eq!(spans[0].tags, [(Tag::Other, "zone=a".into())]);
+    assert_eq!(
+        spans[1].tags,
+        [(Tag::Peer, "10.0.0.1".into()), (Tag::Status, "500".into())]
+    );
+    assert_eq!(&*spans[1].operation.name, "GET /{id}");
 }
 
 #[test]

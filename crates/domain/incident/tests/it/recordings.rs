@@ -13,13 +13,13 @@ use crate::detection::Arrivals;
 use crate::files::{explain_recording, recording};
 
 /// Calls a function with the name, the label and the telemetry of each recording.
-fn for_each_recording(check: impl Fn(&str, &Value, Batch)) {
+fn for_each_recording(set: &str, check: impl Fn(&str, &Value, Batch)) {
     let Some(data) = std::env::var_os("STANCHION_DATA").map(PathBuf::from) else {
         return;
     };
-    let labels = std::fs::read(data.join("rca/otel-shop/labels.json")).unwrap();
+    let labels = std::fs::read(data.join(format!("rca/{set}/labels.json"))).unwrap();
     for (name, label) in serde_json::from_slice::<BTreeMap<String, Value>>(&labels).unwrap() {
-        let path = data.join(format!("rca/otel-shop/{name}.jsonl.xz"));
+        let path = data.join(format!("rca/{set}/{name}.jsonl.xz"));
         let text = Command::new("xz").arg("-dc").arg(path).output().unwrap();
         let mut batch = Batch::default();
         assert!(read_json(&text.stdout[..], &mut batch).unwrap());
@@ -30,7 +30,7 @@ fn for_each_recording(check: impl Fn(&str, &Value, Batch)) {
 #[test]
 #[ignore = "needs xz"]
 fn each_recording_has_its_cause_with_and_without_the_onset() {
-    for_each_recording(|name, label, batch| {
+    for_each_recording("otel-shop", |name, label, batch| {
         let mut recording = recording(batch).unwrap();
         let Period { start, end } = recording.period;
         let onsets = match label["onset"].as_i64() {
@@ -47,25 +47,55 @@ fn each_recording_has_its_cause_with_and_without_the_onset() {
             let Some(cause) = incident.cause else {
                 continue;
             };
-            let kinds = label["kinds"].as_array().unwrap();
-            assert!(kinds.contains(&json!(cause.kind)), "{text}");
-            assert!(
-                cause.confidence > 0.7 && incident.causes.len() == 1,
-                "{text}"
-            );
-            match name {
-                "slow-instance" => assert_contains(&cause.subject, "orders-b"),
-                "table-lock" => assert_contains(&cause.subject, "SELECT name FROM customers"),
-                _ => {}
-            }
+            assert_eq!(incident.causes.len(), 1, "{text}");
+            let (kind, fact) = match name {
+                "slow-instance" => (CauseKind::Slowdown, "| service.instance.id = orders-b"),
+                "n-plus-one" => (CauseKind::RepeatedCalls, "| service.version = 2"),
+                "leak" => (CauseKind::Slowdown, "Heap in use in pricing"),
+                "retry-storm" => (CauseKind::Errors, "before a retry"),
+                "service-down" => (CauseKind::FailedCalls, "ECONNREFUSED"),
+                "table-lock" => (
+                    CauseKind::SlowStatement,
+                    "orders: SELECT name FROM customers",
+                ),
+                _ => (CauseKind::SlowStatement, "(high confidence)"),
+            };
+            assert_eq!(cause.kind, kind, "{text}");
+            assert_contains(&text, fact);
         }
     });
 }
 
 #[test]
 #[ignore = "needs xz"]
+fn a_fault_without_a_rule_shows_its_fact_and_claims_no_cause() {
+    for_each_recording("new-faults", |name, label, batch| {
+        let incident = explain_recording(&recording(batch).unwrap());
+        let text = report::plain(&incident);
+        assert_eq!(
+            json!(incident.cause)["service"],
+            label["services"][0],
+            "{text}"
+        );
+        let fact = match name {
+            "expired-certificate" => "new error: CERT_HAS_EXPIRED",
+            "short-timeout" => "although the callee succeeded",
+            "feature-flag" => "| feature_flag.new-tax-engine = on",
+            "sequential-calls" => "| Parallel calls of POST /orders",
+            _ => "none found",
+        };
+        assert_contains(&text, fact);
+        assert!(
+            !text.contains("high confidence") && !text.contains("service.instance.id"),
+            "{text}"
+        );
+    });
+}
+
+#[test]
+#[ignore = "needs xz"]
 fn each_recorded_fault_opens_one_incident() {
-    for_each_recording(|name, label, batch| {
+    for_each_recording("otel-shop", |name, label, batch| {
         for [gateway, others] in [[0, 0], [12, 12], [0, 60], [60, 0]] {
             let mut arrivals = Arrivals::default();
             let mut at = 0;

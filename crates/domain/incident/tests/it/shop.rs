@@ -185,9 +185,9 @@ pub(crate) fn investigator(config: InvestigatorConfig) -> Investigator {
 }
 
 #[track_caller]
-pub(crate) fn assert_cause(incident: &Incident, kind: CauseKind, service: &str) -> f64 {
+pub(crate) fn assert_cause(incident: &Incident, kind: CauseKind, service: &str) {
     match &incident.cause {
-        Some(cause) if cause.kind == kind && cause.service == service => cause.confidence,
+        Some(cause) if cause.kind == kind && cause.service == service => {}
         _ => panic!(
             "expected {kind:?} in {service}:\n{}",
             report::plain(incident)

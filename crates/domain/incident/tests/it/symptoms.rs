@@ -13,29 +13,29 @@ use crate::shop::assert_cause;
 
 const ONSET: f64 = 60.0;
 const SECONDS: i64 = 110;
-const SERVER: i64 = 2;
-const CLIENT: i64 = 3;
+pub(crate) const SERVER: i64 = 2;
+pub(crate) const CLIENT: i64 = 3;
 const PRODUCER: i64 = 4;
 const CONSUMER: i64 = 5;
 const TIMEOUT: &str = "canceling statement due to statement timeout";
 
 /// The telemetry of one request. Times are in milliseconds.
-struct Trace {
+pub(crate) struct Trace {
     id: u128,
     /// Seconds since the start of the recording.
-    at: f64,
+    pub(crate) at: f64,
     /// Self time of `web`, gap, self time of `api`, and statement.
-    times: [f64; 4],
-    spans: Vec<(&'static str, Value)>,
-    logs: Vec<(&'static str, String)>,
+    pub(crate) times: [f64; 4],
+    pub(crate) spans: Vec<(&'static str, Value)>,
+    pub(crate) logs: Vec<(&'static str, String)>,
 }
 
-fn attribute(key: &str, value: &str) -> Value {
+pub(crate) fn attribute(key: &str, value: &str) -> Value {
     json!({"key": key, "value": {"stringValue": value}})
 }
 
 impl Trace {
-    fn is_faulty(&self) -> bool {
+    pub(crate) fn is_faulty(&self) -> bool {
         self.at >= ONSET
     }
 
@@ -43,7 +43,7 @@ impl Trace {
         1_700_000_000_000_000_000 + (self.at * 1e9 + offset * 1e6) as u64
     }
 
-    fn span(
+    pub(crate) fn span(
         &mut self,
         service: &'static str,
         (name, kind): (&str, i64),
@@ -60,7 +60,7 @@ impl Trace {
     }
 
     /// Adds the four spans of the request, from the outermost to the statement.
-    fn request(&mut self) {
+    pub(crate) fn request(&mut self) {
         let [web, gap, api, sql] = self.times;
         self.span(
             "web",
@@ -82,7 +82,7 @@ impl Trace {
         ]);
     }
 
-    fn fail(&mut self, index: usize, message: &str) {
+    pub(crate) fn fail(&mut self, index: usize, message: &str) {
         self.spans[index].1["status"] = json!({"code": 2, "message": message});
     }
 
@@ -157,7 +157,7 @@ fn investigate_both(batch: &Batch) -> (Incident, Vec<Incident>) {
 
 /// Checks that the file and the one incident of a server have the same cause.
 #[track_caller]
-fn assert_found(build: impl Fn(&mut Trace), kind: CauseKind, service: &str) -> Incident {
+pub(crate) fn assert_found(build: impl Fn(&mut Trace), kind: CauseKind, service: &str) -> Incident {
     let (file, live) = investigate_both(&telemetry(build));
     assert_cause(&file, kind, service);
     assert_eq!(
@@ -209,7 +209,7 @@ fn a_database_that_times_out_is_failing_and_not_slow() {
     let top = text.lines().take(3).collect::<Vec<_>>().join("\n");
     assert_contains(
         &top,
-        "Cause: Failing database in api: SELECT a FROM b (high confidence)",
+        "Cause: Errors in api: SELECT a FROM b (medium confidence)",
     );
     assert_contains(
         &top,
@@ -333,23 +333,15 @@ fn the_blocking_reads_of_an_idle_consumer_are_not_latency() {
 }
 
 #[test]
-fn no_service_is_blamed_if_all_parts_of_all_services_are_slower() {
-    for (factors, kind) in [
-        ([5.0; 4], SharedSlowdown),
-        ([1.0, 5.0, 5.0, 5.0], SlowStatement),
-    ] {
-        let build = |trace: &mut Trace| {
-            if trace.is_faulty() {
-                trace.times = [0, 1, 2, 3].map(|index| trace.times[index] * factors[index]);
-            }
-            trace.request();
-        };
-        let text = report::plain(&assert_found(build, kind, "api"));
-        assert_eq!(
-            text.contains("Look at what they share"),
-            kind == SharedSlowdown
-        );
-    }
+fn a_statement_is_no_proven_cause_if_everything_is_slower() {
+    let build = |trace: &mut Trace| {
+        if trace.is_faulty() {
+            trace.times = trace.times.map(|time| 5.0 * time);
+        }
+        trace.request();
+    };
+    let incident = assert_found(build, SlowStatement, "api");
+    assert_eq!(incident.causes[0].confidence_level, ConfidenceLevel::Medium);
 }
 
 #[test]
@@ -474,7 +466,7 @@ fn a_rare_slow_call_does_not_explain_a_hanging_service() {
             (0..2).for_each(|index| trace.fail(index, "timeout"));
         }
     };
-    assert_found(build, ServiceDown, "api");
+    assert_found(build, FailedCalls, "api");
 }
 
 #[test]

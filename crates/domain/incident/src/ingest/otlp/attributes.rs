@@ -1,23 +1,36 @@
 //! The attributes of a span that the window keeps.
 
-use super::messages::{AnyValue, KeyValue};
+use std::hash::BuildHasher as _;
+
+use foldhash::quality::FixedState;
+
+use super::messages::{AnyValue, Event, KeyValue};
 use crate::signals::has_word;
 use crate::window::without_ids;
 use crate::{Name, Tag};
 
-/// Largest number of further attributes of a span, and of its resource.
-const MAX_ATTRIBUTES: usize = 8;
-/// Largest length of a key and of a value. Longer values are rarely shared by many requests.
-const MAX_BYTES: usize = 48;
+/// Largest number of further attributes of a span, of all its events, and of its resource.
+const MAX_ATTRIBUTES: usize = 16;
+/// Largest lengths of a key and of a value. Longer values are rarely shared by many requests.
+const MAX_KEY_BYTES: usize = 64;
+const MAX_VALUE_BYTES: usize = 128;
 
-/// Starts of keys that repeat the operation or the outcome, or that differ for each request.
+/// Starts of keys that repeat the operation, the outcome or the instance, or that can contain whole requests.
 #[rustfmt::skip]
 const IGNORED: &[&str] = &[
-    "http.", "url.", "net.", "network.", "server.", "client.", "peer.", "rpc.", "db.", "error", "exception.", "code.", "thread.",
-    "express.", "user_agent.", "messaging.message.", "messaging.kafka.", "otel.", "telemetry.", "process.", "os.", "host.", "container.id",
-    "service.", "stanchion.", "feature_flag.key",
+    "http.method", "http.request.method", "http.route", "http.status_text", "http.url", "http.target", "http.host", "http.client_ip",
+    "url.full", "url.original", "url.fragment", "net.", "network.peer.port", "network.local.", "server.", "client.", "peer.", "rpc.s",
+    "rpc.method", "db.system", "db.statement", "db.operation", "db.connection_string", "db.user", "error", "exception.", "code.",
+    "thread.", "express.", "otel.", "telemetry.", "process.command", "process.executable", "process.owner", "process.pid", "os.",
+    "host.id", "container.id", "service.", "stanchion.", "feature_flag.",
 ];
-const KEPT: &[&str] = &["db.name", "db.namespace", "host.name"];
+/// Ends of keys that are harmless although they contain a private word, as in `http.request.body.size`.
+const HARMLESS: &[&str] = &[".size", "_size", "length", ".count", "_count"];
+/// Keys whose values are kept only as a hash. A report removes it like any long number, and still shows that requests share one user.
+const IDENTITIES: &[&str] = &["user.id", "enduser.id", "session.id"];
+/// Keys with the result of a feature flag, in the present and in the earlier conventions.
+#[rustfmt::skip]
+const VARIANTS: &[&str] = &["feature_flag.result.variant", "feature_flag.variant", "feature_flag.result.value"];
 /// Starts of words in keys whose values can be credentials or personal data.
 #[rustfmt::skip]
 const PRIVATE: &[&str] = &[
@@ -30,21 +43,44 @@ const SQL_VERBS: &[&str] = &[
 ];
 
 /// Lists the attributes without a [`Tag`] of their own that can separate slow requests from normal ones.
-pub(super) fn comparable(attributes: &[KeyValue], tag: Tag) -> impl Iterator<Item = (Tag, Name)> {
-    let tag = move |attribute: &KeyValue| {
+pub(super) fn comparable(attributes: &[KeyValue]) -> impl Iterator<Item = (Tag, Name)> {
+    let plain = attributes.iter().filter_map(|attribute| {
         let key = attribute.key.as_str();
-        let is_ignored = IGNORED.iter().any(|start| key.starts_with(start)) && !KEPT.contains(&key);
-        let is_plain = key
-            .bytes()
-            .all(|c| c.is_ascii_alphanumeric() || b"._-".contains(&c));
-        if is_ignored || !is_plain || key.len() > MAX_BYTES || is_private(key) {
+        if IGNORED.iter().any(|start| key.starts_with(start)) {
             return None;
         }
         let value = scalar(attribute.value.as_ref()?)?;
-        let is_short = (1..=MAX_BYTES).contains(&value.len());
-        (is_short && !value.contains(['@', '='])).then(|| (tag, format!("{key}={value}").into()))
-    };
-    attributes.iter().filter_map(tag).take(MAX_ATTRIBUTES)
+        if IDENTITIES.contains(&key) {
+            return tag(
+                key,
+                &format!("{:020}", FixedState::default().hash_one(value)),
+            );
+        }
+        let is_size = HARMLESS.iter().any(|end| key.ends_with(end)) && value.parse::<u32>().is_ok();
+        // A status of 200 says nothing, and an error status has its own tag.
+        let is_outcome = key.ends_with("status_code") && !("201".."400").contains(&&*value);
+        tag(key, &value).filter(|_| !is_outcome && (is_size || !is_private(key)))
+    });
+    let flag = text(attributes, Tag::Feature.attribute()).and_then(|flag| {
+        let variant = VARIANTS.iter().find_map(|key| value(attributes, key))?;
+        tag(&format!("feature_flag.{flag}"), &scalar(variant)?)
+    });
+    flag.into_iter().chain(plain).take(MAX_ATTRIBUTES)
+}
+
+/// Lists the attributes and the names of a span's events. An exception becomes the message of the span instead.
+pub(super) fn of_events(events: &[Event]) -> impl Iterator<Item = (Tag, Name)> {
+    let events = events.iter().filter(|event| event.name != "exception");
+    let names = events.clone().filter_map(|event| tag("event", &event.name));
+    let attributes = events.flat_map(|event| comparable(&event.attributes));
+    attributes.chain(names).take(MAX_ATTRIBUTES)
+}
+
+fn tag(key: &str, value: &str) -> Option<(Tag, Name)> {
+    let is_plain = |c: u8| c.is_ascii_alphanumeric() || b"._-".contains(&c);
+    let is_short = key.len() <= MAX_KEY_BYTES && (1..=MAX_VALUE_BYTES).contains(&value.len());
+    (is_short && key.bytes().all(is_plain) && !value.contains(['@', '=']))
+        .then(|| (Tag::Other, format!("{key}={value}").into()))
 }
 
 pub(super) fn value<'a>(attributes: &'a [KeyValue], key: &str) -> Option<&'a AnyValue> {
@@ -71,7 +107,7 @@ pub(super) fn scalar(value: &AnyValue) -> Option<String> {
 fn is_private(key: &str) -> bool {
     let lower = key.to_ascii_lowercase();
     has_word(key, PRIVATE)
-        || ["user.id", "user.name", "user.full_name"].contains(&key)
+        || ["user.name", "user.full_name"].contains(&key)
         || ["token", "secret", "password", "key"]
             .iter()
             .any(|word| lower.contains(word))
@@ -81,21 +117,30 @@ pub(super) fn first<'a>(attributes: &'a [KeyValue], keys: &[&str]) -> Option<&'a
     keys.iter().find_map(|key| text(attributes, key))
 }
 
-/// Returns the name of a call without ids, and with the address of its peer.
-pub(super) fn call(name: &str, attributes: &[KeyValue]) -> Name {
-    let name = without_ids(&name.into());
+/// Returns the host of a call, with its port if that is known.
+pub(super) fn peer(attributes: &[KeyValue]) -> Option<Name> {
     let ports = ["server.port", "net.peer.port"];
     let port = ports.iter().find_map(|key| scalar(value(attributes, key)?));
     let url = first(attributes, &["url.full", "http.url"]).and_then(|url| url.split_once("://"));
     let authority =
         url.and_then(|(_, rest)| rest.split(['/', '?', '#']).next()?.rsplit('@').next());
     let host = first(attributes, &["server.address", "net.peer.name"]);
-    match (text(attributes, "peer.service"), host, port, authority) {
-        (None, Some(host), Some(port), _) => format!("{name} {host}:{port}").into(),
-        (Some(peer), ..) | (_, Some(peer), ..) | (.., Some(peer)) => {
-            format!("{name} {peer}").into()
-        }
-        _ => name,
+    match (host, port) {
+        (Some(host), Some(port)) => Some(format!("{host}:{port}").into()),
+        _ => host.or(authority).map(Name::from),
+    }
+}
+
+/// Returns the name of a call without ids, and with the name of its dependency. Ports, IP addresses and numbered hosts such as
+/// `pricing-0` are left out, because they would turn each instance into an operation of its own.
+pub(super) fn call(name: &str, attributes: &[KeyValue]) -> Name {
+    let name = without_ids(&name.into());
+    let peer = peer(attributes).unwrap_or_default();
+    let host = peer.rsplit_once(':').map_or(&*peer, |(host, _)| host);
+    let is_number = |part: &str| part.parse::<u32>().is_ok();
+    match text(attributes, "peer.service") {
+        None if host.contains(':') || host.split(['.', '-']).any(is_number) => name,
+        service => format!("{name} {}", service.unwrap_or(host)).into(),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Converts OTLP messages by the semantic conventions of OpenTelemetry.
 
-use super::attributes::{call, comparable, first, scalar, statement, text, value};
+use super::attributes::{call, comparable, first, of_events, peer, scalar, statement, text, value};
 use super::messages::{self, *};
 use super::{REJECTED, WAIT, WEIGHT};
 use crate::conventions::{Quantity, SERVICE_GRAPH, scale};
@@ -70,7 +70,7 @@ impl Process {
                 Tag::Instance => instance.map(Name::from),
                 _ => text(attributes, tag.attribute()).map(Name::from),
             }),
-            others: comparable(attributes, Tag::Resource).collect(),
+            others: comparable(attributes).collect(),
         }
     }
 
@@ -103,6 +103,7 @@ impl Process {
         let status = error_status(attributes);
         let outcome = outcome(span, kind, status.as_deref());
         let mut tags = self.tags(kind, attributes);
+        tags.extend(of_events(&span.events));
         if outcome != Outcome::Success {
             tags.extend(status.map(|status| (Tag::Status, status.into())));
             tags.extend(error_message(span).map(|message| (Tag::Message, message)));
@@ -138,7 +139,10 @@ impl Process {
             }
             tags.extend_from_slice(&self.others);
         }
-        tags.extend(comparable(attributes, Tag::Other));
+        if matches!(kind, SpanKind::Dependency | SpanKind::Statement) {
+            tags.extend(peer(attributes).map(|peer| (Tag::Peer, peer)));
+        }
+        tags.extend(comparable(attributes));
         tags
     }
 

@@ -120,6 +120,7 @@ impl Span {
         });
         let message = tag("otel.status_description").and_then(Value::as_str);
         let events = self.logs.into_iter().map(|log| Event {
+            name: String::new(),
             attributes: attributes(log.fields),
         });
         let end = self.start_time.saturating_add(self.duration);

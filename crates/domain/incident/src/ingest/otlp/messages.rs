@@ -69,7 +69,10 @@ messages! {
         #[prost(message, repeated, tag = 13)] #[serde(deserialize_with = "nullable")] links: Vec<Link>,
         #[prost(message, optional, tag = 15)] status: Option<SpanStatus>,
     }
-    Event { #[prost(message, repeated, tag = 3)] #[serde(deserialize_with = "nullable")] attributes: Vec<KeyValue>, }
+    Event {
+        #[prost(string, tag = 2)] #[serde(deserialize_with = "nullable")] name: String,
+        #[prost(message, repeated, tag = 3)] #[serde(deserialize_with = "nullable")] attributes: Vec<KeyValue>,
+    }
     Link {
         #[prost(bytes = "vec", tag = 1)] #[serde(deserialize_with = "hex")] trace_id: Vec<u8>,
         #[prost(bytes = "vec", tag = 2)] #[serde(deserialize_with = "hex")] span_id: Vec<u8>,

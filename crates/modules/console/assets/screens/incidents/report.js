@@ -4,7 +4,15 @@ import { chart, legend, quantity } from "../../lib/chart.js";
 import { fill, h, icon, svg } from "../../lib/dom.js";
 import { clock, dateTime, number, plural, words } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
-import { badge, button, card, notice, page, region } from "../../lib/ui.js";
+import {
+  badge,
+  button,
+  card,
+  notice,
+  page,
+  region,
+  table,
+} from "../../lib/ui.js";
 import { isStoryOf, story } from "../overview/story.js";
 import { causeOf, confidenceOf, isUnresolved, statusBadge } from "./finding.js";
 import { findMitigation, suggestionCard } from "./mitigation.js";
@@ -20,6 +28,12 @@ const EVENTS = {
   relapse: { tone: "bad" },
   mitigated: { tone: "good" },
   recovered: { tone: "good" },
+};
+
+const CONFIDENCE = {
+  high: "The cause was measured.",
+  medium: "Only the place is known.",
+  low: "The place is uncertain.",
 };
 
 /** @param {View} view @param {string} id */
@@ -63,6 +77,7 @@ export async function report(view, id) {
       "div",
       { class: "stack" },
       advice,
+      coincidences(incident),
       exemplar && waterfall(exemplar),
       failures(incident),
       runbook(incident.steps, opened),
@@ -75,6 +90,7 @@ export async function report(view, id) {
     );
     return [
       summary(incident),
+      differences(incident),
       incident.cause && evidence(incident.cause),
       limitations.map((text) => notice("warn", text)),
       charts(incident),
@@ -118,10 +134,10 @@ function summary({ cause, causes, failures: [failure], impact }) {
       h("small", {}, detail),
     );
   /** @param {Schemas["IncidentCause"]} cause */
-  const place = ({ kind, subject, service }) =>
-    kind === "shared-slowdown"
-      ? "in all services"
-      : [subject && [h("code", {}, subject), " "], `in ${service}`];
+  const place = ({ kind, subject, service }) => [
+    subject && [h("code", {}, subject), " "],
+    `${kind === "failed-calls" ? "to" : "in"} ${service}`,
+  ];
   const further = causes
     .slice(1)
     .map((other) =>
@@ -144,7 +160,7 @@ function summary({ cause, causes, failures: [failure], impact }) {
     cell(
       "Confidence",
       confidenceOf(cause),
-      cause && `${words(cause.service_confidence_level)} for the service alone`,
+      cause && CONFIDENCE[cause.confidence_level],
     ),
     cell(
       "Slow or failed",
@@ -165,6 +181,40 @@ function summary({ cause, causes, failures: [failure], impact }) {
         h("code", {}, failure.message),
       ),
     further,
+  );
+}
+
+/** @param {Schemas["RequestCount"]} count */
+function requests({ matching, total, median }) {
+  const share = `${number(matching)} of ${number(total)}`;
+  return median ? `median ${median} (${share})` : share;
+}
+
+/** @type {Columns<Schemas["Difference"]>} */
+const DIFFERENCES = [
+  { title: "Property", kind: "wide", cell: ({ property }) => property },
+  { title: "Affected requests", cell: ({ affected }) => requests(affected) },
+  { title: "Other requests", cell: ({ others }) => requests(others) },
+  { title: "Before", cell: ({ before }) => requests(before) },
+];
+
+/** @param {Incident} incident */
+const differences = ({ differences }) =>
+  differences.length > 0 &&
+  card(
+    { title: "What differs", subtitle: "Among requests to the same endpoints" },
+    table(DIFFERENCES, differences),
+  );
+
+/** @param {Incident} incident */
+function coincidences({ coincidences }) {
+  const items = coincidences.map((text) => h("li", {}, text));
+  return (
+    items.length > 0 &&
+    card(
+      { title: "Also at the onset" },
+      h("div", { class: "runbook" }, h("ul", {}, items)),
+    )
   );
 }
 
@@ -291,7 +341,7 @@ function runbook(steps, opened) {
     const state =
       changes > 0
         ? badge(plural(changes, "finding"), "warn")
-        : step !== "scope" && h("small", {}, "No finding");
+        : h("small", {}, "No finding");
     const heading = h(
       "summary",
       { onclick: () => opened.set(step, !details.open) },
@@ -299,7 +349,7 @@ function runbook(steps, opened) {
       h("strong", {}, words(step)),
       state,
     );
-    const open = opened.get(step) ?? (changes > 0 || step === "scope");
+    const open = opened.get(step) ?? changes > 0;
     /** @type {HTMLDetailsElement} */
     const details = h(
       "details",
