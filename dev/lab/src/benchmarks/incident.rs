@@ -1,7 +1,6 @@
 //! Accuracy and speed of the investigation of incidents. Every result comes from the binary.
 
 mod accuracy;
-mod calibration;
 mod datasets;
 mod drills;
 mod faults;
@@ -19,7 +18,6 @@ use serde::de::DeserializeOwned;
 
 use crate::report::Report;
 use crate::server::Binary;
-use calibration::Calibration;
 
 /// Unix time or a duration, in microseconds.
 type Micros = i64;
@@ -88,22 +86,18 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         Vec::new()
     };
     let report = &mut Report::new("Incidents, measured");
-    let calibration = &mut Calibration::default();
     for part in Part::value_variants().iter().filter(is_wanted) {
         match part {
             Part::Accuracy => {
                 let converted = directory(&options.converted, "converted");
-                accuracy::measure(binary, &converted, report, calibration).await?;
+                accuracy::measure(binary, &converted, report).await?;
             }
-            Part::Files => recordings::measure(binary, &cases, report, calibration).await?,
-            Part::Healthy => {
-                recordings::measure_healthy(binary, &cases, report, calibration).await?
-            }
-            Part::Live => replay::measure(binary, &cases, live_draw, report, calibration).await?,
-            Part::Drills => drills::measure(binary, options, report, calibration).await?,
+            Part::Files => recordings::measure(binary, &cases, report).await?,
+            Part::Healthy => recordings::measure_healthy(binary, &cases, report).await?,
+            Part::Live => replay::measure(binary, &cases, live_draw, report).await?,
+            Part::Drills => drills::measure(binary, options, report).await?,
         }
     }
-    report.section("Confidence", &calibration.table());
     report.section("Method", include_str!("incident/method.md"));
     report.write(&options.out, "incident")
 }

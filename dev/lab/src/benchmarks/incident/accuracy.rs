@@ -10,9 +10,8 @@ use serde_json::Value;
 use stanchion_kernel::{Clock, Timestamp};
 use tempfile::TempDir;
 
-use super::calibration::{Calibration, add_targets};
 use super::datasets::{Telemetry, nezha, petshop};
-use super::score::{Claim, Truth, investigate};
+use super::score::investigate;
 use super::{Micros, SECOND, read_json};
 use crate::report::Report;
 use crate::server::Binary;
@@ -50,7 +49,6 @@ struct Ranked {
     /// Place of the true service from 0.
     place: Option<usize>,
     baro_place: Option<usize>,
-    service: Claim,
     seconds: f64,
 }
 
@@ -69,7 +67,6 @@ pub(super) async fn measure(
     binary: &Binary,
     directory: &Path,
     report: &mut Report,
-    calibration: &mut Calibration,
 ) -> anyhow::Result<()> {
     let Some(data) = super::data() else {
         report.note(
@@ -106,7 +103,6 @@ pub(super) async fn measure(
     let results = run.results;
     add_accuracy(report, &results);
     add_petshop_test(report, &results);
-    add_confidence(report, calibration, &results);
     let slowest = results
         .iter()
         .map(|result| result.seconds)
@@ -117,25 +113,6 @@ pub(super) async fn measure(
         String::new(),
     );
     Ok(())
-}
-
-fn add_confidence(report: &mut Report, calibration: &mut Calibration, results: &[Ranked]) {
-    let claims: Vec<_> = results.iter().map(|result| &result.service).collect();
-    add_targets(
-        report,
-        "public cases, all onsets: confidence in the service (training)",
-        &claims,
-    );
-    let none = claims
-        .iter()
-        .filter(|claim| claim.confidence.is_none())
-        .count();
-    report.note(
-        "public cases, all onsets: no cause (training)",
-        format!("{none} of {}", results.len()),
-        String::new(),
-    );
-    calibration.add("public, training", claims);
 }
 
 /// Counts the first places in the 18 cases of `low_traffic/test`.
@@ -284,10 +261,6 @@ impl Run<'_> {
             std::fs::write(&baseline_file, baseline.to_otlp())?;
             self.baselines.insert(case.baseline.clone(), baseline);
         }
-        let truth = Truth {
-            service: Some(case.service.clone()),
-            ..Truth::default()
-        };
         let clock = Clock::system();
         for (name, onset) in ONSETS
             .into_iter()
@@ -299,7 +272,6 @@ impl Run<'_> {
             let estimate = finding.onset.context("no onset")?.as_micros();
             let onset = onset.map_or(estimate, |onset| onset * SECOND);
             let baro = rank_by_baro(&self.baselines[&case.baseline], telemetry, onset);
-            let [service, _] = truth.score(&finding);
             self.results.push(Ranked {
                 set: case.set.clone(),
                 onset: name,
@@ -308,7 +280,6 @@ impl Run<'_> {
                     .iter()
                     .position(|service| *service == case.service),
                 baro_place: baro.iter().position(|service| *service == case.service),
-                service,
                 seconds,
             });
         }

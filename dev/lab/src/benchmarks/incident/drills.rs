@@ -8,7 +8,6 @@ use futures_util::future::join_all;
 use stanchion_kernel::{Clock, Timestamp};
 use tokio::time::{sleep, timeout};
 
-use super::calibration::Calibration;
 use super::score::{Finding, Truth};
 use super::shop::Shop;
 use super::{Options, faults};
@@ -74,7 +73,6 @@ pub(super) async fn measure(
     binary: &Binary,
     options: &Options,
     report: &mut Report,
-    calibration: &mut Calibration,
 ) -> anyhow::Result<()> {
     let drills = if options.drills.is_empty() {
         Drill::value_variants()
@@ -95,9 +93,7 @@ pub(super) async fn measure(
             let truth = drill.truth();
             let (measured, beside) = match found {
                 Ok(found) => {
-                    let claims = truth.score(&found.finding);
-                    calibration.add("drills, training", &claims);
-                    right += usize::from(claims[1].is_right);
+                    right += usize::from(truth.score(&found.finding).is_right);
                     delays.push(found.delay.as_secs_f64());
                     if let Some(directory) = &options.reports {
                         std::fs::create_dir_all(directory)?;

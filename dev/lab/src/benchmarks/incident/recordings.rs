@@ -8,15 +8,14 @@ use futures_util::future::{try_join, try_join_all};
 use serde::Deserialize;
 use tempfile::NamedTempFile;
 
-use super::calibration::{Calibration, add_targets};
 use super::replay::exports;
-use super::score::{Claim, Finding, Truth, investigate};
+use super::score::{Finding, Score, Truth, investigate};
 use super::{Micros, SECOND, system};
 use crate::report::Report;
 use crate::server::Binary;
 use crate::tool;
 
-/// Number of draws on which the rules and their confidences may be tuned.
+/// Number of draws on which the rules may be tuned.
 const TRAINING_DRAWS: u32 = 2;
 
 /// An entry of `labels.json`.
@@ -50,8 +49,7 @@ pub(super) struct Scored {
     draw: Option<u32>,
     group: Group,
     finding: String,
-    /// The claims about the service and the cause.
-    claims: [Claim; 2],
+    score: Score,
 }
 
 impl Group {
@@ -88,7 +86,7 @@ impl Case {
                 Some(_) => Group::HeldOut,
             },
             finding: truth.describe(finding),
-            claims: truth.score(finding),
+            score: truth.score(finding),
         }
     }
 }
@@ -97,9 +95,11 @@ impl Case {
 pub(super) fn load(directory: &Path, draw: Option<u32>) -> anyhow::Result<Vec<Case>> {
     let labels: BTreeMap<String, Label> = super::read_json(&directory.join("labels.json"))?;
     let case = |(fault, mut label): (String, Label)| {
-        // The label of this recording demands the instance only in its description.
-        if draw.is_none() && fault == "slow-instance" {
-            label.truth.subject = "orders-b".to_owned();
+        // These labels name causes for which the investigator only shows the place.
+        match (draw, fault.as_str()) {
+            (None, "slow-instance" | "leak") => label.truth.kinds.push("slowdown".to_owned()),
+            (None, "service-down") => label.truth.kinds.push("failed-calls".to_owned()),
+            _ => {}
         }
         let path = directory.join(format!("{fault}.jsonl"));
         Case {
@@ -116,18 +116,11 @@ pub(super) async fn measure(
     binary: &Binary,
     cases: &[Case],
     report: &mut Report,
-    calibration: &mut Calibration,
 ) -> anyhow::Result<()> {
     let mut detected = Vec::new();
     let mut known = Vec::new();
-    let mut untraced = Vec::new();
     for case in cases {
         let text = case.text()?;
-        let others = text
-            .lines()
-            .filter(|line| !line.contains("\"resourceSpans\""));
-        let file = temporary(&others.collect::<Vec<_>>().join("\n"))?;
-        untraced.push(case.score(&investigate(binary, file.path(), None, None).await?));
         let file = temporary(&text)?;
         let run = |onset| investigate(binary, file.path(), None, onset);
         let (finding, with_onset) = try_join(run(None), run(case.label.onset)).await?;
@@ -136,8 +129,6 @@ pub(super) async fn measure(
     }
     summarize(report, "files", &detected);
     summarize(report, "files with the true onset", &known);
-    calibrate(calibration, "files", &detected);
-    calibrate(calibration, "files without traces", &untraced);
     report.section("All draws", &draws(&detected));
     Ok(())
 }
@@ -146,7 +137,6 @@ pub(super) async fn measure_healthy(
     binary: &Binary,
     cases: &[Case],
     report: &mut Report,
-    calibration: &mut Calibration,
 ) -> anyhow::Result<()> {
     let mut results = Vec::new();
     for case in cases {
@@ -163,9 +153,8 @@ pub(super) async fn measure_healthy(
         );
     }
     for (group, results) in by_group(&results) {
-        let causes = results.iter().map(|result| &result.claims[1]);
-        let wrong = causes.clone().filter(|claim| !claim.is_right).count();
-        let high = causes.filter(|claim| claim.is_confidently_wrong()).count();
+        let wrong = count(&results, |score| !score.is_right);
+        let high = count(&results, |score| score.is_confidently_wrong);
         report.row(
             &format!("healthy telemetry at many onsets, {}", group.name()),
             format!("a cause in {wrong} of {}", results.len()),
@@ -174,10 +163,6 @@ pub(super) async fn measure_healthy(
             Some(wrong == 0),
         );
     }
-    calibration.add(
-        "healthy telemetry",
-        results.iter().flat_map(|result| &result.claims),
-    );
     Ok(())
 }
 
@@ -199,6 +184,13 @@ fn temporary(text: &str) -> anyhow::Result<NamedTempFile> {
     Ok(file)
 }
 
+fn count(results: &[&Scored], matches: fn(&Score) -> bool) -> usize {
+    results
+        .iter()
+        .filter(|result| matches(&result.score))
+        .count()
+}
+
 fn by_group(results: &[Scored]) -> BTreeMap<Group, Vec<&Scored>> {
     let mut groups = BTreeMap::<_, Vec<_>>::new();
     for result in results {
@@ -207,52 +199,25 @@ fn by_group(results: &[Scored]) -> BTreeMap<Group, Vec<&Scored>> {
     groups
 }
 
-/// Adds the accuracy and the reliability of the confidence, separately for training results.
+/// Adds the accuracy, separately for training results.
 pub(super) fn summarize(report: &mut Report, mode: &str, results: &[Scored]) {
     for (group, results) in by_group(results) {
         let name = format!("{mode}, {}", group.name());
         let all = results.len();
-        let [services, causes] = [0, 1].map(|index| {
-            results
-                .iter()
-                .map(|result| &result.claims[index])
-                .collect::<Vec<_>>()
-        });
-        let [right_services, right] =
-            [&services, &causes].map(|claims| claims.iter().filter(|claim| claim.is_right).count());
-        let high = causes
-            .iter()
-            .filter(|claim| claim.is_confidently_wrong())
-            .count();
+        let right_services = count(&results, |score| score.has_service);
+        let right = count(&results, |score| score.is_right);
+        let high = count(&results, |score| score.is_confidently_wrong);
         let (target, is_enough) = match group {
             Group::Shop => ("all", right == all),
             _ => ("≥ 9 of 10; none", right * 10 >= all * 9),
         };
         report.row(
-            &format!("{name}: right cause"),
+            &format!("{name}: right finding"),
             format!("{right} of {all}; {high} wrong with high confidence"),
             format!("right service: {right_services} of {all}"),
             target,
             Some(is_enough && high == 0),
         );
-        if group != Group::Shop {
-            add_targets(
-                report,
-                &format!("{name}: confidence in the service"),
-                &services,
-            );
-            add_targets(report, &format!("{name}: confidence in the cause"), &causes);
-        }
-    }
-}
-
-pub(super) fn calibrate(calibration: &mut Calibration, mode: &str, results: &[Scored]) {
-    for result in results {
-        let set = match result.group {
-            Group::Shop | Group::Training => "training",
-            Group::HeldOut => "held out",
-        };
-        calibration.add(&format!("{mode}, {set}"), &result.claims);
     }
 }
 
@@ -319,15 +284,15 @@ mod tests {
         let labels = json!({"outage": {"service": "cart", "kinds": ["errors"], "onset": 1}});
         std::fs::write(directory.path().join("labels.json"), labels.to_string())?;
         let mut results = Vec::new();
-        for (draw, kind) in [(2, "errors"), (3, "slow-code")] {
-            let cause = json!({"service": "cart", "kind": kind, "subject": "", "confidence": 0.9, "confidence_level": "high", "service_confidence": 0.9});
+        for (draw, kind) in [(2, "errors"), (3, "slowdown")] {
+            let cause = json!({"service": "cart", "kind": kind, "confidence_level": "high"});
             results.push(
                 load(directory.path(), Some(draw))?[0].score(&from_value(json!({"cause": cause}))?),
             );
         }
         let table = draws(&results);
         let expected = "| fault | draw 2 (busy, training) | draw 3 (quiet, held out) |\n|---|---|---|\n\
-            | outage | right (high) | **slow-code in cart** (high) |\n";
+            | outage | right (high) | **slowdown in cart** (high) |\n";
         assert!(table.ends_with(expected), "{table}");
         Ok(())
     }

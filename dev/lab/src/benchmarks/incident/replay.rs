@@ -7,8 +7,7 @@ use stanchion_kernel::Clock;
 use stanchion_testkit::free_port;
 use tempfile::TempDir;
 
-use super::calibration::Calibration;
-use super::recordings::{Case, calibrate, summarize};
+use super::recordings::{Case, summarize};
 use super::score::Finding;
 use super::{Micros, SECOND};
 use crate::connection::{Connection, request};
@@ -45,7 +44,6 @@ pub(super) async fn measure(
     cases: &[Case],
     draw: u32,
     report: &mut Report,
-    calibration: &mut Calibration,
 ) -> anyhow::Result<()> {
     let cases: Vec<_> = cases
         .iter()
@@ -82,7 +80,6 @@ pub(super) async fn measure(
         }
     }
     summarize(report, "live", &scores);
-    calibrate(calibration, "live", &scores);
     for (name, results) in [
         ("errors and dead services detected within 30 s", failures),
         ("late spans add only their delay", delays),
