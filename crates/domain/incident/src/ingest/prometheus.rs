@@ -11,6 +11,7 @@ use crate::conventions::{Quantity, SERVICE_GRAPH, scale};
 use crate::signals::{Formula, SIGNALS, Signal};
 use crate::{Micros, Name, Point, SeriesKey, Value};
 use expression::{Expression, Scope};
+pub(crate) use shown::query_of_service;
 
 /// Labels that name the service of a process and of a container, and their instances. The first one that exists counts.
 const SERVICE: [&str; 3] = ["service_name", "exported_job", "job"];

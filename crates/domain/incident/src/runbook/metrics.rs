@@ -19,6 +19,8 @@ const RECENT: Micros = 1_800 * SECOND;
 /// Weights of the surprise of a resource, which belongs to one service, and of a metric without a known meaning.
 pub(super) const LOCAL: f64 = 2.0;
 pub(super) const UNKNOWN: f64 = 0.3;
+/// Surprise of a service that has stopped sending metrics.
+const SILENCE: f64 = 4.0;
 /// Smallest number of points on each side of an onset.
 const MIN_POINTS: usize = 2;
 
@@ -211,7 +213,7 @@ pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observa
         .map(|key| (&key.service, &key.labels))
         .chain(budget.calls())
         .collect();
-    for kind in [Slowdown, Errors].into_iter().filter(|_| !calls.is_empty()) {
+    for kind in [SlowCode, Errors].into_iter().filter(|_| !calls.is_empty()) {
         subtract_callees(context, &calls, kind, &shifts, &mut found);
     }
     // Traces measure the same more exactly.
@@ -221,7 +223,32 @@ pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observa
     {
         seen.surprise *= UNKNOWN;
     }
+    found.extend(silent_services(context));
     found
+}
+
+/// Finds services whose regular metrics have all stopped. This is no symptom by itself, because a finished job looks the same.
+fn silent_services(context: &Context<'_>) -> Vec<Observation> {
+    let Period { start, end } = context.question.incident;
+    let mut points: BTreeMap<&Name, [usize; 2]> = BTreeMap::new();
+    for (key, series) in &context.window.series {
+        let max_points = points.entry(&key.service).or_default();
+        max_points[0] = max_points[0].max(series.within(&(2 * start - end..start)).len());
+        max_points[1] = max_points[1].max(series.within(&(start..end)).len());
+    }
+    let has_symptoms = context
+        .window
+        .series
+        .keys()
+        .any(|key| is_symptom(&key.metric));
+    points.retain(|_, [before, after]| *before >= crate::detect::MIN_POINTS && *after == 0);
+    let observation = |service: &Name| {
+        let text = format!("{service} has sent no metrics since the onset.");
+        let query = crate::ingest::prometheus::query_of_service(service);
+        Observation::new(service, ServiceDown, text, query)
+            .changed(SILENCE * f64::from(has_symptoms))
+    };
+    points.into_keys().map(observation).collect()
 }
 
 /// Whether another instance has the same series.
@@ -241,9 +268,9 @@ fn judge(context: &Context<'_>, key: &SeriesKey, shift: &Shift) -> Observation {
     let surprise = shift.surprise.ln();
     let kind = match (signal, Quantity::of(&key.metric)) {
         (Some(signal), _) => signal.kind,
-        (_, Some(Latency)) => Slowdown,
+        (_, Some(Latency)) => SlowCode,
         (_, Some(Outcomes)) => Errors,
-        _ => RelatedChange,
+        _ => MetricShift,
     };
     let seen = Observation {
         is_symptom: is_symptom(&key.metric),
@@ -251,16 +278,16 @@ fn judge(context: &Context<'_>, key: &SeriesKey, shift: &Shift) -> Observation {
     };
     match signal {
         // A metric without a known meaning has no bad direction.
-        None if kind == RelatedChange && !shift.is_worse(key) && surprise > 0.0 => {
+        None if kind == MetricShift && !shift.is_worse(key) && surprise > 0.0 => {
             seen.changed(UNKNOWN * surprise)
         }
         _ if !shift.is_worse(key) => seen,
         // A value that was already near its threshold explains nothing new.
         Some(signal) if shift.after < signal.threshold.max(MIN_FACTOR * shift.before) => seen,
         // Most switches and exports before an incident are unrelated to it.
-        Some(_) if matches!(kind, ExpensiveFeature | RelatedChange) => seen.changed(UNKNOWN),
+        Some(_) if matches!(kind, ExpensiveFeature | MetricShift) => seen.changed(UNKNOWN),
         Some(_) => seen.label(LOCAL * surprise),
-        None if kind == Slowdown && shift.after < MIN_RISE * shift.before => {
+        None if kind == SlowCode && shift.after < MIN_RISE * shift.before => {
             Observation { surprise, ..seen }
         }
         None if seen.is_symptom => seen.changed(surprise),
@@ -287,7 +314,7 @@ pub(super) fn observation(
     Observation {
         subject: match Signal::named(&key.metric) {
             Some(_) => key.labels.clone(),
-            None => title(&key.metric).0.into(),
+            None => format!("{}{instance}", title(&key.metric).0).into(),
         },
         measure: (&*key.metric != SWITCH).then_some(measure),
         ..Observation::new(&key.service, kind, text, context.window.query_of(key))

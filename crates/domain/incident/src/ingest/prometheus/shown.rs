@@ -34,6 +34,11 @@ impl Window {
     }
 }
 
+/// Returns a PromQL query that shows until when a service has reported metrics.
+pub(crate) fn query_of_service(service: &Name) -> String {
+    format!("count({{{}}})", job(service))
+}
+
 /// Returns a matcher for the job of a service, which can begin with its namespace.
 fn job(service: &Name) -> String {
     let literal = service.replace(|c: char| !c.is_alphanumeric() && !"_- ".contains(c), ".");
