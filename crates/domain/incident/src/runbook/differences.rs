@@ -101,7 +101,7 @@ fn properties(trace: &Trace) -> BTreeMap<Property<'_>, f64> {
         add(Property::Width(operation), segment.width);
         match span.kind {
             SpanKind::Request | SpanKind::Internal => {
-                add(Property::SelfTime(operation), segment.own)
+                add(Property::SelfTime(operation), segment.own);
             }
             _ => add(Property::Duration(operation), span.duration as f64),
         }

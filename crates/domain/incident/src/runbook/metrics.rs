@@ -213,7 +213,7 @@ pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observa
         .map(|key| (&key.service, &key.labels))
         .chain(budget.calls())
         .collect();
-    for kind in [SlowCode, Errors].into_iter().filter(|_| !calls.is_empty()) {
+    for kind in [Slowdown, Errors].into_iter().filter(|_| !calls.is_empty()) {
         subtract_callees(context, &calls, kind, &shifts, &mut found);
     }
     // Traces measure the same more exactly.
@@ -245,7 +245,7 @@ fn silent_services(context: &Context<'_>) -> Vec<Observation> {
     let observation = |service: &Name| {
         let text = format!("{service} has sent no metrics since the onset.");
         let query = crate::ingest::prometheus::query_of_service(service);
-        Observation::new(service, ServiceDown, text, query)
+        Observation::new(service, RelatedChange, text, query)
             .changed(SILENCE * f64::from(has_symptoms))
     };
     points.into_keys().map(observation).collect()
@@ -268,9 +268,9 @@ fn judge(context: &Context<'_>, key: &SeriesKey, shift: &Shift) -> Observation {
     let surprise = shift.surprise.ln();
     let kind = match (signal, Quantity::of(&key.metric)) {
         (Some(signal), _) => signal.kind,
-        (_, Some(Latency)) => SlowCode,
+        (_, Some(Latency)) => Slowdown,
         (_, Some(Outcomes)) => Errors,
-        _ => MetricShift,
+        _ => RelatedChange,
     };
     let seen = Observation {
         is_symptom: is_symptom(&key.metric),
@@ -278,16 +278,16 @@ fn judge(context: &Context<'_>, key: &SeriesKey, shift: &Shift) -> Observation {
     };
     match signal {
         // A metric without a known meaning has no bad direction.
-        None if kind == MetricShift && !shift.is_worse(key) && surprise > 0.0 => {
+        None if kind == RelatedChange && !shift.is_worse(key) && surprise > 0.0 => {
             seen.changed(UNKNOWN * surprise)
         }
         _ if !shift.is_worse(key) => seen,
         // A value that was already near its threshold explains nothing new.
         Some(signal) if shift.after < signal.threshold.max(MIN_FACTOR * shift.before) => seen,
         // Most switches and exports before an incident are unrelated to it.
-        Some(_) if matches!(kind, ExpensiveFeature | MetricShift) => seen.changed(UNKNOWN),
+        Some(_) if matches!(kind, ExpensiveFeature | RelatedChange) => seen.changed(UNKNOWN),
         Some(_) => seen.label(LOCAL * surprise),
-        None if kind == SlowCode && shift.after < MIN_RISE * shift.before => {
+        None if kind == Slowdown && shift.after < MIN_RISE * shift.before => {
             Observation { surprise, ..seen }
         }
         None if seen.is_symptom => seen.changed(surprise),
@@ -314,7 +314,7 @@ pub(super) fn observation(
     Observation {
         subject: match Signal::named(&key.metric) {
             Some(_) => key.labels.clone(),
-            None => format!("{}{instance}", title(&key.metric).0).into(),
+            None => title(&key.metric).0.into(),
         },
         measure: (&*key.metric != SWITCH).then_some(measure),
         ..Observation::new(&key.service, kind, text, context.window.query_of(key))

@@ -62,7 +62,8 @@ fn flags_sizes_and_one_of_many_values_are_shown_with_counts() {
         "url.path = /items/4711 in web",
     ] {
         let counts = row(&incident, property).map(|count| (count.matching, count.total));
-        assert_eq!(counts, [(100, 100), (0, 150), (0, 300)]);
+        // The last request ends after the recording.
+        assert_eq!(counts, [(100, 100), (0, 149), (0, 300)]);
         assert_contains(&report::html(&incident), property);
     }
     assert_eq!(
