@@ -12,7 +12,7 @@ import type {
   VariantItem,
   VariantPatch,
 } from "./generated/schema.js";
-import { backoffMs, etagOf, sleep } from "./transport.js";
+import { backoffMs, etagOf, sleep, uncached } from "./transport.js";
 import type { Idempotent, RequestOptions } from "./transport.js";
 
 /** Maximum number of reads and writes of one `modify…` call. */
@@ -55,13 +55,14 @@ export class Stanchion extends Operations {
   modifyReservation(id: string, change: Change<Reservation, ReservationPatch>, options?: RequestOptions): Promise<Reservation> {
     const write = (current: Reservation, patch: ReservationPatch) =>
       this.updateReservation(id, patch, { ...options, ifMatch: etagOf(current) });
-    return modify(() => this.getReservation(id, options), change, write, options?.signal);
+    return modify(() => this.getReservation(id, fresh(options)), change, write, options?.signal);
   }
 }
 
 /** A cached copy could have an old version, with which every write fails. */
 function fresh(options?: RequestOptions): RequestOptions {
-  return { ...options, headers: { ...options?.headers, "cache-control": "no-cache, stale-if-error=0" } };
+  const headers = { ...options?.headers, "cache-control": "no-cache, stale-if-error=0" };
+  return { ...options, headers, fetchOptions: options?.fetchOptions && uncached(options.fetchOptions) };
 }
 
 async function modify<Resource, Patch, Result>(

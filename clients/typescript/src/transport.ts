@@ -20,6 +20,8 @@ const NOT_CONNECTED = ["EAI_AGAIN", "ECONNREFUSED", "ENOTFOUND", "UND_ERR_CONNEC
 /** Fields of a reservation's lines that only the server sets. */
 const HELD_FIELDS = ["allocations", "backordered", "components", "counted", "fulfilled", "returned"];
 const SHARED_OPTIONS = ["headers", "maxRetries", "timeoutMs"];
+/** Options of `fetch` on which retries and timeouts depend, so only the client sets them. */
+const OWN_FETCH_OPTIONS = ["body", "headers", "method", "redirect", "signal"] as const;
 
 /** Options of every call. */
 export interface RequestOptions {
@@ -31,10 +33,12 @@ export interface RequestOptions {
   headers?: Record<string, string> | undefined;
   /** Ends the call and its retries with the signal's reason. A write may still be applied. */
   signal?: AbortSignal | undefined;
+  /** Further options for `fetch`, such as `cache`, or `next` in Next.js. */
+  fetchOptions?: Omit<RequestInit, (typeof OWN_FETCH_OPTIONS)[number]> | undefined;
 }
 
 /** Options of a client, with the defaults for its calls. */
-export interface ClientOptions extends Omit<RequestOptions, "signal"> {
+export interface ClientOptions extends Omit<RequestOptions, "signal" | "fetchOptions"> {
   /** API key or JWT. Public routes need none, and code that runs in a shopper's browser must not have one. */
   apiKey?: string | undefined;
   /** Replaces the global `fetch`, for example to use a proxy. */
@@ -110,13 +114,14 @@ export class Transport {
   protected async send<T>(route: Route, options: RequestOptions & Idempotent & Partial<Conditional> = {}): Promise<T> {
     const takesKey = route.retry === "keyed" || route.retry === "opt-in";
     // `fetch` reports a mistake like a network error, so it must be found before.
-    checkOptions(options, [...SHARED_OPTIONS, "signal", ...(takesKey ? ["idempotencyKey"] : []), ...(route.options ?? [])]);
+    checkOptions(options, [...SHARED_OPTIONS, "signal", "fetchOptions", ...(takesKey ? ["idempotencyKey"] : []), ...(route.options ?? [])]);
     if ("file" in route && !isFileBody(route.file)) throw new TypeError("the body must be a string, a Blob or bytes; read a stream first");
-    const { timeoutMs, maxRetries, headers: _, signal, idempotencyKey, ifMatch, ...query } = options;
+    const { timeoutMs, maxRetries, headers: _, signal, fetchOptions, idempotencyKey, ifMatch, ...query } = options;
     const headers = this.#headers(route, options);
     const url = this.#url + route.path + queryString(query);
     const isRead = route.method === "GET";
     const request: RequestInit = {
+      ...(fetchOptions && checkedFetchOptions(url, fetchOptions, isRead)),
       method: route.method,
       headers,
       body: (route.file as BodyInit | undefined) ?? encode(route.body),
@@ -180,6 +185,8 @@ export class Transport {
       return result;
     } catch (error) {
       if (error instanceof StanchionError) throw error;
+      // With such an error, the `fetch` of Next.js ends the prerendering of a dynamic page. It must arrive unchanged.
+      if (typeof (error as { digest?: unknown } | undefined)?.digest === "string") throw error;
       const reason = error instanceof Error && error.cause instanceof Error && error.cause.message ? error.cause : error;
       throw new NetworkError(`no valid response from ${this.#url}: ${reason}`, { cause: error });
     } finally {
@@ -188,6 +195,21 @@ export class Transport {
       if (route.returns !== "stream") signal?.removeEventListener("abort", abort);
     }
   }
+}
+
+function checkedFetchOptions(url: string, options: RequestInit, isRead: boolean): RequestInit {
+  const own = OWN_FETCH_OPTIONS.find((name) => options[name] !== undefined);
+  if (own) throw new TypeError(`fetchOptions cannot set "${own}", because the client sets it`);
+  // This throws for an invalid value.
+  new Request(url, options);
+  // Next.js can also cache a POST, which would then succeed without reaching the server.
+  return isRead ? options : uncached(options);
+}
+
+/** Replaces the options that select a cache, including those of Next.js. */
+export function uncached(options: RequestInit): RequestInit {
+  const { next: _, ...others } = options as RequestInit & { next?: unknown };
+  return { ...others, cache: "no-store" };
 }
 
 function isFileBody(body: unknown): boolean {
