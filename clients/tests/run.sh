@@ -3,6 +3,10 @@
 # $KEY. `cargo xtask test --all -p stanchion -- tools::clients` provides the server and the tools.
 #
 #   run.sh typescript|python
+#   run.sh apps [ARGUMENTS OF PYTEST]
+#
+# `apps` tests both packages inside the applications in `apps`. It also needs an empty PostgreSQL database at $DATABASE_URL, and the
+# server's program at $STANCHION_BINARY.
 set -euo pipefail
 clients=$(cd "$(dirname "$0")/.." && pwd)
 tests=$clients/tests
@@ -21,11 +25,20 @@ export PROXY PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 RUFF_NO_CACHE=true
 pytest=(python -m pytest --quiet --tb=short -p no:cacheprovider)
 cd "$work"
 
-test_typescript() {
-    mkdir source application
+build_typescript() {
+    mkdir source
     cp -R "$clients"/typescript/{src,package.json,tsconfig.json,README.md,LICENSE} source
     ln -s "$STANCHION_NODE_MODULES" source/node_modules
     (cd source && npm pack --loglevel=error --pack-destination "$work")
+}
+
+build_python() {
+    (cd "$clients/python" && hatchling build --target wheel --directory "$work")
+}
+
+test_typescript() {
+    build_typescript
+    mkdir application
     cd application
     echo '{"type": "module"}' > package.json
     npm install --no-audit --no-fund --prefer-offline --loglevel=error "$work"/stanchion-client-*.tgz
@@ -42,7 +55,7 @@ test_typescript() {
 }
 
 test_python() {
-    (cd "$clients/python" && hatchling build --target wheel --directory "$work")
+    build_python
     pip install --quiet --disable-pip-version-check --no-compile --no-warn-conflicts --target site stanchion_client-*.whl
     export PYTHONPATH=$work/site
     # Without the libraries of the tests.
@@ -55,4 +68,16 @@ test_python() {
     python "$tests/samples.py" run python
 }
 
-"test_$1"
+# The tests run in a copy of `apps`, where Python and Node.js see only our packages and those that the applications list.
+test_apps() {
+    build_typescript
+    build_python
+    cp -R "$tests"/{apps,conftest.py,waiting.py} .
+    python -m venv --without-pip venv
+    pip --python venv install --quiet --disable-pip-version-check --no-compile stanchion_client-*.whl --requirement apps/requirements.txt
+    cd apps
+    npm install --no-audit --no-fund --prefer-offline --loglevel=error "$work"/stanchion-client-*.tgz
+    PATH=$work/venv/bin:$PWD/node_modules/.bin:$PATH "${pytest[@]}" --confcutdir "$work" "$@"
+}
+
+"test_$1" "${@:2}"

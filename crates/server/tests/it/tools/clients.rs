@@ -2,12 +2,12 @@
 
 use std::process::Command;
 
-use stanchion_testkit::{TempDir, in_repository};
+use stanchion_testkit::{Postgres, TempDir, in_repository};
 
 use super::run;
 use crate::server::{Server, serve};
 
-async fn assert_passes_its_scenarios(language: &str) {
+async fn assert_passes_its_scenarios(suite: &str, variables: &[(&str, &str)]) {
     let directory = TempDir::new().expect("a directory");
     let process = serve(directory.path())
         // The scenarios count requests, so the server must not add refusals of its own when the machine stalls.
@@ -17,7 +17,8 @@ async fn assert_passes_its_scenarios(language: &str) {
     let server = Server::with_key(process).await;
     let mut script = Command::new(in_repository("clients/tests/run.sh"));
     script
-        .arg(language)
+        .arg(suite)
+        .envs(variables.iter().copied())
         .env("BASE", &server.base)
         .env("KEY", &server.key);
     let ended = tokio::task::spawn_blocking(move || run(&mut script));
@@ -29,13 +30,24 @@ async fn assert_passes_its_scenarios(language: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Node.js, Python and Chromium"]
 async fn the_typescript_package_passes_its_scenarios() {
-    assert_passes_its_scenarios("typescript").await;
+    assert_passes_its_scenarios("typescript", &[]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Node.js and Python"]
 async fn the_python_package_passes_its_scenarios() {
-    assert_passes_its_scenarios("python").await;
+    assert_passes_its_scenarios("python", &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Node.js, Python and PostgreSQL"]
+async fn slow_the_packages_work_inside_applications() {
+    let database = Postgres::shared().await.empty_database().await;
+    let variables = [
+        ("DATABASE_URL", database.url()),
+        ("STANCHION_BINARY", env!("CARGO_BIN_EXE_stanchion")),
+    ];
+    assert_passes_its_scenarios("apps", &variables).await;
 }
 
 #[test]
