@@ -13,6 +13,8 @@ import textwrap
 from pathlib import Path
 from typing import Any
 
+from events import add_events, split_changes
+
 CLIENTS = Path(__file__).resolve().parent
 DOCUMENT = CLIENTS.parent / "docs/openapi.json"
 NOTICE = "Generated from docs/openapi.json by `cargo xtask openapi`. Do not edit."
@@ -241,6 +243,8 @@ def files(directory: Path) -> dict[str, str]:
     document = json.loads(DOCUMENT.read_text("utf-8"))
     schemas = document["components"]["schemas"]
     add_reports(schemas)
+    add_events(schemas)
+    split_changes(schemas)
     extended = directory / DOCUMENT.name
     extended.write_text(json.dumps(document, ensure_ascii=False), "utf-8")
     operations = [Operation(method, path, each, document) for path, item in document["paths"].items() for method, each in item.items()]

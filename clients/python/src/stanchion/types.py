@@ -863,6 +863,31 @@ class EventReplayInput(TypedDict):
     """
 
 
+EventType: TypeAlias = Literal[
+    "product.created",
+    "product.updated",
+    "product.deleted",
+    "category.created",
+    "category.updated",
+    "category.deleted",
+    "stock.available",
+    "stock.low",
+    "stock.backorder",
+    "stock.out",
+    "stock.short",
+    "image.ready",
+    "image.failed",
+    "image.deleted",
+    "reservation.expired",
+    "job.dead",
+    "incident.opened",
+    "incident.mitigation_started",
+    "incident.mitigation_ended",
+    "incident.resolved",
+    "feed.gap",
+]
+
+
 class Evidence(TypedDict):
     """
     An observation.
@@ -2649,86 +2674,6 @@ Strength of the evidence for a finding. Its confidence is the share of findings 
 """
 
 
-class Subscription(TypedDict):
-    """
-    A subscription.
-    """
-
-    name: str
-    """
-    Name in the configuration, or in the path of the request that created it.
-    """
-    url: str
-    """
-    URL without its password. For a webhook, only the origin is shown.
-    """
-    header_names: list[str]
-    """
-    Names of its custom headers, in lowercase.
-    """
-    types: list[str]
-    """
-    Event types that it gets.
-    """
-    window: NotRequired[int | None]
-    """
-    Maximum number of concurrent requests; `null` for a broker.
-    """
-    created_by: NotRequired[str | None]
-    """
-    Credentials that created it; `null` for a subscription from the configuration, which the API cannot change.
-    """
-    updated_by: NotRequired[str | None]
-    """
-    Credentials that last changed it or rotated its secret; `null` for a subscription from the configuration.
-    """
-    url_set_by: NotRequired[str | None]
-    """
-    Credentials that chose its current URL; `null` for a subscription from the configuration.
-    """
-    secret_set_by: NotRequired[str | None]
-    """
-    Credentials that generated its current signing secret, and so have seen it; `null` for a subscription from the configuration.
-    """
-    paused: bool
-    """
-    Whether the switch `subscription.NAME` or `subscriptions` is disabled.
-    """
-    gone: bool
-    """
-    Whether the receiver has responded with `410 Gone`. Events then wait until the subscription is resumed or gets another URL.
-    """
-    retry_at: NotRequired[str | None]
-    """
-    End of the pause that the receiver has asked for with `Retry-After`.
-    """
-    connection: ConnectionState
-    """
-    Result of the last attempt to send.
-    """
-    backlog: int
-    """
-    Number of events after the saved cursor. Only the next 10,000 changes are counted.
-    """
-    lag_seconds: NotRequired[float | None]
-    """
-    Age of the oldest of these events; `null` if they have left the change feed.
-    """
-    failed_events: int
-    """
-    Number of undelivered events that were set aside because they kept failing, counted up to 10,000. They are not in `backlog`.
-    """
-    last_error: NotRequired[LastError | None]
-
-
-class SubscriptionList(TypedDict):
-    """
-    Subscriptions, by name.
-    """
-
-    items: list[Subscription]
-
-
 SuggestionKind: TypeAlias = Literal["shed", "limit", "disable", "pause", "degrade"]
 """
 Kind of a mitigation.
@@ -3102,31 +3047,6 @@ class VariantStock(TypedDict):
     """
 
 
-class WebhookInput(TypedDict):
-    """
-    A webhook.
-    """
-
-    url: NotRequired[str]
-    """
-    URL that gets the events. Its address must be public, or in `webhooks.allowed_networks`. Responses show only its origin.
-    It is required for a new webhook; without it, an existing one keeps its URL.
-    """
-    types: list[str]
-    """
-    Event types, or patterns such as `product.*`. `feed.gap` is always sent.
-    """
-    window: NotRequired[int | None]
-    """
-    Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one keeps its window.
-    """
-    headers: NotRequired[dict[str, str]]
-    """
-    Up to five headers for every request, such as a gateway's token. Responses show only their names. Without this field, a webhook
-    keeps its headers; `{}` removes them. If it has any, a change of the URL requires this field.
-    """
-
-
 class WebhookSecret(TypedDict):
     """
     A new secret.
@@ -3150,6 +3070,434 @@ class Warning(TypedDict):
     warning: CountWarning
     """
     Warning.
+    """
+
+
+class ProductWebhookEventData(TypedDict):
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    slug: NotRequired[str]
+    """
+    For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
+    it, or could until this change.
+    """
+    former_slug: NotRequired[str]
+    """
+    For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it.
+    """
+
+
+class CategoryWebhookEventData(TypedDict):
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+
+
+class StockWebhookEventData(TypedDict):
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    product_id: NotRequired[str]
+    """
+    For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+    """
+
+
+class ImageWebhookEventData(TypedDict):
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+
+
+class ReservationWebhookEventData(TypedDict):
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+
+
+class JobWebhookEventData(TypedDict):
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+
+
+class IncidentWebhookEventData(TypedDict):
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    finding: NotRequired[dict[str, Any] | None]
+    """
+    Title, status, cause and suggestion; `null` if the incident was deleted.
+    """
+    mitigation: NotRequired[dict[str, Any]]
+    """
+    The mitigation that has started or ended.
+    """
+    url: NotRequired[str]
+    """
+    Link to the incident in the console.
+    """
+
+
+class NoticeWebhookEvent(TypedDict):
+    type: Literal["feed.gap", "subscription.test"]
+    specversion: str
+    id: str
+    """
+    The same for each delivery of the event, so use it to drop duplicates.
+    """
+    source: str
+    subject: str
+    """
+    Id, name or SKU of the resource.
+    """
+    time: str
+    datacontenttype: str
+    data: dict[str, Any]
+
+
+class ProductWebhookEvent(TypedDict):
+    type: Literal["product.created", "product.updated", "product.deleted"]
+    specversion: str
+    id: str
+    """
+    The same for each delivery of the event, so use it to drop duplicates.
+    """
+    source: str
+    subject: str
+    """
+    Id, name or SKU of the resource.
+    """
+    time: str
+    datacontenttype: str
+    data: ProductWebhookEventData
+
+
+class CategoryWebhookEvent(TypedDict):
+    type: Literal["category.created", "category.updated", "category.deleted"]
+    specversion: str
+    id: str
+    """
+    The same for each delivery of the event, so use it to drop duplicates.
+    """
+    source: str
+    subject: str
+    """
+    Id, name or SKU of the resource.
+    """
+    time: str
+    datacontenttype: str
+    data: CategoryWebhookEventData
+
+
+class StockWebhookEvent(TypedDict):
+    type: Literal["stock.available", "stock.low", "stock.backorder", "stock.out", "stock.short"]
+    specversion: str
+    id: str
+    """
+    The same for each delivery of the event, so use it to drop duplicates.
+    """
+    source: str
+    subject: str
+    """
+    Id, name or SKU of the resource.
+    """
+    time: str
+    datacontenttype: str
+    data: StockWebhookEventData
+
+
+class ImageWebhookEvent(TypedDict):
+    type: Literal["image.ready", "image.failed", "image.deleted"]
+    specversion: str
+    id: str
+    """
+    The same for each delivery of the event, so use it to drop duplicates.
+    """
+    source: str
+    subject: str
+    """
+    Id, name or SKU of the resource.
+    """
+    time: str
+    datacontenttype: str
+    data: ImageWebhookEventData
+
+
+class ReservationWebhookEvent(TypedDict):
+    type: Literal["reservation.expired"]
+    specversion: str
+    id: str
+    """
+    The same for each delivery of the event, so use it to drop duplicates.
+    """
+    source: str
+    subject: str
+    """
+    Id, name or SKU of the resource.
+    """
+    time: str
+    datacontenttype: str
+    data: ReservationWebhookEventData
+
+
+class JobWebhookEvent(TypedDict):
+    type: Literal["job.dead"]
+    specversion: str
+    id: str
+    """
+    The same for each delivery of the event, so use it to drop duplicates.
+    """
+    source: str
+    subject: str
+    """
+    Id, name or SKU of the resource.
+    """
+    time: str
+    datacontenttype: str
+    data: JobWebhookEventData
+
+
+class IncidentWebhookEvent(TypedDict):
+    type: Literal[
+        "incident.opened",
+        "incident.mitigation_started",
+        "incident.mitigation_ended",
+        "incident.resolved",
+    ]
+    specversion: str
+    id: str
+    """
+    The same for each delivery of the event, so use it to drop duplicates.
+    """
+    source: str
+    subject: str
+    """
+    Id, name or SKU of the resource.
+    """
+    time: str
+    datacontenttype: str
+    data: IncidentWebhookEventData
+
+
+WebhookEvent: TypeAlias = (
+    NoticeWebhookEvent
+    | ProductWebhookEvent
+    | CategoryWebhookEvent
+    | StockWebhookEvent
+    | ImageWebhookEvent
+    | ReservationWebhookEvent
+    | JobWebhookEvent
+    | IncidentWebhookEvent
+)
+"""
+A CloudEvent that names a change. A newer server can send further types.
+"""
+
+
+EventPattern: TypeAlias = Literal[
+    "product.created",
+    "product.updated",
+    "product.deleted",
+    "category.created",
+    "category.updated",
+    "category.deleted",
+    "stock.available",
+    "stock.low",
+    "stock.backorder",
+    "stock.out",
+    "stock.short",
+    "image.ready",
+    "image.failed",
+    "image.deleted",
+    "reservation.expired",
+    "job.dead",
+    "incident.opened",
+    "incident.mitigation_started",
+    "incident.mitigation_ended",
+    "incident.resolved",
+    "feed.gap",
+    "product.*",
+    "category.*",
+    "stock.*",
+    "image.*",
+    "reservation.*",
+    "job.*",
+    "incident.*",
+    "feed.*",
+    "*",
+]
+
+
+class ProductFeedChange(TypedDict):
+    topic: Literal["product"]
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    time: str
+    """
+    Time of the change.
+    """
+    kind: ChangeKind
+    slug: NotRequired[str]
+    """
+    For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
+    it, or could until this change.
+    """
+    former_slug: NotRequired[str]
+    """
+    For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it.
+    """
+
+
+class StockFeedChange(TypedDict):
+    topic: Literal["stock"]
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    time: str
+    """
+    Time of the change.
+    """
+    kind: ChangeKind
+    product_id: NotRequired[str]
+    """
+    For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+    """
+
+
+class ImageFeedChange(TypedDict):
+    topic: Literal["image"]
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    time: str
+    """
+    Time of the change.
+    """
+    kind: ChangeKind
+
+
+class JobFeedChange(TypedDict):
+    topic: Literal["job"]
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    time: str
+    """
+    Time of the change.
+    """
+    kind: ChangeKind
+
+
+class ReservationFeedChange(TypedDict):
+    topic: Literal["reservation"]
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    time: str
+    """
+    Time of the change.
+    """
+    kind: ChangeKind
+
+
+class CategoryFeedChange(TypedDict):
+    topic: Literal["category"]
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    time: str
+    """
+    Time of the change.
+    """
+    kind: ChangeKind
+
+
+class ShortageFeedChange(TypedDict):
+    topic: Literal["shortage"]
+    key: str
+    """
+    Id, SKU or name of the resource.
+    """
+    version: int
+    """
+    Version of the resource after the change. It increases with each change of the same key.
+    """
+    time: str
+    """
+    Time of the change.
+    """
+    kind: ChangeKind
+    product_id: NotRequired[str]
+    """
+    For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
     """
 
 
@@ -3208,38 +3556,12 @@ class BadLine(TypedDict):
     """
 
 
-class ChangeView(TypedDict):
-    """
-    Change of a resource.
-    """
-
-    topic: Topic
-    key: str
-    """
-    Id, SKU or name of the resource.
-    """
-    version: int
-    """
-    Version of the resource after the change. It increases with each change of the same key.
-    """
-    time: str
-    """
-    Time of the change.
-    """
-    kind: ChangeKind
-    slug: NotRequired[str]
-    """
-    For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
-    it, or could until this change.
-    """
-    former_slug: NotRequired[str]
-    """
-    For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it.
-    """
-    product_id: NotRequired[str]
-    """
-    For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
-    """
+ChangeView: TypeAlias = (
+    ProductFeedChange | StockFeedChange | ImageFeedChange | JobFeedChange | ReservationFeedChange | CategoryFeedChange | ShortageFeedChange
+)
+"""
+Change of a resource.
+"""
 
 
 class ChangedJobs(TypedDict):
@@ -4921,16 +5243,84 @@ class StockPage(TypedDict):
     """
 
 
-class StoredSubscription(TypedDict):
+class Subscription(TypedDict):
     """
-    A subscription that was created or replaced.
+    A subscription.
     """
 
-    subscription: Subscription
-    secret: NotRequired[str | None]
+    name: str
     """
-    The secret that signs the requests. It is shown only once, so it is `null` if the subscription keeps its secret.
+    Name in the configuration, or in the path of the request that created it.
     """
+    url: str
+    """
+    URL without its password. For a webhook, only the origin is shown.
+    """
+    header_names: list[str]
+    """
+    Names of its custom headers, in lowercase.
+    """
+    types: list[EventPattern]
+    """
+    Event types that it gets.
+    """
+    window: NotRequired[int | None]
+    """
+    Maximum number of concurrent requests; `null` for a broker.
+    """
+    created_by: NotRequired[str | None]
+    """
+    Credentials that created it; `null` for a subscription from the configuration, which the API cannot change.
+    """
+    updated_by: NotRequired[str | None]
+    """
+    Credentials that last changed it or rotated its secret; `null` for a subscription from the configuration.
+    """
+    url_set_by: NotRequired[str | None]
+    """
+    Credentials that chose its current URL; `null` for a subscription from the configuration.
+    """
+    secret_set_by: NotRequired[str | None]
+    """
+    Credentials that generated its current signing secret, and so have seen it; `null` for a subscription from the configuration.
+    """
+    paused: bool
+    """
+    Whether the switch `subscription.NAME` or `subscriptions` is disabled.
+    """
+    gone: bool
+    """
+    Whether the receiver has responded with `410 Gone`. Events then wait until the subscription is resumed or gets another URL.
+    """
+    retry_at: NotRequired[str | None]
+    """
+    End of the pause that the receiver has asked for with `Retry-After`.
+    """
+    connection: ConnectionState
+    """
+    Result of the last attempt to send.
+    """
+    backlog: int
+    """
+    Number of events after the saved cursor. Only the next 10,000 changes are counted.
+    """
+    lag_seconds: NotRequired[float | None]
+    """
+    Age of the oldest of these events; `null` if they have left the change feed.
+    """
+    failed_events: int
+    """
+    Number of undelivered events that were set aside because they kept failing, counted up to 10,000. They are not in `backlog`.
+    """
+    last_error: NotRequired[LastError | None]
+
+
+class SubscriptionList(TypedDict):
+    """
+    Subscriptions, by name.
+    """
+
+    items: list[Subscription]
 
 
 class Suggestion(TypedDict):
@@ -5004,6 +5394,31 @@ class VariantList(TypedDict):
     next_cursor: NotRequired[str | None]
     """
     `cursor` for the next page; `null` on the last page.
+    """
+
+
+class WebhookInput(TypedDict):
+    """
+    A webhook.
+    """
+
+    url: NotRequired[str]
+    """
+    URL that gets the events. Its address must be public, or in `webhooks.allowed_networks`. Responses show only its origin.
+    It is required for a new webhook; without it, an existing one keeps its URL.
+    """
+    types: list[EventPattern]
+    """
+    Event types, or patterns such as `product.*`. `feed.gap` is always sent.
+    """
+    window: NotRequired[int | None]
+    """
+    Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one keeps its window.
+    """
+    headers: NotRequired[dict[str, str]]
+    """
+    Up to five headers for every request, such as a gateway's token. Responses show only their names. Without this field, a webhook
+    keeps its headers; `{}` removes them. If it has any, a change of the URL requires this field.
     """
 
 
@@ -5411,6 +5826,18 @@ class SearchPage(TypedDict):
     next_cursor: NotRequired[str | None]
     """
     `cursor` for the next page; `null` on the last page.
+    """
+
+
+class StoredSubscription(TypedDict):
+    """
+    A subscription that was created or replaced.
+    """
+
+    subscription: Subscription
+    secret: NotRequired[str | None]
+    """
+    The secret that signs the requests. It is shown only once, so it is `null` if the subscription keeps its secret.
     """
 
 

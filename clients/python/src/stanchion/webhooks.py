@@ -1,26 +1,13 @@
 """Verification of webhook requests."""
 
 from collections.abc import Mapping
-from typing import Any, TypedDict, cast
+from typing import cast
 
 from standardwebhooks.webhooks import Webhook, WebhookVerificationError
 
+from .types import WebhookEvent
+
 __all__ = ["WebhookError", "WebhookEvent", "verify_webhook"]
-
-
-class WebhookEvent(TypedDict):
-    """A CloudEvent that names a change. Fetch the resource to get its current state."""
-
-    specversion: str
-    id: str
-    """The same for each delivery of the event, so use it to drop duplicates."""
-    source: str
-    type: str
-    """For example `product.updated` or `stock.out`."""
-    subject: str
-    """Id, name or SKU of the resource."""
-    time: str
-    data: dict[str, Any]
 
 
 class WebhookError(Exception):

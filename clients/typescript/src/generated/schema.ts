@@ -2357,34 +2357,7 @@ export interface components {
             next_cursor: string;
         };
         /** @description Change of a resource. */
-        ChangeView: {
-            topic: components["schemas"]["Topic"];
-            /** @description Id, SKU or name of the resource. */
-            key: string;
-            /**
-             * Format: int64
-             * @description Version of the resource after the change. It increases with each change of the same key.
-             */
-            version: number;
-            /**
-             * Format: date-time
-             * @description Time of the change.
-             */
-            time: string;
-            kind: components["schemas"]["ChangeKind"];
-            /**
-             * @description For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
-             *     it, or could until this change.
-             */
-            slug?: string;
-            /** @description For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it. */
-            former_slug?: string;
-            /**
-             * Format: uuid
-             * @description For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
-             */
-            product_id?: string;
-        };
+        ChangeView: components["schemas"]["ProductFeedChange"] | components["schemas"]["StockFeedChange"] | components["schemas"]["ImageFeedChange"] | components["schemas"]["JobFeedChange"] | components["schemas"]["ReservationFeedChange"] | components["schemas"]["CategoryFeedChange"] | components["schemas"]["ShortageFeedChange"];
         /** @description Result of one batch. */
         ChangedJobs: {
             /** @description Whether the request was a dry run. */
@@ -2887,6 +2860,8 @@ export interface components {
              */
             since: string;
         };
+        /** @enum {string} */
+        EventType: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap";
         /** @description An observation. */
         Evidence: {
             /** @description Values before and after the onset. */
@@ -5571,7 +5546,7 @@ export interface components {
             /** @description Names of its custom headers, in lowercase. */
             header_names: string[];
             /** @description Event types that it gets. */
-            types: string[];
+            types: components["schemas"]["EventPattern"][];
             /**
              * Format: int32
              * @description Maximum number of concurrent requests; `null` for a broker.
@@ -6015,7 +5990,7 @@ export interface components {
              *       "stock.out"
              *     ]
              */
-            types: string[];
+            types: components["schemas"]["EventPattern"][];
             /**
              * Format: int32
              * @description Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one keeps its window.
@@ -6074,6 +6049,339 @@ export interface components {
             changes?: components["schemas"]["ProductChange"][] | null;
             /** @description The lines that were not applied. */
             rejected: components["schemas"]["BadLine"][];
+        };
+        ProductWebhookEventData: {
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * @description For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
+             *     it, or could until this change.
+             */
+            slug?: string;
+            /** @description For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it. */
+            former_slug?: string;
+        };
+        CategoryWebhookEventData: {
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+        };
+        StockWebhookEventData: {
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: uuid
+             * @description For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+             */
+            product_id?: string;
+        };
+        ImageWebhookEventData: {
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+        };
+        ReservationWebhookEventData: {
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+        };
+        JobWebhookEventData: {
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+        };
+        IncidentWebhookEventData: {
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /** @description Title, status, cause and suggestion; `null` if the incident was deleted. */
+            finding?: Record<string, unknown> | null;
+            /** @description The mitigation that has started or ended. */
+            mitigation?: Record<string, unknown>;
+            /** @description Link to the incident in the console. */
+            url?: string;
+        };
+        NoticeWebhookEvent: {
+            /** @enum {string} */
+            type: "feed.gap" | "subscription.test";
+            specversion: string;
+            /** @description The same for each delivery of the event, so use it to drop duplicates. */
+            id: string;
+            source: string;
+            /** @description Id, name or SKU of the resource. */
+            subject: string;
+            /** Format: date-time */
+            time: string;
+            datacontenttype: string;
+            data: Record<string, unknown>;
+        };
+        ProductWebhookEvent: {
+            /** @enum {string} */
+            type: "product.created" | "product.updated" | "product.deleted";
+            specversion: string;
+            /** @description The same for each delivery of the event, so use it to drop duplicates. */
+            id: string;
+            source: string;
+            /** @description Id, name or SKU of the resource. */
+            subject: string;
+            /** Format: date-time */
+            time: string;
+            datacontenttype: string;
+            data: components["schemas"]["ProductWebhookEventData"];
+        };
+        CategoryWebhookEvent: {
+            /** @enum {string} */
+            type: "category.created" | "category.updated" | "category.deleted";
+            specversion: string;
+            /** @description The same for each delivery of the event, so use it to drop duplicates. */
+            id: string;
+            source: string;
+            /** @description Id, name or SKU of the resource. */
+            subject: string;
+            /** Format: date-time */
+            time: string;
+            datacontenttype: string;
+            data: components["schemas"]["CategoryWebhookEventData"];
+        };
+        StockWebhookEvent: {
+            /** @enum {string} */
+            type: "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short";
+            specversion: string;
+            /** @description The same for each delivery of the event, so use it to drop duplicates. */
+            id: string;
+            source: string;
+            /** @description Id, name or SKU of the resource. */
+            subject: string;
+            /** Format: date-time */
+            time: string;
+            datacontenttype: string;
+            data: components["schemas"]["StockWebhookEventData"];
+        };
+        ImageWebhookEvent: {
+            /** @enum {string} */
+            type: "image.ready" | "image.failed" | "image.deleted";
+            specversion: string;
+            /** @description The same for each delivery of the event, so use it to drop duplicates. */
+            id: string;
+            source: string;
+            /** @description Id, name or SKU of the resource. */
+            subject: string;
+            /** Format: date-time */
+            time: string;
+            datacontenttype: string;
+            data: components["schemas"]["ImageWebhookEventData"];
+        };
+        ReservationWebhookEvent: {
+            /** @enum {string} */
+            type: "reservation.expired";
+            specversion: string;
+            /** @description The same for each delivery of the event, so use it to drop duplicates. */
+            id: string;
+            source: string;
+            /** @description Id, name or SKU of the resource. */
+            subject: string;
+            /** Format: date-time */
+            time: string;
+            datacontenttype: string;
+            data: components["schemas"]["ReservationWebhookEventData"];
+        };
+        JobWebhookEvent: {
+            /** @enum {string} */
+            type: "job.dead";
+            specversion: string;
+            /** @description The same for each delivery of the event, so use it to drop duplicates. */
+            id: string;
+            source: string;
+            /** @description Id, name or SKU of the resource. */
+            subject: string;
+            /** Format: date-time */
+            time: string;
+            datacontenttype: string;
+            data: components["schemas"]["JobWebhookEventData"];
+        };
+        IncidentWebhookEvent: {
+            /** @enum {string} */
+            type: "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved";
+            specversion: string;
+            /** @description The same for each delivery of the event, so use it to drop duplicates. */
+            id: string;
+            source: string;
+            /** @description Id, name or SKU of the resource. */
+            subject: string;
+            /** Format: date-time */
+            time: string;
+            datacontenttype: string;
+            data: components["schemas"]["IncidentWebhookEventData"];
+        };
+        /** @description A CloudEvent that names a change. A newer server can send further types. */
+        WebhookEvent: components["schemas"]["NoticeWebhookEvent"] | components["schemas"]["ProductWebhookEvent"] | components["schemas"]["CategoryWebhookEvent"] | components["schemas"]["StockWebhookEvent"] | components["schemas"]["ImageWebhookEvent"] | components["schemas"]["ReservationWebhookEvent"] | components["schemas"]["JobWebhookEvent"] | components["schemas"]["IncidentWebhookEvent"];
+        /** @enum {string} */
+        EventPattern: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap" | "product.*" | "category.*" | "stock.*" | "image.*" | "reservation.*" | "job.*" | "incident.*" | "feed.*" | "*";
+        ProductFeedChange: {
+            /** @enum {string} */
+            topic: "product";
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            time: string;
+            kind: components["schemas"]["ChangeKind"];
+            /**
+             * @description For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
+             *     it, or could until this change.
+             */
+            slug?: string;
+            /** @description For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it. */
+            former_slug?: string;
+        };
+        StockFeedChange: {
+            /** @enum {string} */
+            topic: "stock";
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            time: string;
+            kind: components["schemas"]["ChangeKind"];
+            /**
+             * Format: uuid
+             * @description For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+             */
+            product_id?: string;
+        };
+        ImageFeedChange: {
+            /** @enum {string} */
+            topic: "image";
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            time: string;
+            kind: components["schemas"]["ChangeKind"];
+        };
+        JobFeedChange: {
+            /** @enum {string} */
+            topic: "job";
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            time: string;
+            kind: components["schemas"]["ChangeKind"];
+        };
+        ReservationFeedChange: {
+            /** @enum {string} */
+            topic: "reservation";
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            time: string;
+            kind: components["schemas"]["ChangeKind"];
+        };
+        CategoryFeedChange: {
+            /** @enum {string} */
+            topic: "category";
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            time: string;
+            kind: components["schemas"]["ChangeKind"];
+        };
+        ShortageFeedChange: {
+            /** @enum {string} */
+            topic: "shortage";
+            /** @description Id, SKU or name of the resource. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Version of the resource after the change. It increases with each change of the same key.
+             */
+            version: number;
+            /**
+             * Format: date-time
+             * @description Time of the change.
+             */
+            time: string;
+            kind: components["schemas"]["ChangeKind"];
+            /**
+             * Format: uuid
+             * @description For `stock` and `shortage`: the product that has the SKU now. It is missing if none does.
+             */
+            product_id?: string;
         };
     };
     responses: never;
@@ -6142,6 +6450,7 @@ export type EnqueueResult = components['schemas']['EnqueueResult'];
 export type EnqueueResults = components['schemas']['EnqueueResults'];
 export type Enqueued = components['schemas']['Enqueued'];
 export type EventReplayInput = components['schemas']['EventReplayInput'];
+export type EventType = components['schemas']['EventType'];
 export type Evidence = components['schemas']['Evidence'];
 export type Exemplar = components['schemas']['Exemplar'];
 export type ExemplarKind = components['schemas']['ExemplarKind'];
@@ -6328,6 +6637,30 @@ export type WebhookInput = components['schemas']['WebhookInput'];
 export type WebhookSecret = components['schemas']['WebhookSecret'];
 export type CountReport = components['schemas']['CountReport'];
 export type ImportReport = components['schemas']['ImportReport'];
+export type ProductWebhookEventData = components['schemas']['ProductWebhookEventData'];
+export type CategoryWebhookEventData = components['schemas']['CategoryWebhookEventData'];
+export type StockWebhookEventData = components['schemas']['StockWebhookEventData'];
+export type ImageWebhookEventData = components['schemas']['ImageWebhookEventData'];
+export type ReservationWebhookEventData = components['schemas']['ReservationWebhookEventData'];
+export type JobWebhookEventData = components['schemas']['JobWebhookEventData'];
+export type IncidentWebhookEventData = components['schemas']['IncidentWebhookEventData'];
+export type NoticeWebhookEvent = components['schemas']['NoticeWebhookEvent'];
+export type ProductWebhookEvent = components['schemas']['ProductWebhookEvent'];
+export type CategoryWebhookEvent = components['schemas']['CategoryWebhookEvent'];
+export type StockWebhookEvent = components['schemas']['StockWebhookEvent'];
+export type ImageWebhookEvent = components['schemas']['ImageWebhookEvent'];
+export type ReservationWebhookEvent = components['schemas']['ReservationWebhookEvent'];
+export type JobWebhookEvent = components['schemas']['JobWebhookEvent'];
+export type IncidentWebhookEvent = components['schemas']['IncidentWebhookEvent'];
+export type WebhookEvent = components['schemas']['WebhookEvent'];
+export type EventPattern = components['schemas']['EventPattern'];
+export type ProductFeedChange = components['schemas']['ProductFeedChange'];
+export type StockFeedChange = components['schemas']['StockFeedChange'];
+export type ImageFeedChange = components['schemas']['ImageFeedChange'];
+export type JobFeedChange = components['schemas']['JobFeedChange'];
+export type ReservationFeedChange = components['schemas']['ReservationFeedChange'];
+export type CategoryFeedChange = components['schemas']['CategoryFeedChange'];
+export type ShortageFeedChange = components['schemas']['ShortageFeedChange'];
 export type $defs = Record<string, never>;
 export interface operations {
     get_health: {

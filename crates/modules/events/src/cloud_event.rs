@@ -10,6 +10,8 @@ use stanchion_store::feed::{Change, Entry, Kind};
 use stanchion_store::{Store, StoreError};
 use stanchion_web::Problem;
 use stanchion_web::auth::{Caller, Scope, forbidden};
+use utoipa::openapi::{ObjectBuilder, RefOr, Schema, Type};
+use utoipa::{PartialSchema, ToSchema};
 
 use crate::status::clip;
 use crate::{EventFormat, slack};
@@ -92,6 +94,20 @@ fn scope(r#type: &str) -> Option<Scope> {
         _ => Scope::Ops,
     })
 }
+
+/// Lists the event types in the OpenAPI document. `clients/events.py` makes the clients' types from it, and names the fields of `data`.
+pub(crate) struct EventType;
+
+impl PartialSchema for EventType {
+    fn schema() -> RefOr<Schema> {
+        ObjectBuilder::new()
+            .schema_type(Type::String)
+            .enum_values(Some(Types::all().0))
+            .into()
+    }
+}
+
+impl ToSchema for EventType {}
 
 /// The event types of a subscription.
 pub(crate) struct Types(Vec<&'static str>);

@@ -5,6 +5,7 @@ use stanchion_kernel::Timestamp;
 use utoipa::ToSchema;
 
 use crate::Format;
+use crate::cloud_event::EventType;
 
 /// A source, as one server sees it.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -44,6 +45,7 @@ pub struct SubscriptionStatus {
     /// Names of its custom headers, in lowercase.
     pub header_names: Vec<String>,
     /// Event types that it gets.
+    #[schema(value_type = Vec<EventType>)]
     pub types: Vec<String>,
     /// Maximum number of concurrent requests; `null` for a broker.
     pub window: Option<u16>,
