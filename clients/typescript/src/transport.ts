@@ -187,7 +187,9 @@ export class Transport {
       if (error instanceof StanchionError) throw error;
       // With such an error, the `fetch` of Next.js ends the prerendering of a dynamic page. It must arrive unchanged.
       if (typeof (error as { digest?: unknown } | undefined)?.digest === "string") throw error;
-      const reason = error instanceof Error && error.cause instanceof Error && error.cause.message ? error.cause : error;
+      // Under Jest, the errors of `fetch` are not instances of the global `Error`.
+      const cause = (error as { cause?: Error } | undefined)?.cause;
+      const reason = cause?.message ? cause : error;
       throw new NetworkError(`no valid response from ${this.#url}: ${reason}`, { cause: error });
     } finally {
       clearTimeout(timer);
