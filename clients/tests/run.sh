@@ -45,7 +45,7 @@ test_typescript() {
     node --input-type=module --eval 'for (const path of ["", "/express", "/webhooks", "/worker"]) await import(`stanchion-client${path}`)'
     # Only now can the application see the libraries of the tests.
     ln -s "$STANCHION_NODE_MODULES" ../node_modules
-    cp "$tests"/typescript/* .
+    cp "$tests"/typescript/* "$tests/addresses.json" .
     export PYTHONPATH=$clients/python/src
     python "$tests/samples.py" extract ts
     tsc
@@ -62,7 +62,8 @@ test_python() {
     python -S -c 'import stanchion.asgi, stanchion.webhooks, stanchion.worker'
     cp "$tests/python/worker.py" .
     python "$tests/samples.py" extract python
-    mypy --strict --package stanchion
+    cp "$tests/python/event_types.py" .
+    mypy --strict --package stanchion --module event_types
     mypy --strict --allow-untyped-defs --allow-untyped-calls --allow-incomplete-defs worker.py sample_*.py
     WORKER="python worker.py" "${pytest[@]}" "$tests/python" "$tests/test_worker.py"
     python "$tests/samples.py" run python

@@ -13,11 +13,14 @@ import queue
 import socket
 import threading
 import uuid
+from datetime import UTC, datetime
 from decimal import Decimal
+from pathlib import Path
 
 import httpx
 import pytest
 import uvicorn
+from standardwebhooks.webhooks import Webhook
 from starlette.applications import Starlette
 from starlette.datastructures import Headers
 from starlette.middleware import Middleware
@@ -26,7 +29,8 @@ from starlette.routing import Route
 
 import stanchion as api
 from stanchion import AsyncStanchion, Stanchion, etag_of, headers_of
-from stanchion.asgi import RateLimitMiddleware
+from stanchion.asgi import RateLimitMiddleware, client_address
+from stanchion.types import ProductWebhookEvent, ProductWebhookEventData
 from stanchion.webhooks import WebhookError, verify_webhook
 from stanchion.worker import Worker
 from waiting import eventually
@@ -158,7 +162,8 @@ def test_results_can_be_sent_back(connect, stocked):
 def test_the_async_client_works_in_a_second_event_loop_or_refuses_before_it_sends(direct, stocked):
     (_, sku), client = stocked(), AsyncStanchion(BASE, api_key=KEY)
     assert [asyncio.run(client.adjust_stock(sku, {"delta": 1}))["on_hand"] for _ in range(2)] == [6, 7]
-    client = AsyncStanchion(BASE, api_key=KEY, http=httpx.AsyncClient())
+    shared = httpx.AsyncClient()
+    client = AsyncStanchion(BASE, api_key=KEY, http=lambda: shared)
     asyncio.run(client.get_stock(sku))
     assert "another event loop" in str(failure(RuntimeError, asyncio.run, client.adjust_stock(sku, {"delta": 1})))
     assert direct.get_stock(sku)["on_hand"] == 7
@@ -336,11 +341,28 @@ def test_a_webhook_of_the_server_is_verified_and_a_forged_one_is_not(direct, sto
         direct.delete_subscription(name)
     event = verify_webhook(secret, body, headers)
     assert (event["type"], event["subject"], event["data"]["version"]) == ("product.created", id, 1)
+    assert event.keys() == ProductWebhookEvent.__annotations__.keys()
+    assert event["data"].keys() <= ProductWebhookEventData.__annotations__.keys()
     failure(WebhookError, verify_webhook, secret, body + b" ", headers)
     failure(WebhookError, verify_webhook, secret, body, {**headers, "webhook-signature": "damaged"})
     failure(WebhookError, verify_webhook, secret, body, {})
     failure(WebhookError, verify_webhook, secret, None, headers)
     failure(ValueError, verify_webhook, "", body, headers)
+
+
+def test_an_event_type_of_a_newer_server_is_accepted():
+    secret, now, body = "whsec_c2VjcmV0", datetime.now(UTC), '{"type": "voucher.redeemed", "data": {}}'
+    headers = {"webhook-id": "1", "webhook-timestamp": str(int(now.timestamp())), "webhook-signature": Webhook(secret).sign("1", now, body)}
+    assert verify_webhook(secret, body, headers) == json.loads(body)
+
+
+def test_the_client_address_is_the_one_that_the_first_proxy_has_seen():
+    rewritten_by_uvicorn = {"peer": "203.0.113.9", "forwarded": ["203.0.113.9"], "proxies": 0}
+    for case in [*json.loads((Path(__file__).parents[1] / "addresses.json").read_text()), rewritten_by_uvicorn]:
+        headers = [(b"x-forwarded-for", value.encode()) for value in case["forwarded"]]
+        scope = {"client": (case["peer"], 4711) if "peer" in case else None, "headers": headers}
+        assert client_address(scope, proxies=case["proxies"], ipv6_prefix=case.get("prefix", 64)) == case.get("key"), case
+    failure(ValueError, client_address, scope, proxies=-1)
 
 
 def test_the_middleware_limits_an_asgi_application(connect, direct, faults):
@@ -413,7 +435,7 @@ def test_a_flood_does_not_make_the_middleware_fail_open(direct):
             return (await statuses).count(200)
 
         async with httpx.AsyncClient(event_hooks={"request": [hold]}) as http:
-            client = AsyncStanchion(BASE, api_key=KEY, http=http)
+            client = AsyncStanchion(BASE, api_key=KEY, http=lambda: http)
             app = RateLimitMiddleware(Response(), client, limit=limit, key=lambda scope: scope["path"], fail_open=True, timeout=60)
             return [await admitted(15), await admitted(2, meanwhile=200), await admitted(2, meanwhile=429), await admitted(2)]
 

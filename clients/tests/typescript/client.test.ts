@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { Readable } from "node:stream";
 import { test, type TestContext } from "node:test";
@@ -11,7 +12,7 @@ import express from "express";
 import { chromium } from "playwright-core";
 import * as api from "stanchion-client";
 import { etagOf, headersOf, Stanchion } from "stanchion-client";
-import { rateLimit } from "stanchion-client/express";
+import { clientAddress, rateLimit } from "stanchion-client/express";
 import { verifyWebhook, WebhookError, type WebhookEvent } from "stanchion-client/webhooks";
 import { Worker } from "stanchion-client/worker";
 
@@ -324,6 +325,42 @@ test("a webhook of the server is verified, and a forged one is not", async (cont
   for (const empty of [undefined, {}, "", Buffer.of()]) assert.throws(() => verifyWebhook(secret, empty as never, headers), WebhookError);
   assert.throws(() => verifyWebhook(secret, JSON.parse(body), headers), TypeError);
   assert.throws(() => verifyWebhook("", body, headers), TypeError);
+});
+
+// Next.js declares its option in the same way.
+declare global {
+  interface RequestInit {
+    next?: { tags?: string[] };
+  }
+}
+
+test("a call passes options to a global fetch that a framework has replaced", async (context) => {
+  const { id } = await stocked();
+  const { mock } = context.mock.method(globalThis, "fetch");
+  const options: api.RequestOptions = { fetchOptions: { cache: "force-cache", next: { tags: ["lamp"] } } };
+  await direct.getProduct(id, options);
+  await direct.getProduct(id, options);
+  await direct.modifyProduct(id, () => ({ name: "Renamed" }), options);
+  for (const wrong of [{ headers: {} }, { cache: "forever" }]) await failure(TypeError, direct.getHealth({ fetchOptions: wrong as never }));
+  const sent = mock.calls.map((call) => call.arguments[1]!);
+  const uncached = { cache: "no-store", next: undefined };
+  assert.deepEqual(
+    sent.map(({ cache, next }) => ({ cache, next })),
+    [options.fetchOptions, options.fetchOptions, uncached, uncached],
+  );
+  // Headers are part of the cache key.
+  assert.deepEqual([...new Headers(sent[0].headers)], [...new Headers(sent[1].headers)]);
+  const dynamic = Object.assign(new Error("Dynamic server usage"), { digest: "DYNAMIC_SERVER_USAGE" });
+  mock.mockImplementationOnce(() => Promise.reject(dynamic));
+  assert.equal(await failure(Error, direct.getProduct(id)), dynamic);
+});
+
+test("the client address is the one that the first proxy has seen", () => {
+  for (const { peer, forwarded, proxies, prefix, key } of JSON.parse(readFileSync("addresses.json", "utf8"))) {
+    const request = { socket: { remoteAddress: peer }, headers: { "x-forwarded-for": forwarded.join(", ") || undefined } };
+    assert.equal(clientAddress(request as never, { proxies, ipv6Prefix: prefix }), key);
+  }
+  assert.throws(() => clientAddress({} as never, { proxies: true as never }), RangeError);
 });
 
 test("the middleware limits an Express application", async (context) => {

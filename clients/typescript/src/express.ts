@@ -2,7 +2,10 @@ import { createHash } from "node:crypto";
 import type { Request, RequestHandler, Response } from "express";
 import type { Stanchion } from "./client.js";
 import { isOutage, ProblemError, QuotaExceededError } from "./errors.js";
+import { Slots } from "./slots.js";
 import { checkOptions, headersOf } from "./transport.js";
+
+export { clientAddress, type AddressOptions } from "./address.js";
 
 /** A request does not fail open if this many checks of its bucket key were already waiting. */
 const MAX_WAITING = 10;
@@ -11,14 +14,16 @@ const MAX_WAITING = 10;
 export interface RateLimitOptions {
   /** Name of the limit on the server. */
   limit: string;
-  /** Returns the bucket key, such as a customer's id. All requests without one share a bucket. */
+  /** Returns the bucket key, such as a customer's id or `clientAddress`. All requests without one share a bucket. */
   key: (request: Request) => string | undefined | Promise<string | undefined>;
   /** Returns the number of tokens that a request takes; default 1. */
   cost?: (request: Request) => number;
   /** Whether requests pass while Stanchion is unavailable. By default they get 503, and during a flood they always do. */
   failOpen?: boolean;
-  /** Timeout for the check, which is not retried; default one second. */
+  /** Timeout for a free connection, and then for the check, which is not retried; default one second. */
   timeoutMs?: number;
+  /** Maximum number of checks that are sent at once; default 100. */
+  maxConnections?: number;
   /** Gets a warning for each check that fails; default `console`. */
   logger?: Pick<Console, "warn">;
 }
@@ -28,8 +33,11 @@ export interface RateLimitOptions {
  * A mistake, such as an unknown limit or an invalid API key, goes to your error handler even with `failOpen`.
  */
 export function rateLimit(stanchion: Stanchion, options: RateLimitOptions): RequestHandler {
-  checkOptions(options, ["limit", "key", "cost", "failOpen", "timeoutMs", "logger"]);
-  const { limit, timeoutMs = 1000, logger = console } = options;
+  checkOptions(options, ["limit", "key", "cost", "failOpen", "timeoutMs", "maxConnections", "logger"]);
+  const { limit, timeoutMs = 1000, maxConnections = 100, logger = console } = options;
+  if (!Number.isInteger(maxConnections) || maxConnections < 1)
+    throw new RangeError("maxConnections must be a whole number, and at least 1");
+  const slots = new Slots(maxConnections);
   /** Number of unfinished checks for each bucket key. */
   const waiting = new Map<string, number>();
   let decisions = 0;
@@ -38,7 +46,8 @@ export function rateLimit(stanchion: Stanchion, options: RateLimitOptions): Requ
     const [ahead, decisionsBefore] = [waiting.get(check.key) ?? 0, decisions];
     waiting.set(check.key, ahead + 1);
     try {
-      copyHeaders(headersOf(await stanchion.checkLimits(check, { enforce: "true", maxRetries: 0, timeoutMs })), response);
+      const decision = await slots.run(timeoutMs, () => stanchion.checkLimits(check, { enforce: "true", maxRetries: 0, timeoutMs }));
+      copyHeaders(headersOf(decision), response);
       decisions += 1;
       return true;
     } catch (error) {

@@ -31,7 +31,7 @@ MAX_ROUNDS = 8
 
 
 class Stanchion(Operations):
-    """Client for a Stanchion server. Create one and share it, also between threads."""
+    """Client for a Stanchion server. Create one and share it, also between threads. A forked process gets its own connections."""
 
     def check_limit(self, check: Check, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]) -> DecisionView:
         """Check one rate limit. A denial is no error, so look at `allowed`."""

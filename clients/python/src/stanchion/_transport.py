@@ -10,7 +10,7 @@ import random
 import re
 import time
 import uuid
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import Any, Literal, Self, TypedDict, Unpack
@@ -19,6 +19,7 @@ from urllib.parse import quote
 import httpx
 
 from ._errors import NetworkError, ProblemError, UnknownOutcomeError, is_temporary, problem_error
+from ._pools import MAX_CONNECTIONS, AsyncPool, Pool, Pools, check_pool_options
 
 TIMEOUT_SECONDS = 30
 FILE_TIMEOUT_SECONDS = 600
@@ -268,33 +269,47 @@ FAILURES = (httpx.RequestError, ProblemError, ValueError)
 
 class Transport:
     def __init__(
-        self, url: str, *, api_key: str | None = None, http: httpx.Client | None = None, **options: Unpack[RequestOptions]
+        self,
+        url: str,
+        *,
+        api_key: str | None = None,
+        http: Callable[[], httpx.Client] | None = None,
+        max_connections: int = MAX_CONNECTIONS,
+        **options: Unpack[RequestOptions],
     ) -> None:
-        """Create a client for the server at `url`. Public routes need no `api_key`. Pass `http` to set up TLS, a proxy or the pool."""
+        """Create a client for the server at `url`. Public routes need no `api_key`.
+
+        Each process sends up to `max_connections` requests at once. To set up TLS or a proxy, pass a function that creates an httpx client
+        as `http`. That client must allow as many connections.
+        """
+        check_pool_options(http, max_connections)
         self._settings = Settings(url, api_key, options)
-        self._http = http or httpx.Client()
-        self._owns_http = http is None
+        self._pools = Pools(lambda: Pool(http, max_connections))
+        # A mistake in `http` should show when the application starts.
+        self._pools.get()
 
     def _send(self, route: Route, options: RequestOptions) -> Any:
-        call = Call(self._http, self._settings, route, options)
+        pool = self._pools.get()
+        call = Call(pool.http, self._settings, route, options)
         while True:
             try:
-                response = self._http.send(call.request, stream=True, follow_redirects=call.is_read)
-                if call.is_download(response):
-                    return response
-                try:
-                    response.read()
-                finally:
-                    response.close()
+                with pool.slot(call.request):
+                    response = pool.http.send(call.request, stream=True, follow_redirects=call.is_read)
+                    if call.is_download(response):
+                        return response
+                    try:
+                        response.read()
+                    finally:
+                        response.close()
                 return call.result(response)
             except FAILURES as error:
                 pause = call.pause_after(error)
             time.sleep(pause)
 
     def close(self) -> None:
-        """Close the connections, unless they belong to an `http` client that you have passed."""
-        if self._owns_http:
-            self._http.close()
+        """Close the connections of this process."""
+        if pool := self._pools.remove():
+            pool.http.close()
 
     def __enter__(self) -> Self:
         return self
@@ -305,46 +320,45 @@ class Transport:
 
 class AsyncTransport:
     def __init__(
-        self, url: str, *, api_key: str | None = None, http: httpx.AsyncClient | None = None, **options: Unpack[RequestOptions]
+        self,
+        url: str,
+        *,
+        api_key: str | None = None,
+        http: Callable[[], httpx.AsyncClient] | None = None,
+        max_connections: int = MAX_CONNECTIONS,
+        **options: Unpack[RequestOptions],
     ) -> None:
-        """Create a client for the server at `url`. Public routes need no `api_key`. Pass `http` to set up TLS, a proxy or the pool."""
-        self._settings = Settings(url, api_key, options)
-        self._given_http = http
-        self._pools: dict[asyncio.AbstractEventLoop, httpx.AsyncClient] = {}
+        """Create a client for the server at `url`. Public routes need no `api_key`.
 
-    def _pool(self) -> httpx.AsyncClient:
-        """Return the connections of the running event loop. Those of another loop would send a request and then fail."""
-        loop = asyncio.get_running_loop()
-        if (http := self._pools.get(loop)) is None:
-            if self._given_http and self._pools:
-                raise RuntimeError("the `http` client belongs to another event loop; create a client for each loop")
-            http = self._given_http or httpx.AsyncClient()
-            self._pools = {other: pool for other, pool in self._pools.items() if not other.is_closed()} | {loop: http}
-        return http
+        Each event loop sends up to `max_connections` requests at once. To set up TLS or a proxy, pass a function that creates an httpx
+        client as `http`. That client must allow as many connections.
+        """
+        check_pool_options(http, max_connections)
+        self._settings = Settings(url, api_key, options)
+        self._pools = Pools(lambda: AsyncPool(http, max_connections))
 
     async def _send(self, route: Route, options: RequestOptions) -> Any:
-        http = self._pool()
-        call = Call(http, self._settings, route, options)
+        pool = self._pools.get(asyncio.get_running_loop())
+        call = Call(pool.http, self._settings, route, options)
         while True:
             try:
-                response = await http.send(call.request, stream=True, follow_redirects=call.is_read)
-                if call.is_download(response):
-                    return response
-                try:
-                    await response.aread()
-                finally:
-                    await response.aclose()
+                async with pool.slot(call.request):
+                    response = await pool.http.send(call.request, stream=True, follow_redirects=call.is_read)
+                    if call.is_download(response):
+                        return response
+                    try:
+                        await response.aread()
+                    finally:
+                        await response.aclose()
                 return call.result(response)
             except FAILURES as error:
                 pause = call.pause_after(error)
             await asyncio.sleep(pause)
 
     async def aclose(self) -> None:
-        """Close the connections of the running event loop, unless they belong to an `http` client that you have passed."""
-        loop = asyncio.get_running_loop()
-        if not self._given_http and (http := self._pools.get(loop)):
-            self._pools = {other: pool for other, pool in self._pools.items() if other is not loop}
-            await http.aclose()
+        """Close the connections of the running event loop."""
+        if pool := self._pools.remove(asyncio.get_running_loop()):
+            await pool.http.aclose()
 
     async def __aenter__(self) -> Self:
         return self

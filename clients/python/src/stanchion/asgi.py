@@ -2,7 +2,10 @@
 
 import hashlib
 import inspect
+import ipaddress
 import logging
+import os
+import re
 from collections import Counter
 from collections.abc import Awaitable, Callable, MutableMapping
 from typing import Any
@@ -14,7 +17,7 @@ from ._errors import ProblemError, QuotaExceededError, StanchionError, is_outage
 from ._transport import encode, headers_of
 from .types import CheckInput
 
-__all__ = ["RateLimitMiddleware"]
+__all__ = ["RateLimitMiddleware", "client_address"]
 
 Scope = MutableMapping[str, Any]
 Message = MutableMapping[str, Any]
@@ -36,11 +39,11 @@ class RateLimitMiddleware:
 
     Args:
         limit: Name of the limit on the server.
-        key: Returns the bucket key of a request, such as a customer's id. All requests without one share a bucket.
+        key: Returns the bucket key of a request, such as a customer's id or `client_address`. All requests without one share a bucket.
         cost: Returns the number of tokens that a request takes; default 1.
         applies: Returns whether a request is limited; by default all are. Use it to leave out health checks.
         fail_open: Whether requests pass while Stanchion is unavailable. By default they get 503, and during a flood they always do.
-        timeout: Timeout in seconds for the check, which is not retried.
+        timeout: Timeout in seconds for a free connection of the client, and then for the check, which is not retried.
     """
 
     def __init__(
@@ -58,8 +61,8 @@ class RateLimitMiddleware:
         self._app, self._stanchion = app, stanchion
         self._limit, self._key, self._cost, self._applies = limit, key, cost, applies
         self._fail_open, self._timeout = fail_open, timeout
-        # Number of unfinished checks for each bucket key.
-        self._waiting: Counter[str] = Counter()
+        # Number of unfinished checks for each process and bucket key. Those that a child inherits from its parent never finish.
+        self._waiting: Counter[tuple[int, str]] = Counter()
         self._decisions = 0
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -68,9 +71,10 @@ class RateLimitMiddleware:
         returned = self._key(request)
         key = _bucket_key(await returned if inspect.isawaitable(returned) else returned)
         check: CheckInput = {"limit": self._limit, "key": key, "cost": self._cost(request)}
-        ahead, decisions_before = self._waiting[key], self._decisions
+        bucket = (os.getpid(), key)
+        ahead, decisions_before = self._waiting[bucket], self._decisions
         try:
-            headers = await self._check(key, check)
+            headers = await self._check(bucket, check)
             self._decisions += 1
         except StanchionError as error:
             if isinstance(error, QuotaExceededError) and self._limit in error.limits:
@@ -93,14 +97,52 @@ class RateLimitMiddleware:
 
         await self._app(scope, receive, send_with_headers)
 
-    async def _check(self, key: str, check: CheckInput) -> Headers:
-        self._waiting[key] += 1
+    async def _check(self, bucket: tuple[int, str], check: CheckInput) -> Headers:
+        self._waiting[bucket] += 1
         try:
             return _copied(headers_of(await self._stanchion.check_limits(check, enforce="true", max_retries=0, timeout=self._timeout)))
         finally:
-            self._waiting[key] -= 1
-            if not self._waiting[key]:
-                del self._waiting[key]
+            self._waiting[bucket] -= 1
+            if not self._waiting[bucket]:
+                del self._waiting[bucket]
+
+
+def client_address(scope: Scope, *, proxies: int, ipv6_prefix: int = 64) -> str | None:
+    """Return a bucket key that a visitor cannot choose: their IPv4 address or IPv6 network, or `None` if it is unknown.
+
+    Args:
+        proxies: Number of your proxies that append to `X-Forwarded-For`, or 0 if visitors connect directly. Nobody must be able to
+            bypass them.
+        ipv6_prefix: Length of the IPv6 network that counts as one visitor, from 1 to 64.
+    """
+    if proxies < 0:
+        raise ValueError("proxies must be at least 0")
+    if not 1 <= ipv6_prefix <= 64:
+        raise ValueError("ipv6_prefix must be from 1 to 64")
+    # Some proxies add the port, which changes with each connection.
+    host = re.sub(r"^\[(.*)](?::\d+)?$|^([\d.]+):\d+$", r"\1\2", _sender(scope, proxies))
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return None
+    if isinstance(address, ipaddress.IPv4Address):
+        return str(address)
+    if address.ipv4_mapped:
+        return str(address.ipv4_mapped)
+    # With 6to4, each IPv4 address owns a /48.
+    length = min(ipv6_prefix, 48) if address.sixtofour else ipv6_prefix
+    return str(ipaddress.IPv6Network((int(address), length), strict=False))
+
+
+def _sender(scope: Scope, proxies: int) -> str:
+    forwarded = b",".join(value for name, value in scope["headers"] if name.lower() == b"x-forwarded-for").decode("latin-1")
+    if proxies == 0:
+        peer: str = scope["client"][0] if scope.get("client") else ""
+        # A server such as uvicorn may have replaced the peer with an address from the header.
+        return "" if peer in forwarded else peer
+    # Each proxy appends the address that it sees. Whatever comes before these entries is from the visitor.
+    entries = forwarded.split(",")
+    return entries[-proxies].strip() if proxies <= len(entries) else ""
 
 
 def _without_root_path(scope: Scope) -> Scope:

@@ -1,0 +1,92 @@
+"""Keeps the connections of each process and event loop apart, and lets requests wait for one.
+
+After a fork, parent and child have the same sockets, so either could read the other's response. The child therefore gets a new pool.
+It never touches the inherited one, not even to close it: a thread that no longer exists may hold its locks, and closing an asynchronous
+connection would also end it for the parent.
+
+Requests wait here and not in httpx. If one gives up in the queue of httpcore 1.0 just as it is assigned a new connection, that connection
+is never opened or removed, and a few bursts use up the pool for good.
+"""
+
+import asyncio
+import os
+import threading
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager
+from typing import Generic, TypeVar
+
+import httpx
+
+MAX_CONNECTIONS = 100
+# The slots are the bound, so httpx needs none.
+LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=20)
+BUSY = "all connections are busy; see the option `max_connections`"
+
+
+class Pool:
+    def __init__(self, create_http: Callable[[], httpx.Client] | None, size: int) -> None:
+        self.http = create_http() if create_http else httpx.Client(limits=LIMITS)
+        self._slots = threading.Semaphore(size)
+
+    @contextmanager
+    def slot(self, request: httpx.Request) -> Iterator[None]:
+        if not self._slots.acquire(timeout=request.extensions["timeout"]["pool"]):
+            raise httpx.PoolTimeout(BUSY)
+        try:
+            yield
+        finally:
+            self._slots.release()
+
+
+class AsyncPool:
+    def __init__(self, create_http: Callable[[], httpx.AsyncClient] | None, size: int) -> None:
+        self.http = create_http() if create_http else httpx.AsyncClient(limits=LIMITS)
+        self._slots = asyncio.Semaphore(size)
+
+    @asynccontextmanager
+    async def slot(self, request: httpx.Request) -> AsyncIterator[None]:
+        try:
+            async with asyncio.timeout(request.extensions["timeout"]["pool"]):
+                await self._slots.acquire()
+        except TimeoutError:
+            raise httpx.PoolTimeout(BUSY) from None
+        try:
+            yield
+        finally:
+            self._slots.release()
+
+
+def check_pool_options(http: object, max_connections: int) -> None:
+    if http is not None and not callable(http):
+        raise TypeError("http must be a function that creates an httpx client, because each process and event loop needs its own")
+    if not isinstance(max_connections, int) or max_connections < 1:
+        raise ValueError("max_connections must be a whole number, and at least 1")
+
+
+AnyPool = TypeVar("AnyPool", Pool, AsyncPool)
+Loop = asyncio.AbstractEventLoop | None
+
+
+class Pools(Generic[AnyPool]):
+    """It has no lock, which a fork could copy while it is held. It uses no fork hook, which servers such as uWSGI do not call."""
+
+    def __init__(self, create: Callable[[], AnyPool]) -> None:
+        self._create: Callable[[], AnyPool] = create
+        self._pools: dict[tuple[int, Loop], AnyPool] = {}
+
+    def get(self, loop: Loop = None) -> AnyPool:
+        """Return the pool of this process and the loop, which is created on first use."""
+        pid = os.getpid()
+        if pool := self._pools.get((pid, loop)):
+            return pool
+        others = self._pools.copy()
+        pool = self._create()
+        if any(other.http is pool.http for other in others.values()):
+            raise RuntimeError("the `http` function returned the client of another event loop or process; it must create a new one")
+        for other_pid, other_loop in others:
+            if other_pid == pid and other_loop and other_loop.is_closed():
+                self._pools.pop((pid, other_loop), None)
+        return self._pools.setdefault((pid, loop), pool)
+
+    def remove(self, loop: Loop = None) -> AnyPool | None:
+        return self._pools.pop((os.getpid(), loop), None)
