@@ -90,7 +90,11 @@ export function actions(
 const ATTEMPT_COLUMNS = [
   { title: "Attempt", cell: ({ number }) => number },
   { title: "Reason", cell: ({ reason }) => stateBadge(reason, {}) },
-  { title: "Message", kind: "wide", cell: ({ message }) => message },
+  {
+    title: "Message",
+    kind: "wide",
+    cell: ({ message }) => message && h("span", { class: "lines" }, message),
+  },
   { title: "Worker", cell: ({ worker }) => worker },
   {
     title: "Took",
@@ -136,7 +140,7 @@ export async function jobPage(view, id) {
         notice(
           "bad",
           h("strong", {}, `${words(job.reason ?? "error")}: `),
-          job.message,
+          h("span", { class: "lines" }, job.message),
         ),
       h(
         "div",
