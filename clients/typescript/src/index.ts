@@ -18,5 +18,6 @@ export {
 } from "./errors.js";
 export type { ShortLine } from "./errors.js";
 export type * from "./generated/schema.js";
+export { JobKind } from "./job.js";
 export { etagOf, headersOf } from "./transport.js";
 export type { ClientOptions, Conditional, FileBody, Idempotent, RequestOptions } from "./transport.js";

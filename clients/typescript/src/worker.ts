@@ -1,45 +1,42 @@
 // Runs the jobs of one queue.
 //
-// A job keeps its slot from its claim until the server has its report, and its lease is renewed for all of that time. A claim is never
-// aborted, because its response may already carry jobs, which would then count as crashed. Claims wait only briefly instead.
+// A job keeps its slot until its handler has ended and the server has its report. A claim is never aborted, because its response may
+// already carry jobs, which would then count as crashed. Claims wait only briefly instead.
 
 import { setMaxListeners } from "node:events";
 import { hostname } from "node:os";
-import { inspect } from "node:util";
+import { types } from "node:util";
 import type { Stanchion } from "./client.js";
-import { isOutage, LeaseLostError, NotFoundError, ProblemError, problemError } from "./errors.js";
-import type { ClaimedView, Completion, FailInput, ProgressInput } from "./generated/schema.js";
-import { backoffMs, checkOptions, encode, MAX_TIMER_MS, sleep } from "./transport.js";
+import { isOutage, LeaseLostError, NetworkError, NotFoundError, ProblemError, problemError } from "./errors.js";
+import type { ClaimedView, CompletedJob, Completion, Failed, FailInput, ProgressInput } from "./generated/schema.js";
+import type { Handler, RunningJob } from "./job.js";
+import { asResult, clamp, describe, truncate } from "./outcomes.js";
+import { backoffMs, checkOptions, MAX_TIMER_MS, sleep } from "./transport.js";
 import type { RequestOptions } from "./transport.js";
+
+export type { Handler, RunningJob };
 
 const CLAIM_WAIT_SECONDS = 2;
 /** Longer than the server's default timeout for a request, because the jobs of an abandoned claim count as crashed. */
 const CLAIM_TIMEOUT_MS = 20_000;
 /** Maximum number of jobs in a claim, and in a request that completes them. */
 const MAX_BATCH = 100;
-const MAX_RESULT_BYTES = 4096;
-const MAX_MESSAGE_LENGTH = 2000;
 const MAX_DELAY_SECONDS = 30 * 24 * 3600;
 /** The worker has its own rules for retries. */
 const ONCE = { maxRetries: 0 };
+/** Longest pause between heartbeats, whose responses carry cancellations. */
+const HEARTBEAT_MS = 2000;
+/** Pause before a heartbeat that has new progress. */
+const PROGRESS_MS = 500;
 const HEARTBEAT_TIMEOUT_MS = 10_000;
 /** Time for which a report is repeated. */
 const REPORT_MS = 300_000;
 /** Time that handlers get to unwind after the grace period, and that their reports get after that. */
 const UNWIND_MS = 2000;
-
-/** A job that this worker is running. */
-export interface RunningJob<Args = any> extends Omit<ClaimedView, "args"> {
-  /** Arguments of the job, which are not validated. A number that JavaScript would round arrives as a string. */
-  args: Args;
-  /** Aborts when the job is cancelled, times out or loses its lease, or when the grace period of a shutdown ends. */
-  signal: AbortSignal;
-  /** Sets the progress, from 0 to 100, that the next heartbeat reports. */
-  progress(percent: number, message?: string): void;
-}
-
-/** Runs a job. Its return value, up to 4 KiB of JSON, becomes the job's result. If it throws, the job is retried with backoff. */
-export type Handler = (job: RunningJob) => unknown;
+/** A terminal sends Ctrl-C to all foreground processes, and `npm run` passes it on as well. Signals within this time count as one. */
+const SIGNAL_ECHO_MS = 2000;
+/** Time that the application gets to clean up after a {@link StuckError}. */
+const EXIT_MS = 5000;
 
 /** Throw this if a retry would fail too. The job becomes a dead letter. */
 export class PermanentError extends Error {
@@ -67,86 +64,179 @@ export class Snooze extends Error {
   }
 }
 
+/** The worker has shut down, because too many handlers hang. Only a new process gets their slots back. */
+export class StuckError extends Error {
+  override name = "StuckError";
+}
+
+/** State of a worker. */
+export interface Health {
+  /** `degraded` if a handler is stuck, and `disconnected` unless the latest claim or heartbeat has reached the server. */
+  status: "ok" | "degraded" | "disconnected" | "stopping" | "stopped";
+  /** Number of slots in use, including the stuck ones. */
+  running: number;
+  /** Number of handlers that are still running long after their timeout. */
+  stuck: number;
+}
+
 /** Options of a {@link Worker}. */
 export interface WorkerOptions {
   queue: string;
   /** A function for each kind of job. Jobs of other kinds are parked until a worker knows them. */
   handlers: Record<string, Handler>;
+  /** Encloses each handler. It must call `run` and return its result. If it throws, the attempt fails. */
+  around?: <Result>(job: RunningJob, run: () => Promise<Result>) => Promise<Result>;
   /** Maximum number of jobs that run at once; default 4. */
   concurrency?: number;
   /** Time after which the jobs of a dead worker run again; default 30. No handler may block the event loop for more than half of it. */
   leaseSeconds?: number;
   /** Time that running jobs get to finish in a shutdown; default 20. */
   graceSeconds?: number;
+  /** Time after a job's timeout at which a handler that is still running counts as stuck; default 30. */
+  stuckSeconds?: number;
+  /** Number of stuck handlers at which the worker shuts down; by default half of `concurrency`. `Infinity` means never. */
+  maxStuck?: number;
   /** Timeout for each attempt to report an outcome; default ten seconds. A shutdown can exceed its grace period by this much. */
   reportTimeoutMs?: number;
   /** Name of this process, which no other process may share; by default the host name and the process id. */
   name?: string;
-  /** Gets failed jobs and failed requests; default `console`. */
+  /** Gets failed jobs, stuck handlers and failed requests; default `console`. */
   logger?: Pick<Console, "warn">;
 }
 
 type Failure = Omit<FailInput, "attempt" | "lease">;
 type Outcome = { result: unknown } | Failure;
 
+/** The worker's record of a job that occupies a slot. */
+class Attempt {
+  /** Controls the handler's signal. */
+  readonly controller = new AbortController();
+  /** Aborts when the worker no longer waits for the handler. */
+  readonly released = new AbortController();
+  readonly reported = new AbortController();
+  readonly deadline: number;
+  /** Comes from the handler, a timeout, a lost lease or a shutdown, whichever calls `settle` first. */
+  readonly outcome: Promise<Outcome>;
+  settle: (outcome: Outcome) => void = () => {};
+  progress: ProgressInput | null = null;
+  isLost = false;
+
+  constructor(readonly claimed: ClaimedView) {
+    this.deadline = performance.now() + claimed.timeout_seconds * 1000;
+    this.outcome = new Promise((resolve) => (this.settle = resolve));
+  }
+
+  /** Ends the attempt without waiting for its handler. */
+  abandon(failure: Failure, reason?: unknown): void {
+    this.settle(failure);
+    this.controller.abort(reason);
+  }
+}
+
 /** Claims jobs, runs their handlers, renews their leases and reports their outcomes. */
 export class Worker {
   readonly #stanchion: Stanchion;
   readonly #options: Required<Omit<WorkerOptions, "reportTimeoutMs">>;
   readonly #reportOptions: RequestOptions;
-  /** The end of each job, with the controller of its signal. */
-  readonly #running = new Map<AbortController, Promise<void>>();
-  readonly #completions: { completion: Completion; resolve: () => void; reject: (error: unknown) => void }[] = [];
+  /** The slots in use. Each promise resolves when a shutdown no longer needs to wait for that job. */
+  readonly #running = new Map<Attempt, Promise<unknown>>();
+  readonly #stuck = new Set<Attempt>();
+  readonly #completions: { completion: Completion; resolve: (job: CompletedJob) => void; reject: (error: unknown) => void }[] = [];
   readonly #stopping = new AbortController();
   #isCompleting = false;
-  #onFreeSlot = () => {};
+  /** Announces a free slot or the shutdown. */
+  #wakeup = new AbortController();
   /** Time at which a stopping worker no longer repeats reports. */
   #deadline = Infinity;
-  /** Functions that stop waiting for a handler. */
-  readonly #abandon = new Set<() => void>();
+  #isWorking = false;
+  #isConnected = false;
+  #stuckError: StuckError | undefined;
 
   constructor(stanchion: Stanchion, options: WorkerOptions) {
-    checkOptions(options, ["queue", "handlers", "concurrency", "leaseSeconds", "graceSeconds", "reportTimeoutMs", "name", "logger"]);
+    checkOptions(options, [
+      "queue",
+      "handlers",
+      "around",
+      "concurrency",
+      "leaseSeconds",
+      "graceSeconds",
+      "stuckSeconds",
+      "maxStuck",
+      "reportTimeoutMs",
+      "name",
+      "logger",
+    ]);
     const { concurrency = 4, leaseSeconds = 30, graceSeconds = 20, name = `${hostname()}-${process.pid}`, logger = console } = options;
+    const { around = (_job, run) => run(), stuckSeconds = 30, maxStuck = Math.ceil(concurrency / 2) } = options;
     if (!Number.isInteger(concurrency) || concurrency < 1) throw new RangeError("concurrency must be an integer of at least 1");
     if (!((options.reportTimeoutMs ?? 1) > 0)) throw new RangeError("reportTimeoutMs must be more than 0");
+    if (!(stuckSeconds > 0)) throw new RangeError("stuckSeconds must be more than 0");
+    if (!(maxStuck >= 1)) throw new RangeError("maxStuck must be at least 1");
     this.#reportOptions = { ...ONCE, timeoutMs: options.reportTimeoutMs ?? 10_000 };
     setMaxListeners(0, this.#stopping.signal);
     this.#stanchion = stanchion;
-    this.#options = { ...options, concurrency, leaseSeconds, graceSeconds, name, logger };
+    this.#options = { ...options, around, concurrency, leaseSeconds, graceSeconds, stuckSeconds, maxStuck, name, logger };
   }
 
   /**
-   * Works until SIGINT, SIGTERM or {@link stop}, and then shuts down. A second signal ends the process. It outlasts outages of the
-   * server, but throws if the server rejects its claims, for example because the API key is invalid.
+   * Works until SIGINT, SIGTERM or {@link stop}, and then shuts down. Another signal, at least two seconds later, ends the process.
    *
-   * @param options.handleSignals Pass `false` if your application handles signals itself and calls {@link stop}.
+   * It outlasts outages of the server, but throws if the server rejects its claims, for example because the API key is invalid. If too
+   * many handlers hang, it throws a {@link StuckError}, and ends the process five seconds later if they keep it alive.
+   *
+   * @param options.handleSignals Pass `false` if your application handles signals itself and calls {@link stop}. It is then also up to
+   * you to end the process after a {@link StuckError}.
    */
   async run(options: { handleSignals?: boolean } = {}): Promise<void> {
     checkOptions(options, ["handleSignals"]);
     const { handleSignals = true } = options;
     const stopped = new Promise((resolve) => this.#stopping.signal.addEventListener("abort", resolve));
-    const onSignal = () => this.stop();
     if (this.#stopping.signal.aborted) return;
-    if (handleSignals) process.on("SIGINT", onSignal).on("SIGTERM", onSignal);
+    const releaseSignals = handleSignals ? stopOnSignal(() => this.stop()) : () => {};
+    this.#isWorking = true;
     const claiming = this.#claimJobs().finally(() => this.stop());
     const ended = claiming.catch(() => {}).then(() => Promise.all(this.#running.values()));
     await stopped;
-    process.off("SIGINT", onSignal).off("SIGTERM", onSignal);
     const graceMs = Math.min(this.#options.graceSeconds * 1000, MAX_TIMER_MS - UNWIND_MS);
     this.#deadline = performance.now() + graceMs + 2 * UNWIND_MS;
-    const timers = [
-      setTimeout(() => this.#running.forEach((_, job) => job.abort(new Error("the worker is stopping"))), graceMs),
-      setTimeout(() => this.#abandon.forEach((abandon) => abandon()), graceMs + UNWIND_MS),
-    ];
+    const interrupt = () => this.#running.forEach((_, attempt) => attempt.controller.abort(new Error("the worker is stopping")));
+    const giveBack = () => {
+      for (const attempt of this.#running.keys()) {
+        attempt.abandon({ reason: "given_back" });
+        attempt.released.abort();
+      }
+    };
+    const timers = [setTimeout(interrupt, graceMs), setTimeout(giveBack, graceMs + UNWIND_MS)];
     await ended;
     timers.forEach(clearTimeout);
+    releaseSignals();
+    this.#isWorking = false;
+    if (this.#stuckError) {
+      if (handleSignals) {
+        process.exitCode = 1;
+        setTimeout(() => process.exit(1), EXIT_MS).unref();
+      }
+      throw this.#stuckError;
+    }
     await claiming;
   }
 
   /** Begins the shutdown: running jobs get the grace period to finish, and the others return to the queue without a failure. */
   stop(): void {
     this.#stopping.abort();
+    this.#wakeup.abort();
+  }
+
+  /** Returns the worker's state, for a health check or a metric. It sends no request. */
+  health(): Health {
+    return { status: this.#status(), running: this.#running.size, stuck: this.#stuck.size };
+  }
+
+  #status(): Health["status"] {
+    if (!this.#isWorking) return "stopped";
+    if (this.#stopping.signal.aborted) return "stopping";
+    if (this.#stuck.size > 0) return "degraded";
+    return this.#isConnected ? "ok" : "disconnected";
   }
 
   async #claimJobs(): Promise<void> {
@@ -156,18 +246,24 @@ export class Worker {
     for (let failures = 0; !signal.aborted;) {
       const max = Math.min(concurrency - this.#running.size, MAX_BATCH);
       if (max === 0) {
-        await new Promise<void>((resolve) => (this.#onFreeSlot = resolve));
+        // Unlike a bare promise, the timer keeps the process alive while all slots are stuck.
+        this.#wakeup = new AbortController();
+        await sleep(MAX_TIMER_MS, this.#wakeup.signal);
         continue;
       }
       try {
         const began = performance.now();
-        const { jobs } = await this.#stanchion.claimJobs(queue, { ...claim, max }, { ...ONCE, timeoutMs: CLAIM_TIMEOUT_MS });
+        const response = await this.#stanchion.claimJobs(queue, { ...claim, max }, { ...ONCE, timeoutMs: CLAIM_TIMEOUT_MS });
+        checkResponse(Array.isArray(response?.jobs) && response.jobs.every((job) => job?.lease));
+        const { jobs } = response;
+        this.#isConnected = true;
         jobs.forEach((job) => this.#start(job));
         failures = 0;
         // A server that is shutting down does not wait.
         if (jobs.length === 0) await sleep(Math.max(0, began + 100 - performance.now()), signal);
       } catch (error) {
-        if (!isOutage(error)) throw error;
+        this.#isConnected = false;
+        if (isRefusal(error)) throw error;
         logger.warn(`cannot claim jobs from ${queue}: ${error}`);
         await sleep(pauseMs(failures++, error), signal);
       }
@@ -175,46 +271,73 @@ export class Worker {
   }
 
   #start(claimed: ClaimedView): void {
-    const controller = new AbortController();
-    const done = this.#perform(claimed, controller).finally(() => {
-      this.#running.delete(controller);
-      this.#onFreeSlot();
+    const attempt = new Attempt(claimed);
+    const progress = (percent: number, message = "") => {
+      attempt.progress = { percent: clamp(Math.round(percent), 100), message: truncate(message) };
+    };
+    const reported = this.#finish(attempt);
+    this.#running.set(attempt, Promise.all([reported, this.#watch(attempt)]));
+    void this.#renew(attempt);
+    void this.#handle({ ...claimed, signal: attempt.controller.signal, progress }).then(async (outcome) => {
+      attempt.settle(outcome);
+      attempt.released.abort();
+      this.#stuck.delete(attempt);
+      await reported;
+      this.#running.delete(attempt);
+      this.#wakeup.abort();
     });
-    this.#running.set(controller, done);
   }
 
-  async #perform(claimed: ClaimedView, controller: AbortController): Promise<void> {
-    const lease: Lease = { controller, reported: new AbortController(), isLost: false };
-    const progress = (percent: number, message = "") => {
-      lease.progress = { percent: clamp(Math.round(percent), 100), message: truncate(message) };
-    };
-    void this.#renew(claimed, lease);
-    let abandon = () => {};
-    const outcome = await new Promise<Outcome>((resolve) => {
-      this.#abandon.add((abandon = () => resolve({ reason: "given_back" })));
-      void this.#handle({ ...claimed, signal: controller.signal, progress }).then(resolve);
-    });
-    this.#abandon.delete(abandon);
-    if (lease.isLost) {
+  async #finish(attempt: Attempt): Promise<void> {
+    const { claimed } = attempt;
+    const outcome = await attempt.outcome;
+    if (attempt.isLost) {
       this.#options.logger.warn(`${claimed.kind} ${claimed.id}: lease lost`);
     } else {
       await this.#report(claimed, outcome);
     }
-    lease.reported.abort();
+    attempt.reported.abort();
+  }
+
+  /** Enforces the timeout. It returns when the handler has ended or is stuck. */
+  async #watch(attempt: Attempt): Promise<void> {
+    const { concurrency, stuckSeconds, maxStuck, logger } = this.#options;
+    const { id, kind, timeout_seconds } = attempt.claimed;
+    const { signal } = attempt.released;
+    await sleep(Math.min(timeout_seconds * 1000, MAX_TIMER_MS), signal);
+    if (signal.aborted) return;
+    const message = `timed out after ${timeout_seconds} s`;
+    attempt.abandon({ reason: "timeout" }, new Error(`the job ${message}`));
+    logger.warn(`${kind} ${id} ${message}`);
+    await sleep(Math.min(stuckSeconds * 1000, MAX_TIMER_MS), signal);
+    if (signal.aborted) return;
+    logger.warn(`${kind} ${id} is stuck: its handler ignores the timeout and keeps its slot`);
+    this.#stuck.add(attempt);
+    if (this.#stuck.size >= maxStuck && !this.#stuckError) {
+      this.#stuckError = new StuckError(`${this.#stuck.size} of ${concurrency} slots are stuck, so this process must be restarted`);
+      logger.warn(`shutting down: ${this.#stuckError.message}`);
+      this.stop();
+    }
   }
 
   async #handle(job: RunningJob): Promise<Outcome> {
-    const { handlers, logger } = this.#options;
+    const { handlers, around, logger } = this.#options;
     if (this.#stopping.signal.aborted) return { reason: "given_back" };
     if (!Object.hasOwn(handlers, job.kind)) return { reason: "unknown_kind" };
     try {
-      return { result: checkResult(await handlers[job.kind]!(job)) };
+      const value = await around(job, async () => {
+        // The hook may have waited, for example for a connection, while the job timed out.
+        job.signal.throwIfAborted();
+        return handlers[job.kind]!(job);
+      });
+      if (types.isGeneratorObject(value)) throw new PermanentError("the handler returned a generator, whose code has not run");
+      return { result: this.#storable(job, value) };
     } catch (error) {
       if (job.signal.aborted) return { reason: "given_back" };
       if (error instanceof Snooze) return { reason: "snoozed", retry_after_seconds: clamp(error.seconds, MAX_DELAY_SECONDS) };
       let message = "an error that cannot be printed";
       try {
-        message = truncate(error instanceof Error ? String(error) : inspect(error));
+        message = describe(error);
         logger.warn(`${job.kind} ${job.id} failed:`, error);
       } catch {
         // An unhandled rejection would end the process with all its jobs.
@@ -224,23 +347,57 @@ export class Worker {
     }
   }
 
-  /** Sends three heartbeats in each lease period. An interval starts before its request, so that a slow one does not delay the next. */
-  async #renew({ id, attempt, lease: leaseId, lease_seconds }: ClaimedView, lease: Lease): Promise<void> {
-    const intervalMs = (lease_seconds * 1000) / 3;
-    const options = { ...ONCE, timeoutMs: Math.min(intervalMs, HEARTBEAT_TIMEOUT_MS), signal: lease.reported.signal };
-    for (let began = performance.now(); !lease.isLost;) {
-      await sleep(Math.max(0, began + intervalMs - performance.now()), options.signal);
-      began = performance.now();
-      try {
-        const heartbeat = { attempt, lease: leaseId, progress: lease.progress ?? null };
-        const { cancel_requested } = await this.#stanchion.extendJobLease(id, heartbeat, options);
-        if (cancel_requested) lease.controller.abort(new Error("the job was cancelled"));
-      } catch (error) {
-        if (options.signal.aborted) return;
-        lease.isLost = isLost(error);
-        if (lease.isLost) lease.controller.abort(error);
-        else this.#options.logger.warn(`cannot renew the lease of ${id}: ${error}`);
+  /** The handler has done its work, so a result that cannot be stored must not fail the job. */
+  #storable(job: RunningJob, value: unknown): unknown {
+    try {
+      return asResult(value);
+    } catch (error) {
+      this.#options.logger.warn(`${job.kind} ${job.id} is completed without its result: ${error}`);
+      return null;
+    }
+  }
+
+  /**
+   * Sends at least three heartbeats in each lease period. A pause starts before its request, so that a slow one does not delay the next.
+   * They end just before the timeout. A later one would fail the attempt, even if it has finished and only waits for its report.
+   */
+  async #renew(attempt: Attempt): Promise<void> {
+    const { signal } = attempt.reported;
+    const longestPause = (attempt.claimed.lease_seconds * 1000) / 3;
+    const pause = Math.min(longestPause, HEARTBEAT_MS);
+    let began = performance.now();
+    let progress = attempt.progress;
+    let hasFailed = false;
+    while (!attempt.isLost) {
+      // A server that is in trouble gets only the heartbeats that the lease needs.
+      const due = began + (hasFailed ? longestPause : pause);
+      await sleep(clamp(due - performance.now(), PROGRESS_MS), signal);
+      const now = performance.now();
+      if (signal.aborted || now >= attempt.deadline - Math.min(pause, PROGRESS_MS)) return;
+      if (now >= due || (attempt.progress !== progress && !hasFailed)) {
+        began = now;
+        progress = attempt.progress;
+        hasFailed = !(await this.#sendHeartbeat(attempt, Math.min(longestPause, HEARTBEAT_TIMEOUT_MS)));
+        if (!signal.aborted) this.#isConnected = !hasFailed;
       }
+    }
+  }
+
+  /** Returns whether the server has responded. */
+  async #sendHeartbeat(attempt: Attempt, timeoutMs: number): Promise<boolean> {
+    const { claimed, progress } = attempt;
+    const { signal } = attempt.reported;
+    try {
+      const heartbeat = { attempt: claimed.attempt, lease: claimed.lease, progress };
+      const response = await this.#stanchion.extendJobLease(claimed.id, heartbeat, { ...ONCE, timeoutMs, signal });
+      checkResponse(typeof response?.cancel_requested === "boolean");
+      if (response.cancel_requested) attempt.controller.abort(new Error("the job was cancelled"));
+      return true;
+    } catch (error) {
+      attempt.isLost = isLost(error);
+      if (attempt.isLost) attempt.abandon({ reason: "given_back" }, error);
+      else if (!signal.aborted) this.#options.logger.warn(`cannot renew the lease of ${claimed.id}: ${error}`);
+      return attempt.isLost;
     }
   }
 
@@ -250,16 +407,19 @@ export class Worker {
     for (let failures = 0; ; failures += 1) {
       try {
         const report = { attempt, lease };
-        if (!("result" in outcome)) await this.#stanchion.failJob(id, { ...report, ...outcome }, this.#reportOptions);
+        let response: CompletedJob | Failed;
+        if (!("result" in outcome)) response = await this.#stanchion.failJob(id, { ...report, ...outcome }, this.#reportOptions);
         // Only the first try shares a request, so that one bad result cannot fail the others again.
-        else if (failures === 0) await this.#complete({ id, ...report, ...outcome });
-        else await this.#stanchion.completeJob(id, { ...report, ...outcome }, this.#reportOptions);
+        else if (failures === 0) response = await this.#complete({ id, ...report, ...outcome });
+        else response = await this.#stanchion.completeJob(id, { ...report, ...outcome }, this.#reportOptions);
+        checkResponse(response?.id === id);
         return;
       } catch (error) {
-        const isRejected = error instanceof ProblemError && [400, 413, 422].includes(error.status) && failures > 0;
+        const isRejected = isRefusal(error) && [400, 413, 422].includes(error.status) && failures > 0;
         const left = Math.min(deadline, this.#deadline) - performance.now();
-        if (isRejected && "result" in outcome) {
-          outcome = { reason: "permanent", message: truncate(`the server rejected the result: ${error}`) };
+        if (isRejected && "result" in outcome && outcome.result !== null) {
+          this.#options.logger.warn(`${kind} ${id} is completed without its result: ${error}`);
+          outcome = { result: null };
         } else if (isRejected || isLost(error) || left <= 0) {
           return this.#options.logger.warn(`cannot report on ${kind} ${id}: ${error}`);
         }
@@ -271,7 +431,7 @@ export class Worker {
   }
 
   /** Completes a job together with the others that finish while a request is in flight. */
-  #complete(completion: Completion): Promise<void> {
+  #complete(completion: Completion): Promise<CompletedJob> {
     return new Promise((resolve, reject) => {
       this.#completions.push({ completion, resolve, reject });
       if (this.#isCompleting) return;
@@ -288,7 +448,7 @@ export class Worker {
         batch.forEach(({ resolve, reject }, index) => {
           const result = results[index]!;
           if ("problem" in result) reject(problemError(result.problem));
-          else resolve();
+          else resolve(result);
         });
       } catch (error) {
         // The waiting ones fail too, so that they do not sit through one timeout for each batch.
@@ -299,11 +459,29 @@ export class Worker {
   }
 }
 
-interface Lease {
-  controller: AbortController;
-  reported: AbortController;
-  isLost: boolean;
-  progress?: ProgressInput;
+/** Calls `stop` at the first signal, and lets a later one end the process. The returned function stops waiting for the first. */
+function stopOnSignal(stop: () => void): () => void {
+  let echo: NodeJS.Timeout | undefined;
+  const stopListening = () => process.off("SIGINT", onSignal).off("SIGTERM", onSignal);
+  function onSignal() {
+    echo ??= setTimeout(stopListening, SIGNAL_ECHO_MS).unref();
+    stop();
+  }
+  process.on("SIGINT", onSignal).on("SIGTERM", onSignal);
+  return () => {
+    // After a quick shutdown, the echo would interrupt the application's own cleanup.
+    if (!echo) stopListening();
+  };
+}
+
+/** Returns whether the server itself has refused a request. A proxy can respond with any status while the server is replaced. */
+function isRefusal(error: unknown): error is ProblemError {
+  return error instanceof ProblemError && error.type !== "unknown" && !isOutage(error);
+}
+
+/** A proxy's maintenance page can have the status 200, and can even be JSON. */
+function checkResponse(isValid: boolean): void {
+  if (!isValid) throw new NetworkError("the response lacks the expected fields, so it does not come from Stanchion");
 }
 
 function isLost(error: unknown): boolean {
@@ -312,23 +490,4 @@ function isLost(error: unknown): boolean {
 
 function pauseMs(failures: number, error: unknown): number {
   return backoffMs(failures) + 1000 * Math.min((error instanceof ProblemError && error.retryAfter) || 0, 30);
-}
-
-function clamp(value: number, max: number): number {
-  return Math.min(Math.max(Math.ceil(value) || 0, 0), max);
-}
-
-/** The conversion replaces a character that was cut in half, which the server would reject. */
-function truncate(message: string): string {
-  return Buffer.from(message.slice(0, MAX_MESSAGE_LENGTH)).toString();
-}
-
-/** The handler has done its work, so a result that cannot be stored must not make it run again. */
-function checkResult(result: unknown): unknown {
-  try {
-    if (Buffer.byteLength(encode(result) ?? "") <= MAX_RESULT_BYTES) return result;
-  } catch (error) {
-    throw new PermanentError(`the result is not JSON: ${error}`);
-  }
-  throw new PermanentError(`the result has more than ${MAX_RESULT_BYTES} bytes`);
 }

@@ -17,12 +17,14 @@ from ._errors import (
     UnknownOutcomeError,
     ValidationError,
 )
+from ._job import JobKind
 from ._transport import RequestOptions, etag_of, headers_of
 
 __all__ = [
     "AsyncStanchion",
     "ForbiddenError",
     "InsufficientStockError",
+    "JobKind",
     "LeaseLostError",
     "NetworkError",
     "NotFoundError",

@@ -1,8 +1,8 @@
 """Runs the jobs of one queue.
 
-A job keeps its slot from its claim until the server has its report, and its lease is renewed for all of that time. Each job has one
-thread for its handler and one for its heartbeats, so a handler that blocks cannot lose the lease. A claim is never aborted, because its
-response may already carry jobs, which would then count as crashed. Claims wait only briefly instead.
+A job keeps its slot until its handler has ended and the server has its report. Each job has one thread for its handler, and one that sends
+heartbeats and watches the timeout, so a handler that blocks can neither lose the lease nor hang unnoticed. A claim is never aborted,
+because its response may already carry jobs, which would then count as crashed. Claims wait only briefly instead.
 """
 
 import asyncio
@@ -10,35 +10,41 @@ import inspect
 import logging
 import math
 import os
-import signal
 import socket
 import threading
 import time
-import traceback
 from collections.abc import Awaitable, Callable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Any
+from contextlib import AbstractContextManager, nullcontext
+from typing import Any, Literal, TypedDict
 
 from ._client import Stanchion
-from ._errors import LeaseLostError, NotFoundError, ProblemError, StanchionError, is_outage, problem_error
-from ._transport import MAX_RETRY_AFTER_SECONDS, MAX_TIMEOUT_SECONDS, RequestOptions, backoff, encode
-from .types import ClaimedView, ClaimInput, Completion, FailInput, FailureReason, HeartbeatInput, ProgressInput
+from ._errors import LeaseLostError, NetworkError, NotFoundError, ProblemError, is_outage, problem_error
+from ._job import Handler, RunningJob, Stopped
+from ._outcomes import as_result, clamp, describe
+from ._process import ForkBoundary, exit_after, reset_in_children, stop_on_signal
+from ._transport import MAX_RETRY_AFTER_SECONDS, MAX_TIMEOUT_SECONDS, RequestOptions, backoff
+from .types import ClaimInput, Completion, FailInput, HeartbeatInput
 
-__all__ = ["Handler", "PermanentError", "RetryError", "RunningJob", "Snooze", "Stopped", "Worker"]
+__all__ = ["Handler", "Health", "PermanentError", "RetryError", "RunningJob", "Snooze", "Stopped", "StuckError", "Worker"]
 
 CLAIM_WAIT_SECONDS = 2
 # Longer than the server's default timeout for a request, because the jobs of an abandoned claim count as crashed.
 CLAIM_TIMEOUT_SECONDS = 20
 # Maximum number of jobs in a claim, and in a request that completes them.
 MAX_BATCH = 100
-MAX_RESULT_BYTES = 4096
-MAX_MESSAGE_LENGTH = 2000
 MAX_DELAY_SECONDS = 30 * 24 * 3600
+# Longest pause between heartbeats, whose responses carry cancellations.
+HEARTBEAT_SECONDS = 2
+# Pause before a heartbeat that has new progress.
+PROGRESS_SECONDS = 0.5
 HEARTBEAT_TIMEOUT_SECONDS = 10
 # Time for which a report is repeated.
 REPORT_SECONDS = 300
 # Time that handlers get to unwind after the grace period, and that their reports get after that.
 UNWIND_SECONDS = 2
+# Time that the application gets to clean up after a `StuckError`.
+EXIT_SECONDS = 5
 LOST = (LeaseLostError, NotFoundError)
 
 logger = logging.getLogger(__name__)
@@ -53,7 +59,7 @@ class RetryError(Exception):
 
     def __init__(self, message: str, seconds: float) -> None:
         super().__init__(message)
-        self.seconds = _clamp(seconds, MAX_DELAY_SECONDS)
+        self.seconds = clamp(seconds, MAX_DELAY_SECONDS)
 
 
 class Snooze(Exception):
@@ -61,63 +67,22 @@ class Snooze(Exception):
 
     def __init__(self, seconds: float) -> None:
         super().__init__(f"snoozed for {seconds} seconds")
-        self.seconds = _clamp(seconds, MAX_DELAY_SECONDS)
+        self.seconds = clamp(seconds, MAX_DELAY_SECONDS)
 
 
-class Stopped(BaseException):
-    """Raised by `RunningJob.check` and `RunningJob.sleep`. Like `asyncio.CancelledError`, it passes `except Exception`."""
+class StuckError(Exception):
+    """The worker has shut down, because too many handlers hang. Only a new process gets their slots back."""
 
 
-class RunningJob:
-    """A job that this worker is running.
+class Health(TypedDict):
+    """State of a worker."""
 
-    It must stop when it is cancelled, times out or loses its lease, or when the grace period of a shutdown ends. The task of an async
-    handler is then cancelled. A thread cannot be interrupted, so other handlers should call `check` between their steps.
-    """
-
-    def __init__(self, claimed: ClaimedView) -> None:
-        self.id = claimed["id"]
-        """The same for all attempts, so use it as the idempotency key for other services."""
-        self.kind = claimed["kind"]
-        self.args: Any = claimed["args"]
-        """Arguments of the job, which are not validated. A number that a `float` would round arrives as a `Decimal`."""
-        self.attempt = claimed["attempt"]
-        self.failures = claimed["failures"]
-        self.claimed = claimed
-        """All fields of the claim, such as `traceparent`."""
-        self._progress: ProgressInput | None = None
-        self._is_lost = False
-        self._stopped = threading.Event()
-        self._reported = threading.Event()
-        self._cancel_task: Callable[[], object] = lambda: None
-        # Taken by the first to report: the handler's thread, or a shutdown that no longer waits for it.
-        self._reporter = threading.Lock()
-
-    def progress(self, percent: float, message: str = "") -> None:
-        """Set the progress, from 0 to 100, that the next heartbeat reports."""
-        self._progress = {"percent": _clamp(round(percent), 100), "message": _truncate(message)}
-
-    def check(self) -> None:
-        """Raise `Stopped` if the job must stop."""
-        self.sleep(0)
-
-    def sleep(self, seconds: float) -> None:
-        """Sleep, but raise `Stopped` as soon as the job must stop."""
-        if self._stopped.wait(seconds):
-            raise Stopped
-
-    def _stop(self) -> None:
-        # A second cancellation would interrupt the handler's cleanup.
-        if not self._stopped.is_set():
-            self._stopped.set()
-            self._cancel_task()
-
-    def _failure(self, reason: FailureReason, message: str = "") -> FailInput:
-        return {"attempt": self.attempt, "lease": self.claimed["lease"], "reason": reason, "message": _truncate(message)}
-
-
-Handler = Callable[[RunningJob], object]
-"""Runs a job, and can be a coroutine function. Its return value, up to 4 KiB of JSON, becomes the job's result."""
+    status: Literal["ok", "degraded", "disconnected", "stopping", "stopped"]
+    """`degraded` if a handler is stuck, and `disconnected` unless the latest claim or heartbeat has reached the server."""
+    running: int
+    """Number of slots in use, including the stuck ones."""
+    stuck: int
+    """Number of handlers that are still running long after their timeout."""
 
 
 class Worker:
@@ -125,9 +90,12 @@ class Worker:
 
     Args:
         handlers: A function for each kind of job. Jobs of other kinds are parked until a worker knows them.
+        around: Returns a context manager that encloses each handler, in the job's own thread. If it raises, the attempt fails.
         concurrency: Maximum number of jobs that run at once.
         lease_seconds: Time after which the jobs of a dead worker run again.
         grace_seconds: Time that running jobs get to finish in a shutdown.
+        stuck_seconds: Time after a job's timeout at which a handler that is still running counts as stuck.
+        max_stuck: Number of stuck handlers at which the worker shuts down; by default half of `concurrency`. `math.inf` means never.
         report_timeout: Timeout in seconds for each attempt to report an outcome. A shutdown can exceed its grace period by this much.
         name: Name of this process, which no other process may share; by default the host name and the process id.
     """
@@ -138,9 +106,12 @@ class Worker:
         *,
         queue: str,
         handlers: Mapping[str, Handler],
+        around: Callable[[RunningJob], AbstractContextManager[object]] = nullcontext,
         concurrency: int = 4,
         lease_seconds: int = 30,
         grace_seconds: float = 20,
+        stuck_seconds: float = 30,
+        max_stuck: float | None = None,
         report_timeout: float = 10,
         name: str | None = None,
     ) -> None:
@@ -150,41 +121,53 @@ class Worker:
             raise ValueError("concurrency must be at least 1")
         if not report_timeout > 0:
             raise ValueError("report_timeout must be more than 0")
+        if not stuck_seconds > 0:
+            raise ValueError("stuck_seconds must be more than 0")
+        if max_stuck is not None and not max_stuck >= 1:
+            raise ValueError("max_stuck must be at least 1")
+        self._around = around
+        self._stuck_seconds = min(stuck_seconds, MAX_TIMEOUT_SECONDS)
+        self._max_stuck = max_stuck or math.ceil(concurrency / 2)
         self._stanchion, self._queue, self._handlers, self._name = stanchion, queue, dict(handlers), name
         self._concurrency, self._lease_seconds, self._grace_seconds = concurrency, lease_seconds, min(grace_seconds, MAX_TIMEOUT_SECONDS)
         self._report_timeout = min(report_timeout, MAX_TIMEOUT_SECONDS)
         # The worker has its own rules for retries.
         self._once: RequestOptions = {"max_retries": 0, "timeout": self._report_timeout}
         self._running: set[RunningJob] = set()
+        self._reset()
+
+    def _reset(self) -> None:
+        """Set the initial state. A forked child returns to it, because it lacks the threads that run the jobs and hold the locks."""
+        for job in self._running:
+            job._stopped = threading.Event()
+        self._running = set()
+        self._owns_process = False
+        self._is_working = False
+        self._is_connected = False
+        self._stuck_error: StuckError | None = None
         # Guards `_running`, and announces a free slot or the shutdown.
         self._changed = threading.Condition()
         self._grace_ends = math.inf
-        self._completions: list[tuple[Completion, Future[None]]] = []
+        self._completions: list[tuple[Completion, Future[Any]]] = []
         self._completing = threading.Lock()
 
     def run(self) -> None:
-        """Work until SIGINT, SIGTERM or `stop`, and then shut down. A second signal ends the process.
+        """Work until SIGINT, SIGTERM or `stop`, and then shut down. Another signal, at least two seconds later, ends the process.
 
-        It outlasts outages of the server, but raises if the server rejects its claims, for example because the API key is invalid.
+        It outlasts outages of the server, but raises if the server rejects its claims, for example because the API key is invalid. If too
+        many handlers hang, it raises `StuckError`, and ends the process five seconds later if they keep it alive.
+
+        Outside the main thread, it neither handles signals nor ends the process.
         """
-        is_main = threading.current_thread() is threading.main_thread()
-        previous = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM) if is_main}
-
-        def on_signal(*_: object) -> None:
-            for number in previous:
-                signal.signal(number, signal.SIG_DFL)
-            self.stop()
-
-        try:
-            for number in previous:
-                signal.signal(number, on_signal)
+        self._owns_process = threading.current_thread() is threading.main_thread()
+        with stop_on_signal(self.stop) if self._owns_process else nullcontext():
             asyncio.run(self.run_async())
-        finally:
-            for number, handler in previous.items():
-                signal.signal(number, handler)
 
     async def run_async(self) -> None:
-        """Like `run`, but with the async handlers on your event loop. It handles no signals, so call `stop` or cancel its task."""
+        """Like `run`, but with the async handlers on your event loop.
+
+        It handles no signals, so call `stop` or cancel its task. After a `StuckError`, it is up to you to end the process.
+        """
         self._loop = asyncio.get_running_loop()
         # The default executor has few threads, and the application needs them.
         executor = ThreadPoolExecutor(1)
@@ -206,6 +189,20 @@ class Worker:
             self._grace_ends = min(self._grace_ends, time.monotonic() + self._grace_seconds)
             self._changed.notify_all()
 
+    def health(self) -> Health:
+        """Return the worker's state, for a health check or a metric. It sends no request, and any thread can call it."""
+        with self._changed:
+            health: Health = {"status": "ok", "running": len(self._running), "stuck": sum(job._is_stuck for job in self._running)}
+        if not self._is_working:
+            health["status"] = "stopped"
+        elif self._is_stopping():
+            health["status"] = "stopping"
+        elif health["stuck"]:
+            health["status"] = "degraded"
+        elif not self._is_connected:
+            health["status"] = "disconnected"
+        return health
+
     def _is_stopping(self) -> bool:
         return self._grace_ends < math.inf
 
@@ -216,18 +213,29 @@ class Worker:
             return list(self._running)
 
     def _work(self) -> None:
-        def is_idle() -> bool:
-            return not self._running
+        self._is_working = True
+        with reset_in_children(self._reset):
+            try:
+                self._claim_jobs()
+            finally:
+                self._shut_down()
+                self._is_working = False
+        if self._stuck_error:
+            # A handler can block the event loop, or wait for a thread that Python joins when it exits.
+            if self._owns_process:
+                exit_after(EXIT_SECONDS)
+            raise self._stuck_error
 
-        try:
-            self._claim_jobs()
-        finally:
-            self.stop()
-            for job in self._wait(is_idle, self._grace_ends - time.monotonic()):
-                job._stop()
-            for job in self._wait(is_idle, UNWIND_SECONDS):
-                _in_thread(self._finish, job, job._failure("given_back"))
-            self._wait(is_idle, UNWIND_SECONDS + self._report_timeout)
+    def _shut_down(self) -> None:
+        def is_idle() -> bool:
+            return all(job._is_stuck for job in self._running)
+
+        self.stop()
+        for job in self._wait(is_idle, self._grace_ends - time.monotonic()):
+            job._stop()
+        for job in self._wait(is_idle, UNWIND_SECONDS):
+            self._abandon(job, job._failure("given_back"))
+        self._wait(lambda: all(job._reported.is_set() for job in self._running), UNWIND_SECONDS + self._report_timeout)
 
     def _claim_jobs(self) -> None:
         name = self._name or f"{socket.gethostname()}-{os.getpid()}"
@@ -244,26 +252,35 @@ class Worker:
                 return
             claim["max"], began = min(self._concurrency - len(running), MAX_BATCH), time.monotonic()
             try:
-                jobs = self._stanchion.claim_jobs(self._queue, claim, max_retries=0, timeout=CLAIM_TIMEOUT_SECONDS)["jobs"]
-            except StanchionError as error:
-                if not is_outage(error):
+                response = self._stanchion.claim_jobs(self._queue, claim, max_retries=0, timeout=CLAIM_TIMEOUT_SECONDS)
+                jobs: list[RunningJob] = [RunningJob(claimed) for claimed in _field(response, "jobs", list)]
+            except Exception as error:
+                self._is_connected = False
+                if _is_refusal(error):
                     raise
                 logger.warning("cannot claim jobs from %s: %s", self._queue, error)
                 self._wait(self._is_stopping, _pause(failures, error))
                 failures += 1
                 continue
             failures = 0
-            for job in map(RunningJob, jobs):
+            self._is_connected = True
+            for job in jobs:
                 with self._changed:
                     self._running.add(job)
-                _in_thread(self._renew, job)
+                _in_thread(self._watch, job)
                 _in_thread(self._perform, job)
             # A server that is shutting down does not wait.
             if not jobs:
                 self._wait(self._is_stopping, began + 0.1 - time.monotonic())
 
     def _perform(self, job: RunningJob) -> None:
-        self._finish(job, self._handle(job))
+        job._thread_id = threading.get_ident()
+        outcome = self._handle(job)
+        job._ended.set()
+        if job._reporter.acquire(blocking=False):
+            self._finish(job, outcome)
+        else:
+            self._free_slot(job)
 
     def _handle(self, job: RunningJob) -> Completion | FailInput:
         if self._is_stopping():
@@ -271,10 +288,10 @@ class Worker:
         if job.kind not in self._handlers:
             return job._failure("unknown_kind")
         try:
-            result = self._handlers[job.kind](job)
-            if inspect.isawaitable(result):
-                result = asyncio.run_coroutine_threadsafe(self._await(job, result), self._loop).result()
-            return {"id": job.id, "attempt": job.attempt, "lease": job.claimed["lease"], "result": _checked_result(result)}
+            result = None
+            with self._around(job):
+                result = self._call_handler(job)
+            return {"id": job.id, "attempt": job.attempt, "lease": job.claimed["lease"], "result": _storable(job, result)}
         # Even `SystemExit` must end the attempt, or its lease would be renewed until the timeout.
         except BaseException as error:
             if job._stopped.is_set():
@@ -282,39 +299,96 @@ class Worker:
             if isinstance(error, Snooze):
                 return {**job._failure("snoozed"), "retry_after_seconds": error.seconds}
             logger.warning("%s %s failed", job.kind, job.id, exc_info=error)
-            # Unlike `str`, this works for an exception with a broken `__str__`.
-            message = "".join(traceback.format_exception_only(error)).strip()
-            failure = job._failure("permanent" if isinstance(error, PermanentError) else "error", message)
+            failure = job._failure("permanent" if isinstance(error, PermanentError) else "error", describe(error))
             return {**failure, "retry_after_seconds": error.seconds} if isinstance(error, RetryError) else failure
 
+    def _call_handler(self, job: RunningJob) -> object:
+        # The hook may have waited, for example for a connection, while the job timed out.
+        job.check()
+        with ForkBoundary():
+            result = self._handlers[job.kind](job)
+        while inspect.isawaitable(result):
+            result = asyncio.run_coroutine_threadsafe(self._await(job, result), self._loop).result()
+        if inspect.isgenerator(result) or inspect.isasyncgen(result):
+            raise PermanentError("the handler returned a generator, whose code has not run")
+        return result
+
     async def _await(self, job: RunningJob, work: Awaitable[object]) -> object:
-        task = asyncio.ensure_future(work)
+        task = asyncio.current_task()
+        assert task
+        job._awaitable = work
         job._cancel_task = lambda: self._loop.call_soon_threadsafe(task.cancel)
         if job._stopped.is_set():
-            task.cancel()
-        return await task
+            if inspect.iscoroutine(work):
+                work.close()
+            raise asyncio.CancelledError
+        with ForkBoundary():
+            return await work
+
+    def _watch(self, job: RunningJob) -> None:
+        self._renew(job)
+        if job._ended.wait(job._deadline - time.monotonic()):
+            return
+        stack = job._stack()
+        self._abandon(job, job._failure("timeout"))
+        logger.warning("%s %s timed out after %g s%s", job.kind, job.id, job.claimed["timeout_seconds"], stack)
+        if job._ended.wait(self._stuck_seconds):
+            return
+        logger.error("%s %s is stuck: its handler ignores the timeout and keeps its slot%s", job.kind, job.id, job._stack())
+        with self._changed:
+            job._is_stuck = True
+            stuck = self.health()["stuck"]
+            if stuck >= self._max_stuck and not self._stuck_error:
+                self._stuck_error = StuckError(f"{stuck} of {self._concurrency} slots are stuck, so this process must be restarted")
+                logger.error("shutting down: %s", self._stuck_error)
+                self.stop()
+            self._changed.notify_all()
 
     def _renew(self, job: RunningJob) -> None:
-        """Send three heartbeats in each lease period. An interval starts before its request, so a slow one does not delay the next."""
-        interval, began = job.claimed["lease_seconds"] / 3, time.monotonic()
-        while not job._is_lost and not job._reported.wait(began + interval - time.monotonic()):
-            began = time.monotonic()
-            heartbeat: HeartbeatInput = {"attempt": job.attempt, "lease": job.claimed["lease"], "progress": job._progress}
-            try:
-                renewed = self._stanchion.extend_job_lease(
-                    job.id, heartbeat, max_retries=0, timeout=min(interval, HEARTBEAT_TIMEOUT_SECONDS)
-                )
-                if renewed["cancel_requested"]:
-                    job._stop()
-            except LOST:
-                job._is_lost = True
+        """Send at least three heartbeats in each lease period. A pause starts before its request, so a slow one does not delay the next.
+
+        They end just before the timeout. A later one would fail the attempt, even if it has finished and only waits for its report.
+        """
+        longest_pause = job.claimed["lease_seconds"] / 3
+        pause = min(longest_pause, HEARTBEAT_SECONDS)
+        began = time.monotonic()
+        progress = None
+        has_failed = False
+        while not job._is_lost:
+            # A server that is in trouble gets only the heartbeats that the lease needs.
+            due = began + (longest_pause if has_failed else pause)
+            is_reported = job._reported.wait(min(PROGRESS_SECONDS, due - time.monotonic()))
+            now = time.monotonic()
+            if is_reported or now >= job._deadline - min(pause, PROGRESS_SECONDS):
+                return
+            if now >= due or (job._progress != progress and not has_failed):
+                began = now
+                progress = job._progress
+                has_failed = not self._send_heartbeat(job, min(longest_pause, HEARTBEAT_TIMEOUT_SECONDS))
+                self._is_connected = not has_failed
+
+    def _send_heartbeat(self, job: RunningJob, timeout: float) -> bool:
+        """Return whether the server has responded."""
+        heartbeat: HeartbeatInput = {"attempt": job.attempt, "lease": job.claimed["lease"], "progress": job._progress}
+        try:
+            response = self._stanchion.extend_job_lease(job.id, heartbeat, max_retries=0, timeout=timeout)
+            if _field(response, "cancel_requested", bool):
                 job._stop()
-            except StanchionError as error:
-                logger.warning("cannot renew the lease of %s: %s", job.id, error)
+        except LOST:
+            job._is_lost = True
+            self._abandon(job, job._failure("given_back"))
+        except Exception as error:
+            logger.warning("cannot renew the lease of %s: %s", job.id, error)
+            return False
+        return True
+
+    def _abandon(self, job: RunningJob, failure: FailInput) -> None:
+        """End the attempt without waiting for its handler, unless it already has an outcome."""
+        if job._reporter.acquire(blocking=False):
+            job._stop()
+            _in_thread(self._finish, job, failure)
 
     def _finish(self, job: RunningJob, outcome: Completion | FailInput) -> None:
-        if not job._reporter.acquire(blocking=False):
-            return
         try:
             if job._is_lost:
                 logger.warning("%s %s: lease lost", job.kind, job.id)
@@ -322,48 +396,60 @@ class Worker:
                 self._report(job, outcome)
         finally:
             job._reported.set()
-            with self._changed:
-                self._running.remove(job)
-                self._changed.notify_all()
+            self._free_slot(job)
+
+    def _free_slot(self, job: RunningJob) -> None:
+        with self._changed:
+            if job._ended.is_set() and job._reported.is_set():
+                self._running.discard(job)
+            self._changed.notify_all()
 
     def _report(self, job: RunningJob, outcome: Any) -> None:
         """Repeat a report until the server has it. That is safe, because the lease lets the server apply it only once."""
         deadline, failures = time.monotonic() + REPORT_SECONDS, 0
         while True:
             try:
+                response: object
                 if "result" not in outcome:
-                    self._stanchion.fail_job(job.id, outcome, **self._once)
+                    response = self._stanchion.fail_job(job.id, outcome, **self._once)
                 # Only the first try shares a request, so that one bad result cannot fail the others again.
                 elif failures == 0:
-                    self._complete(outcome)
+                    response = self._complete(outcome)
                 else:
-                    self._stanchion.complete_job(
+                    response = self._stanchion.complete_job(
                         job.id, {"attempt": job.attempt, "lease": outcome["lease"], "result": outcome["result"]}, **self._once
                     )
+                _field(response, "id", str)
+                _field(response, "state", str)
                 return
-            except StanchionError as error:
-                is_rejected = isinstance(error, ProblemError) and error.status in (400, 413, 422) and failures > 0
+            except Exception as error:
+                is_invalid = isinstance(error, ProblemError) and error.status in (400, 413, 422)
+                is_rejected = is_invalid and _is_refusal(error) and failures > 0
                 was_stopping = self._is_stopping()
                 left = min(deadline, self._grace_ends + 2 * UNWIND_SECONDS) - time.monotonic()
-                if is_rejected and "result" in outcome:
-                    outcome = job._failure("permanent", f"the server rejected the result: {error}")
+                if is_rejected and outcome.get("result") is not None:
+                    logger.warning("%s %s is completed without its result: %s", job.kind, job.id, error)
+                    outcome = {**outcome, "result": None}
                 elif is_rejected or isinstance(error, LOST) or left <= 0:
                     return logger.warning("cannot report on %s %s: %s", job.kind, job.id, error)
                 # The beginning of a shutdown cuts a pause short, because it brings a nearer deadline.
                 self._wait((lambda: False) if was_stopping else self._is_stopping, min(_pause(failures, error), left))
                 failures += 1
 
-    def _complete(self, completion: Completion) -> None:
+    def _complete(self, completion: Completion) -> object:
         """Complete a job together with the others that finish while a request is in flight."""
-        done: Future[None] = Future()
+        done: Future[Any] = Future()
         with self._changed:
             self._completions.append((completion, done))
         with self._completing:
             while not done.done():
                 self._send_completions()
-        done.result()
+        result = done.result()
+        if "problem" in result:
+            raise problem_error(result["problem"])
+        return result
 
-    def _take_completions(self, count: int) -> list[tuple[Completion, Future[None]]]:
+    def _take_completions(self, count: int) -> list[tuple[Completion, Future[Any]]]:
         with self._changed:
             batch, self._completions = self._completions[:count], self._completions[count:]
             return batch
@@ -371,18 +457,15 @@ class Worker:
     def _send_completions(self) -> None:
         batch = self._take_completions(MAX_BATCH)
         try:
-            results: list[Any] = self._stanchion.complete_jobs({"jobs": [completion for completion, _ in batch]}, **self._once)["results"]
-            pairs = list(zip(batch, results, strict=True))
+            response = self._stanchion.complete_jobs({"jobs": [completion for completion, _ in batch]}, **self._once)
+            pairs = list(zip(batch, _field(response, "results", list), strict=True))
         except Exception as error:
             # The waiting ones fail too, so that they do not sit through one timeout for each batch.
             for _, done in batch + self._take_completions(self._concurrency):
                 done.set_exception(error)
             return
         for (_, done), result in pairs:
-            if "problem" in result:
-                done.set_exception(problem_error(result["problem"]))
-            else:
-                done.set_result(None)
+            done.set_result(result)
 
 
 def _in_thread(function: Callable[..., None], *arguments: object) -> None:
@@ -395,20 +478,22 @@ def _pause(failures: int, error: Exception) -> float:
     return backoff(failures) + min(retry_after or 0, MAX_RETRY_AFTER_SECONDS)
 
 
-def _clamp(value: float, maximum: int) -> int:
-    return math.ceil(min(max(0, value), maximum))
+def _is_refusal(error: Exception) -> bool:
+    """Return whether the server itself has refused a request. A proxy can respond with any status while the server is replaced."""
+    return isinstance(error, ProblemError) and error.type != "unknown" and not is_outage(error)
 
 
-def _truncate(message: str) -> str:
-    return message[:MAX_MESSAGE_LENGTH].encode(errors="replace").decode()
+def _field(response: object, name: str, expected: type) -> Any:
+    """Return a field that the server always sends. A proxy's maintenance page can have the status 200, and can even be JSON."""
+    if not isinstance(response, dict) or not isinstance(response.get(name), expected):
+        raise NetworkError(f"the response has no valid `{name}`, so it does not come from Stanchion")
+    return response[name]
 
 
-def _checked_result(result: object) -> object:
-    """The handler has done its work, so a result that cannot be stored must not make it run again."""
+def _storable(job: RunningJob, value: object) -> object:
+    """The handler has done its work, so a result that cannot be stored must not fail the job."""
     try:
-        size = len(encode(result))
-    except (TypeError, ValueError) as error:
-        raise PermanentError(f"the result is not JSON: {error}") from error
-    if size > MAX_RESULT_BYTES:
-        raise PermanentError(f"the result has more than {MAX_RESULT_BYTES} bytes")
-    return result
+        return as_result(value)
+    except Exception as error:
+        logger.warning("%s %s is completed without its result: %s", job.kind, job.id, error)
+        return None
