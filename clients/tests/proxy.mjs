@@ -10,6 +10,7 @@
 //   break     the request's body turns out to be damaged after the response has begun
 //   moved     the server does not see the request, and the client is redirected
 //   401, 429:SECONDS, 503:SECONDS   the server does not see the request, and the client gets this status with `Retry-After`
+//   [STATUS, HEADERS, BODY]         the server does not see the request, and the client gets this response
 //
 // With "lease": SECONDS in the plan, claims report that lease instead of the real one. A worker then sends frequent heartbeats, but does
 // not lose its job if the machine stalls.
@@ -33,6 +34,7 @@ async function handle(request, response) {
     seen.push({ path, key: request.headers["idempotency-key"], body: body.toString(), ms: performance.now() });
     fault = faults.shift() ?? "pass";
   }
+  if (Array.isArray(fault)) return response.writeHead(fault[0], fault[1]).end(fault[2]);
   if (fault === "moved") return response.writeHead(301, { location: "https://moved.example/" }).end();
   const [status, seconds = "0"] = fault.split(":");
   if (TYPES[status]) {

@@ -60,11 +60,10 @@ test_python() {
     export PYTHONPATH=$work/site
     # Without the libraries of the tests.
     python -S -c 'import stanchion.asgi, stanchion.webhooks, stanchion.worker'
-    cp "$tests/python/worker.py" .
+    cp "$tests"/python/{worker,job_kinds,event_types}.py .
     python "$tests/samples.py" extract python
-    cp "$tests/python/event_types.py" .
     mypy --strict --package stanchion --module event_types
-    mypy --strict --allow-untyped-defs --allow-untyped-calls --allow-incomplete-defs worker.py sample_*.py
+    mypy --strict --allow-untyped-defs --allow-untyped-calls --allow-incomplete-defs worker.py job_kinds.py sample_*.py
     WORKER="python worker.py" "${pytest[@]}" "$tests/python" "$tests/test_worker.py"
     python "$tests/samples.py" run python
 }
@@ -77,6 +76,7 @@ test_apps() {
     python -m venv --without-pip venv
     pip --python venv install --quiet --disable-pip-version-check --no-compile stanchion_client-*.whl --requirement apps/requirements.txt
     cd apps
+    export HANDBOOK=$clients/../docs
     npm install --no-audit --no-fund --prefer-offline --loglevel=error "$work"/stanchion-client-*.tgz
     PATH=$work/venv/bin:$PWD/node_modules/.bin:$PATH "${pytest[@]}" --confcutdir "$work" "$@"
 }

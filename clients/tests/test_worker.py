@@ -3,60 +3,17 @@
 import itertools
 import json
 import os
+import re
 import signal
-import subprocess
-import uuid
 
 import httpx
-import pytest
 
 from waiting import eventually
-
-
-class Queue:
-    """A new queue, with at most one worker process."""
-
-    def __init__(self, client, log):
-        self.client, self.log, self.name, self.process = client, log, f"q{uuid.uuid4().hex}", None
-
-    def start(self, url=os.environ["BASE"], key=os.environ["KEY"], lease=60, grace=600, concurrency=4):
-        arguments = map(str, [url, key, self.name, lease, grace, concurrency])
-        with self.log.open("w") as log:
-            self.process = subprocess.Popen([*os.environ["WORKER"].split(), *arguments], stdout=log, stderr=log)
-
-    def enqueue(self, kind, **args):
-        # On a busy machine, a short lease can expire several times in a row.
-        return self.client.enqueue_job({"queue": self.name, "kind": kind, "args": args, "policy": {"max_lost_leases": 100}})["id"]
-
-    def begin(self, kind, **args):
-        id = self.enqueue(kind, **args)
-        self.wait_for_line(f"begins {id}")
-        return id
-
-    def job(self, id, **fields):
-        return eventually(lambda: self.client.get_job(id), lambda job: fields.items() <= job.items())
-
-    def wait_for_line(self, text):
-        eventually(self.log.read_text, lambda log: text in log)
-
-    def stop(self):
-        self.process.terminate()
-        assert self.process.wait(120) == 0
-
-
-@pytest.fixture
-def queue(direct, tmp_path):
-    queue = Queue(direct, tmp_path / "worker.log")
-    yield queue
-    queue.process.kill()
-    queue.process.wait()
-    print(queue.log.read_text())
 
 
 def test_each_end_of_a_handler_is_reported(queue):
     greeting, flaky, snoozed = queue.enqueue("greet", name="Ann"), queue.enqueue("flaky"), queue.enqueue("snooze")
     broken, strange, inherited = queue.enqueue("broken"), queue.enqueue("strange"), queue.enqueue("constructor")
-    results = [queue.enqueue("result", form=form) for form in ["large", "cyclic", "surrogate", "nan"]]
     failing, unprintable = (
         queue.client.enqueue_job({"queue": queue.name, "kind": kind, "policy": {"max_attempts": 1}})["id"]
         for kind in ["bug", "unprintable"]
@@ -71,14 +28,43 @@ def test_each_end_of_a_handler_is_reported(queue):
     queue.job(unprintable, state="dead", lost_leases=0)
     queue.job(strange, state="parked")
     queue.job(inherited, state="parked")
-    for id in results:
-        job = queue.job(id, state="dead")
-        assert (job["reason"], job["attempt"]) == ("permanent", 1)
     for number in ["9007199254740993", "0.12345678901234567890123"]:
         body = f'{{"queue": "{queue.name}", "kind": "greet", "args": {{"name": {number}}}}}'
         headers = {"authorization": f"Bearer {os.environ['KEY']}", "content-type": "application/json"}
         id = httpx.post(f"{os.environ['BASE']}/v1/jobs", content=body, headers=headers, timeout=60).json()["id"]
         assert queue.job(id, state="completed")["result"] == {"greeted": number}
+
+
+def test_finished_work_is_completed_whatever_it_returns(queue):
+    dated = queue.enqueue("result", form="date")
+    unstorable = [queue.enqueue("result", form=form) for form in ["large", "cyclic", "surrogate", "nan"]]
+    never_run = queue.enqueue("generator")
+    queue.start()
+    assert queue.job(dated, state="completed")["result"]["sent"][0].startswith("2030-01-02T03:04:05")
+    for id in unstorable:
+        job = queue.job(id, state="completed")
+        assert (job.get("result"), job["attempt"]) == (None, 1)
+        queue.wait_for_line(f"{id} is completed without its result")
+    assert "generator" in queue.job(never_run, state="dead")["message"]
+
+
+def test_a_dead_letter_shows_the_stack_and_the_root_cause(queue):
+    ids = [queue.enqueue("wrapped", {"max_attempts": 1}, depth=depth, padding=padding) for depth, padding in [(1, 0), (20, 5000)]]
+    queue.start()
+    for id in ids:
+        message = queue.job(id, state="dead")["message"]
+        assert "cannot send" in message.splitlines()[0]
+        assert re.search(r"\nCaused by \w*Error: no route\n +at connect \(.*:\d+\)", message), message
+
+
+def test_progress_cancellations_and_timeouts_do_not_depend_on_the_lease(queue):
+    queue.start(lease=3600)
+    late = queue.enqueue("slow", {"max_attempts": 1, "timeout_seconds": 1}, seconds=600)
+    id = queue.begin("slow", seconds=600)
+    queue.job(id, progress={"percent": 50, "message": "working"})
+    queue.client.cancel_job(id)
+    queue.job(id, state="cancelled")
+    assert "longer than 1s" in queue.job(late, state="dead", attempt=1)["message"]
 
 
 def test_heartbeats_keep_a_lease_and_carry_progress_and_cancellations(queue, faults):

@@ -5,6 +5,7 @@ import signal
 import sys
 import threading
 import time
+from datetime import datetime
 from typing import Any
 
 from stanchion import Stanchion
@@ -44,7 +45,17 @@ def unprintable(job: RunningJob) -> None:
 def result(job: RunningJob) -> object:
     cyclic: list[Any] = []
     cyclic.append(cyclic)
-    return {"large": "x" * 5000, "cyclic": cyclic, "surrogate": "\ud800", "nan": float("nan")}[job.args["form"]]
+    date = {"sent": [datetime(2030, 1, 2, 3, 4, 5)]}
+    return {"date": date, "large": "x" * 5000, "cyclic": cyclic, "surrogate": "\ud800", "nan": float("nan")}[job.args["form"]]
+
+
+def connect(depth: int, padding: int) -> None:
+    if depth == 0:
+        raise OSError("no route")
+    try:
+        connect(depth - 1, padding)
+    except Exception as error:
+        raise RuntimeError("cannot send" + "!" * padding) from error
 
 
 async def slow(job: RunningJob) -> None:
@@ -79,6 +90,8 @@ handlers: dict[str, Handler] = {
     "snooze": snooze,
     "broken": broken,
     "result": result,
+    "generator": lambda job: (step for step in [1]),
+    "wrapped": lambda job: connect(**job.args),
     "slow": slow,
     "blocking": blocking,
     "stuck": stuck,

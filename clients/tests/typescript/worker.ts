@@ -14,6 +14,15 @@ async function slow(job: RunningJob<{ seconds: number }>) {
   await sleep(job.attempt === 1 ? job.args.seconds * 1000 : 0, undefined, { signal: job.signal });
 }
 
+function connect(depth: number, padding: number) {
+  if (depth === 0) throw new Error("no route");
+  try {
+    connect(depth - 1, padding);
+  } catch (cause) {
+    throw new Error("cannot send" + "!".repeat(padding), { cause });
+  }
+}
+
 await new Worker(new Stanchion(url, { apiKey }), {
   queue,
   leaseSeconds: Number(lease),
@@ -34,11 +43,14 @@ await new Worker(new Stanchion(url, { apiKey }), {
       if (job.attempt === 1) throw new Snooze(0);
     },
     broken: () => Promise.reject(new PermanentError("it can never succeed")),
-    result(job: RunningJob<{ form: "large" | "cyclic" | "surrogate" | "nan" }>) {
+    result(job: RunningJob<{ form: "date" | "large" | "cyclic" | "surrogate" | "nan" }>) {
       const cyclic: unknown[] = [];
       cyclic.push(cyclic);
-      return { large: "x".repeat(5000), cyclic, surrogate: "\ud800", nan: NaN }[job.args.form];
+      const date = { sent: [new Date("2030-01-02T03:04:05Z")] };
+      return { date, large: "x".repeat(5000), cyclic, surrogate: "\ud800", nan: NaN }[job.args.form];
     },
+    *generator() {},
+    wrapped: (job) => connect(job.args.depth, job.args.padding),
     slow,
     blocking: slow,
     stuck: (job) => new Promise(() => begin(job)),
