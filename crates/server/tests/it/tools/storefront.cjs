@@ -1,239 +1,332 @@
-// Uses `examples/storefront` like a shopper. Arguments: the origins of the API and of the shop, and the path of `orders.js`.
+// Copies `examples/storefront` into the working directory, starts it as its README says, and shops in it.
+// It needs the variables STANCHION_URL and STANCHION_ADMIN_KEY of an empty server, and a free PORT.
 const assert = require("node:assert/strict");
-const { execFileSync, execSync } = require("node:child_process");
+const { execSync, spawn } = require("node:child_process");
+const fs = require("node:fs");
+const { createRequire } = require("node:module");
+const path = require("node:path");
 const { setTimeout: sleep } = require("node:timers/promises");
+const { parseEnv } = require("node:util");
+const axe = require("axe-core");
 const { chromium } = require("playwright-core");
 
-const [api, shop, ordersScript] = process.argv.slice(2);
+const { STANCHION_URL: apiUrl, STANCHION_ADMIN_KEY: adminKey, PORT } = process.env;
+const shopUrl = `http://127.0.0.1:${PORT}`;
+const REPOSITORY = path.join(__dirname, "../../../../..");
+const COPY = path.resolve("examples/storefront");
+// Both are shorter than the lifetime of the shop's cache, so only a webhook can refresh a page in time.
 const DEADLINE_MS = 60_000;
-const HOSTILE = `<img src=x onerror="window.injected=1"><script>window.injected=1</script>`;
+const TOTAL_MS = 570_000;
+const HOSTILE = `</script><script>window.injected=1</script>`;
 
-async function send(method, route, body) {
-  const headers = { authorization: `Bearer ${process.env.STANCHION_KEY}`, "content-type": "application/json" };
-  const response = await fetch(api + route, { method, headers, body: JSON.stringify(body) });
-  assert.ok(response.ok, await response.text());
+const readSettings = () => parseEnv(fs.readFileSync(`${COPY}/.env.local`, "utf8"));
+const readExample = (name) => fs.readFileSync(`${REPOSITORY}/docs/examples/tutorial/${name}`);
+const installed = createRequire(`${COPY}/package.json`);
+const pageErrors = [];
+let admin, etagOf, settings, browser;
+
+async function startShop() {
+  const files = execSync("git ls-files examples/storefront clients/typescript", { cwd: REPOSITORY, encoding: "utf8" });
+  for (const file of files.trim().split("\n")) fs.cpSync(path.join(REPOSITORY, file), file);
+  const env = { ...process.env, NEXT_TELEMETRY_DISABLED: "1", NODE_PATH: "" };
+  // The shop gets its own process group, so that npm and the build end with it.
+  const shop = spawn("node", ["examples/storefront/scripts/demo.js"], { env, detached: true, stdio: ["ignore", "pipe", "inherit"] });
+  process.on("exit", () => shop.exitCode === null && process.kill(-shop.pid, "SIGKILL"));
+  shop.on("exit", () => assert.fail("the shop has ended"));
+  shop.stdout.pipe(process.stdout);
+  await new Promise((resolve) => shop.stdout.on("data", (text) => text.includes("The shop is open") && resolve()));
 }
 
-const post = (route, body) => send("POST", route, body);
-
-async function read(route) {
-  return (await fetch(api + route, { headers: { authorization: `Bearer ${process.env.STANCHION_KEY}` } })).json();
-}
-
-// Waits until an item of a search meets a condition, which also gets the search's category.
-async function searchable(query, condition) {
-  for (const end = Date.now() + DEADLINE_MS; Date.now() < end; await sleep(50)) {
-    const { items = [], category } = await (await fetch(`${api}/v1/search?${query}`)).json();
-    if (items.some((item) => condition(item, category))) return;
+// Repeats a check until it no longer throws.
+async function eventually(check) {
+  for (const end = Date.now() + DEADLINE_MS; ; await sleep(200)) {
+    try {
+      return await check();
+    } catch (error) {
+      if (Date.now() > end) throw error;
+    }
   }
-  assert.fail(`no such item in ${query}`);
 }
 
-// A tab that records its API requests and its errors.
+// A browser with its own cookies.
 class Shopper {
-  requests = [];
-  errors = [];
+  static async arrive(options) {
+    const shopper = new Shopper();
+    shopper.page = await browser.newPage({ baseURL: shopUrl, ...options });
+    shopper.page.setDefaultTimeout(DEADLINE_MS);
+    shopper.page.on("pageerror", (error) => pageErrors.push(error));
+    return shopper;
+  }
 
-  constructor(page) {
-    this.page = page;
-    page.setDefaultTimeout(DEADLINE_MS);
-    page.on("pageerror", (error) => this.errors.push(error));
-    page.on("request", (request) => {
-      if (request.resourceType() !== "image" && !request.url().startsWith(`${shop}/`)) this.requests.push(request);
+  follow = (name) => this.page.getByRole("link", { name }).first().click();
+  press = (name) => this.page.getByRole("button", { name }).click();
+  texts = (selector) => this.page.locator(selector).allTextContents();
+  sees = (selector, ...texts) => eventually(async () => assert.deepEqual(await this.texts(selector), texts));
+
+  // Loads a page again and again, until it has the texts.
+  finds = (url, selector, ...texts) =>
+    eventually(async () => {
+      await this.page.goto(url);
+      assert.deepEqual(await this.texts(selector), texts);
     });
+
+  async add(slug) {
+    await this.finds(`/products/${slug}`, ".offer button:enabled", "Add to cart");
+    await this.press("Add to cart");
+    await this.sees("h1", "Your cart");
   }
 
-  // Runs an action that opens a page, checks that the page needed one request, and returns the body of the response. A product page
-  // also asks for recommendations, but does not wait for them.
-  async open(action, status = 200, showsError = status !== 200) {
-    await Promise.all([this.page.waitForEvent("load"), action()]);
-    await this.page.waitForSelector("main:not([aria-busy])");
-    // This fails for an image that cannot be loaded.
-    await this.page.evaluate(() => Promise.all([...document.querySelectorAll("img[src]")].map((image) => image.decode())));
-    const all = this.requests.splice(0);
-    const requests = all.filter((it) => !new URL(it.url()).pathname.endsWith("/related"));
-    assert.equal(all.length - requests.length, new URL(this.page.url()).searchParams.has("product") ? 1 : 0);
-    assert.equal(requests.length, 1, `${this.page.url()}: ${requests.map((it) => it.url())}`);
-    for (const request of all) assert.equal((await request.allHeaders()).authorization, undefined);
-    const response = await requests[0].response();
-    assert.equal(response?.status(), status, await this.text("main"));
-    assert.equal(await this.page.getByRole("alert").count(), showsError ? 1 : 0, await this.text("main"));
-    assert.deepEqual(this.errors, []);
-    return response.json();
+  // Goes to the payment page, and returns the only reservation that is held.
+  async checkOut() {
+    await this.press("Check out");
+    await this.sees("h1", "Payment");
+    return onlyHold();
   }
 
-  visit = (query, status, showsError) => this.open(() => this.page.goto(`${shop}/?${query}`), status, showsError);
-  follow = (selector) => this.open(() => this.page.locator(selector).first().click());
-  text = (selector) => this.page.locator(selector).first().textContent();
-  names = () => this.page.locator(".card h2").allTextContents();
+  // Checks that the page is accessible, fits a phone, and contains no secret.
+  async audit() {
+    const { page } = this;
+    await eventually(async () => assert.ok(await page.title()));
+    await page.evaluate(axe.source);
+    const { violations } = await page.evaluate(() => axe.run());
+    assert.deepEqual(
+      violations.map(({ id, nodes }) => `${page.url()}: ${id}: ${nodes[0].html}`),
+      [],
+    );
+    const size = page.viewportSize();
+    await page.setViewportSize({ width: 360, height: 740 });
+    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360, page.url());
+    await page.setViewportSize(size);
+    assert.doesNotMatch(await page.content(), /stn_|whsec_/);
+  }
+}
+
+async function onlyHold() {
+  const { items } = await admin.listReservations({ state: "held" });
+  assert.equal(items.length, 1);
+  return admin.getReservation(items[0].id);
+}
+
+const stateOf = async ({ id }) => (await admin.getReservation(id)).state;
+const eventsDelivered = () => eventually(async () => assert.equal((await admin.getSubscription("example-storefront")).backlog, 0));
+
+async function sendWebhook(name, secret, event, time = new Date()) {
+  const { Webhook } = installed("standardwebhooks");
+  const body = JSON.stringify(event);
+  const headers = {
+    "webhook-id": "1",
+    "webhook-timestamp": String(Math.floor(time / 1000)),
+    "webhook-signature": new Webhook(secret).sign("1", time, body),
+  };
+  return (await fetch(`${shopUrl}/webhooks/${name}`, { method: "POST", headers, body })).status;
+}
+
+function reportPayment(status, hold, { id = "session", secret = settings.PAYMENT_WEBHOOK_SECRET, time } = {}) {
+  return sendWebhook("payment", secret, { id, status, lines: hold.lines, metadata: { reservationId: hold.id, etag: etagOf(hold) } }, time);
+}
+
+async function importIntoEmptyShop(shopper) {
+  assert.equal((await shopper.page.goto("/")).status(), 200);
+  await shopper.sees(".card");
+  await admin.importCatalog(readExample("catalog.ndjson"));
+  await admin.createImage("harbor-mug", readExample("mug.png"));
+  for (const sku of ["MUG-BLUE-S", "MUG-BLUE-L"]) await admin.adjustStock(sku, { delta: 50 });
+  await eventually(async () => assert.equal((await admin.getProduct("harbor-mug")).images[0].state, "ready"));
+  await eventsDelivered();
+  await shopper.finds("/", ".card:has(img) .name", "Harbor mug");
+  await shopper.page.locator(".hero img").evaluate((image) => image.decode());
+  await shopper.sees("header nav a", "Kitchen", "Textiles");
+  await shopper.audit();
 }
 
 async function browse(shopper) {
-  const { page } = shopper;
-  await searchable("sort=newest", (item) => item.images.length > 0);
-  const home = await shopper.visit("utm_source=newsletter");
-  const { featured } = await read("/v1/categories/sale");
-  assert.deepEqual(home.items.slice(0, 8).map((item) => item.id), featured);
-  assert.deepEqual(await shopper.names(), home.items.map((item) => item.name));
-  const all = await shopper.follow("text=All products");
-  assert.equal((await shopper.names()).length, 24);
-  const images = await page.evaluate(() => [...document.images].map((image) => image.naturalWidth > 0 && image.currentSrc));
-  assert.ok(images.length > 0 && images.every((url) => url.startsWith(`${api}/media/`)), String(images));
+  await shopper.follow("Kitchen");
+  await shopper.follow("Highest price");
+  await shopper.sees(".card .price", "€39.00, was €49.00", "From €14.00");
+  await shopper.follow("White 1");
+  await shopper.sees(".card .price", "€14.00");
+  await shopper.audit();
+  await shopper.follow("In stock only");
+  await shopper.sees(".toolbar p", "0 products");
+  await shopper.follow("Remove the filter White");
+  await shopper.sees(".card .name", "Harbor mug");
 
-  const second = await shopper.follow(".pages >> text=Next");
-  assert.equal(await shopper.text(".pages [aria-current]"), "2");
-  assert.ok(second.items.every((item) => !all.items.some(({ id }) => id === item.id)));
+  await shopper.page.getByRole("searchbox").fill("harbr");
+  await shopper.page.keyboard.press("Enter");
+  await shopper.sees(".toolbar p", "1 product, with “harbor” instead of “harbr”");
+  await shopper.follow("Harbor mug");
+  await shopper.follow("Large");
+  await shopper.sees(".offer .price, .availability", "€18.00", "In stock");
+  await shopper.audit();
+  // There is no large white mug.
+  await shopper.follow("White");
+  await shopper.sees(".offer .price, .availability, .offer :disabled", "€14.00", "Sold out", "Add to cart");
 
-  for (const facet of ["category", "color"]) {
-    const choice = `[name=${facet} i] .choice`;
-    const count = Number(await shopper.text(`${choice} small`));
-    assert.equal((await shopper.follow(choice)).total, count);
-    assert.equal(await shopper.text(`${choice}[aria-current] small`), String(count));
+  for (const section of ["products", "categories", "orders", "pay"]) {
+    assert.equal((await fetch(`${shopUrl}/${section}/unknown`)).status, 404, section);
   }
-  const lowest = page.getByLabel("Lowest price");
-  await lowest.pressSequentially("2,050");
-  assert.equal(await lowest.evaluate((input) => input.validity.valid), false);
-  await lowest.clear();
-  await lowest.pressSequentially("20,5");
-  await shopper.follow("button:text-is('Go')");
-  assert.equal(new URL(page.url()).searchParams.get("price_min"), "2050");
-  await shopper.follow("text=In stock only");
-  const cheapest = await shopper.open(() => page.getByLabel("Sort by").selectOption("price"));
-  assert.ok(cheapest.items[0].variant.price.amount >= 2050);
-
-  await shopper.visit(`product=${all.items[0].id}`);
-  assert.equal(await shopper.text("h1"), all.items[0].name);
-  await shopper.visit("product=unknown", 404);
-  await shopper.visit("category=unknown", 200, true);
-  assert.match(await shopper.text("[role=alert]"), /“unknown” was not found/);
-
-  // The demo sells in euros. `Intl` knows no decimals for rupees, but the API does.
-  const [yen, rupees, withPaisa] = await page.evaluate(async () => {
-    const { money } = await import("./money.js");
-    return [money("1999", "JPY"), money("5000.00", "PKR"), money("5000.50", "PKR")];
-  });
-  assert.equal(yen, "¥1,999");
-  assert.match(rupees, /^PKR\s5,000(\.00)?$/);
-  assert.match(withPaisa, /^PKR\s5,000\.50$/);
+  const headers = { cookie: `cart={"id":"${crypto.randomUUID()}","lines":[{"sku":"MUG-BLUE-S","quantity":-1}]}` };
+  assert.match(await (await fetch(`${shopUrl}/cart`, { headers })).text(), /Your cart is empty/);
 }
 
-async function search(shopper) {
-  await shopper.page.getByRole("searchbox").fill("rain jaket");
-  await shopper.follow("header button");
-  assert.equal(await shopper.text(".corrections a"), "rain jacket");
-  assert.match((await shopper.names())[0], /rain jacket/);
-  const product = await shopper.follow(".card");
-  assert.equal(await shopper.page.locator(".options button").count(), product.options.flatMap((it) => it.values).length);
-  assert.equal(await shopper.text(".availability"), "In stock");
+async function changePrice(shopper) {
+  await shopper.finds("/categories/kitchen?sort=price", "li:first-child .price", "From €14.00");
+  await shopper.finds("/products/harbor-mug", ".offer .price", "€14.00");
+  const { variants } = await admin.getProduct("harbor-mug");
+  await admin.modifyVariant(variants[0].id, () => ({ sale: { price: 1150 } }));
+  await shopper.finds("/products/harbor-mug", ".offer .price", "€11.50, was €14.00");
+  const [data] = await shopper.texts("script[type='application/ld+json']");
+  const offers = JSON.parse(data).hasVariant.map(({ offers }) => `${offers.price} ${path.basename(offers.availability)}`);
+  assert.deepEqual(offers, ["11.50 InStock", "18.00 InStock", "14.00 OutOfStock"]);
+  await shopper.finds("/categories/kitchen?sort=price", "li:first-child .price", "From €11.50");
 }
 
-// A product with markup in its data, a variant on sale, and one that is sold out.
-async function pickVariant(shopper) {
-  const { page } = shopper;
-  await post("/v1/products", {
-    slug: "ふろしき", name: `Furoshiki ${HOSTILE}`, status: "active", categories: ["bags"],
-    description_html: `<p><b>Cloth</b></p>${HOSTILE.replace("src=x", "")}`,
-    variants: [
-      { sku: "ODD-0", options: { Size: "S" }, regular_price: 2000, sale: { price: 1999 } },
-      { sku: "ODD-1", options: { Size: HOSTILE }, regular_price: 2000, description: HOSTILE },
-    ],
-  });
-  await post("/v1/stock/ODD-0/adjustments", { delta: 100 });
-  await searchable("q=furoshiki", (item) => item.price_range.max === 2000);
-  await shopper.visit("q=furoshiki");
-  assert.deepEqual(await shopper.names(), [`Furoshiki ${HOSTILE}`]);
-  assert.equal(await shopper.text(".price"), "From €19.99");
-  await shopper.follow(".card");
-  const shown = () => Promise.all([".price", ".availability", ".description"].map(shopper.text));
-  await page.getByRole("button", { name: "S", exact: true }).click();
-  assert.deepEqual(await shown(), ["€19.99€20.00", "In stock", "Cloth"]);
-  assert.equal(await shopper.text(".price s"), "€20.00");
-  assert.equal(await shopper.text(".description b"), "Cloth");
-  await page.getByRole("button", { name: HOSTILE }).click();
-  assert.deepEqual(await shown(), ["€20.00", "Sold out", "Cloth"]);
-  assert.equal(await shopper.text(".description.plain"), HOSTILE);
-  assert.equal(await page.evaluate(() => window.injected), undefined);
-  assert.deepEqual([shopper.requests, shopper.errors], [[], []]);
+async function renameAndArchive(shopper) {
+  const sitemap = async () => (await fetch(`${shopUrl}/sitemap.xml`)).text();
+  const moved = `${shopUrl}/products/${encodeURIComponent("エプロン")}`;
+  assert.match(await sitemap(), /categories\/kitchen<.*products\/linen-apron</s);
+  await shopper.finds("/products/linen-apron", "h1", "Linen apron");
+  await admin.modifyProduct("linen-apron", () => ({ slug: "エプロン", name: HOSTILE, description_html: `<b>Linen</b>${HOSTILE}` }));
+  await shopper.finds("/products/linen-apron", "h1, .prose b", HOSTILE, "Linen");
+  assert.equal(shopper.page.url(), moved);
+  assert.equal(await shopper.page.evaluate(() => window.injected), undefined);
+  assert.ok((await sitemap()).includes(moved));
+  await admin.modifyProduct("エプロン", () => ({ status: "archived" }));
+  await eventually(async () => assert.equal((await fetch(moved)).status, 404));
+  assert.ok(!(await sitemap()).includes(moved));
+
+  const { key } = await admin.getCategory("kitchen");
+  await admin.updateCategory(key, { slug: "cooking", in_menu: false, seo_title: "Cookware" });
+  await shopper.finds("/categories/kitchen", "title, header nav a", "Cookware · Corner Shop");
+  assert.equal(shopper.page.url(), `${shopUrl}/categories/cooking`);
 }
 
-// A category leaves the menu and gets another slug. Its old link still leads to its page.
-async function followOldLink(shopper) {
-  const { page } = shopper;
-  const { facets } = await shopper.visit("");
-  const { value: key, name, slug } = facets[0].values.find((value) => value.slug !== "sale");
-  const menuLinks = (slug) => page.locator(`.menu a[href="?category=${slug}"]`).count();
-  assert.equal(await menuLinks(slug), 1);
-  const changes = { slug: "hidden-gems", in_menu: false, seo_title: "Hidden gems", seo_description: "Only for our readers." };
-  await send("PATCH", `/v1/categories/${encodeURIComponent(key)}`, changes);
-  await searchable(`category=${slug}`, (_item, category) => category?.slug === changes.slug);
+async function competeForLastUnit(first) {
+  const shoppers = [first, await Shopper.arrive()];
+  await admin.adjustStock("TEAPOT-1", { delta: 1 });
+  for (const shopper of shoppers) await shopper.add("morning-teapot");
+  await Promise.all(shoppers.map((shopper) => shopper.press("Check out")));
+  const outcomes = await Promise.all(shoppers.map(({ page }) => page.locator("form h1, form [role=alert]").textContent()));
+  assert.deepEqual(outcomes.toSorted(), ["Payment", "Sorry, we don’t have enough of: Morning teapot."]);
+  const [winner, loser] = outcomes[0] === "Payment" ? shoppers : shoppers.toReversed();
+  for (const shopper of shoppers) await shopper.audit();
 
-  await shopper.visit("");
-  assert.deepEqual([await menuLinks(slug), await menuLinks(changes.slug)], [0, 0]);
-  await shopper.visit(`category=${slug}`);
-  assert.equal(await shopper.text("h1"), name);
-  assert.equal(await page.title(), "Hidden gems · Corner Shop");
-  assert.equal(await page.locator("meta[name=description]").getAttribute("content"), changes.seo_description);
-  assert.equal(await page.evaluate(() => location.search), "?category=hidden-gems");
+  const order = await onlyHold();
+  const id = path.basename(winner.page.url());
+  assert.equal(await reportPayment("paid", order, { id, secret: settings.SHOP_WEBHOOK_SECRET }), 401);
+  assert.equal(await reportPayment("paid", order, { id, time: new Date(Date.now() - 3_600_000) }), 401);
+  await winner.finds(`/orders/${id}`, "h1", "Payment");
+  assert.equal(await stateOf(order), "held");
+  await winner.press("Pay now");
+  await winner.sees(".cart-link, h1, .total", "Cart 0", "Thank you for your order", "Total €39.00");
+  await winner.audit();
+  for (const status of ["paid", "expired"]) assert.equal(await reportPayment(status, order, { id }), 204);
+  const { on_hand, held, confirmed } = await admin.getStock("TEAPOT-1");
+  assert.deepEqual({ on_hand, held, confirmed }, { on_hand: 1, held: 0, confirmed: 1 });
+  await winner.finds("/products/morning-teapot", ".availability", "Sold out");
+
+  // The merchant cancels the order, and a repeat of its webhook does not refund it again.
+  await admin.releaseReservation(order.id);
+  assert.equal(await reportPayment("paid", order, { id }), 204);
+  await winner.finds(`/orders/${id}`, "h1", "Your order was canceled");
+
+  // Now the loser gets the teapot, but it breaks during the payment.
+  const hold = await loser.checkOut();
+  await admin.adjustStock("TEAPOT-1", { delta: -1 });
+  await loser.press("Pay now");
+  await loser.sees("h1", "Your payment has been refunded");
+  await admin.adjustStock("TEAPOT-1", { delta: 1 });
+  assert.equal(await reportPayment("paid", hold), 204);
+  assert.equal(await stateOf(hold), "released");
 }
 
-async function lampStock() {
-  const { on_hand, held, confirmed } = await read("/v1/stock/LAST-1");
-  return { on_hand, held, confirmed };
+async function submitTwiceWithoutJavaScript() {
+  const shopper = await Shopper.arrive({ javaScriptEnabled: false });
+  await shopper.add("harbor-mug");
+  const twin = await Shopper.arrive({ javaScriptEnabled: false, storageState: await shopper.page.context().storageState() });
+  await twin.page.goto("/cart");
+  const [hold] = await Promise.all([shopper.checkOut(), twin.checkOut()]);
+  assert.equal(twin.page.url(), shopper.page.url());
+
+  // Once the cart has changed, its old payment page no longer works.
+  await shopper.page.goto("/cart");
+  await shopper.press("One more");
+  await shopper.sees(".total", "Total €23.00");
+  await twin.press("Pay now");
+  await twin.sees("h1", "Your cart");
+  assert.equal(await stateOf(hold), "released");
+
+  const canceled = await shopper.checkOut();
+  await shopper.press("Cancel payment");
+  await shopper.sees("h1", "Your cart");
+  assert.equal(await stateOf(canceled), "released");
 }
 
-// Two shoppers have the last unit in their carts, and check out at the same time.
-async function compete(shoppers) {
-  const lamp = { sku: "LAST-1", slug: "last-lamp", name: "Last lamp", categories: ["bags"], status: "active", regular_price: 4900 };
-  await post("/v1/products", lamp);
-  await post("/v1/stock/LAST-1/adjustments", { delta: 1 });
-  for (const shopper of shoppers) {
-    await shopper.visit("product=last-lamp");
-    await shopper.page.waitForSelector(".related .card");
-    assert.equal((await shopper.names()).length, 4);
-    await shopper.page.getByRole("button", { name: "Add to cart" }).click();
-    await shopper.follow("text=Cart (1)");
-    assert.deepEqual(await Promise.all([".cart li a", ".sum"].map(shopper.text)), ["Last lamp", "Total: €49.00"]);
-  }
-  const carts = await Promise.all(shoppers.map(({ page }) => page.evaluate(() => localStorage.cart)));
-  await Promise.all(shoppers.map(({ page }) => page.getByRole("button", { name: "Check out" }).click()));
-  const messages = await Promise.all(shoppers.map((shopper) => shopper.text("[role=status]:not(:empty)")));
-  assert.deepEqual([...messages].sort(), ["Sorry, we do not have enough of: Last lamp.", "Thank you for your order."]);
+async function reportPaymentsLate() {
+  const lines = [{ sku: "MUG-BLUE-L", quantity: 1 }];
+  const late = await admin.createReservation({ lines, ttl_seconds: 1 });
+  await eventually(async () => assert.equal(await stateOf(late), "expired"));
+  assert.deepEqual([await reportPayment("paid", late), await stateOf(late)], [204, "confirmed"]);
 
-  // The winner sends the order again, as after a lost response.
-  await post("/v1/stock/LAST-1/adjustments", { delta: 5 });
-  const again = await fetch(`${shop}/checkout`, { method: "POST", body: carts[messages.findIndex((it) => it.startsWith("Thank"))] });
-  assert.deepEqual([again.status, await lampStock()], [200, { on_hand: 6, held: 0, confirmed: 1 }]);
-  assert.deepEqual(shoppers.flatMap((shopper) => [...shopper.requests, ...shopper.errors]), []);
-}
-
-// The winner's order ships and comes back, and a second order is canceled. Each command runs twice, as after a lost response.
-async function handleOrders() {
-  const order = { order: crypto.randomUUID(), lines: [{ sku: "LAST-1", quantity: 2 }] };
-  assert.ok((await fetch(`${shop}/checkout`, { method: "POST", body: JSON.stringify(order) })).ok);
-  const [first, second] = (await read("/v1/reservations?state=confirmed&sku=LAST-1")).items;
-  const env = { ...process.env, STANCHION_URL: api };
-  for (const [command, expected] of [
-    [["ship", first.id, "parcel-1"], { on_hand: 5, held: 0, confirmed: 2 }],
-    [["cancel", second.id], { on_hand: 5, held: 0, confirmed: 0 }],
-    [["return", first.id, "return-1", "LAST-1", "1"], { on_hand: 6, held: 0, confirmed: 0 }],
+  for (const [edit, state] of [
+    [{ ttl_seconds: 3600 }, "confirmed"],
+    [{ lines: [{ ...lines[0], quantity: 2 }] }, "released"],
   ]) {
-    for (let run = 0; run < 2; run += 1) execFileSync(process.execPath, [ordersScript, ...command], { env });
-    assert.deepEqual(await lampStock(), expected);
+    const hold = await admin.createReservation({ lines });
+    await admin.modifyReservation(hold.id, () => edit);
+    for (const delivery of ["first", "repeat"])
+      assert.deepEqual([await reportPayment("paid", hold), await stateOf(hold)], [204, state], delivery);
   }
+}
+
+// Connecting again revokes the running shop's API key. From then on, a page loads only for as long as its data is cached.
+async function connectAgain() {
+  const status = async () => (await fetch(`${shopUrl}/products/harbor-mug`)).status;
+  await eventsDelivered();
+  assert.equal(await status(), 200);
+  const { connect } = await import(`${COPY}/scripts/connect.js`);
+  await connect({ apiUrl, adminKey, shopUrl, file: `${COPY}/.env.local` });
+  const renewed = readSettings();
+  const useKey = async (key) => (await fetch(`${apiUrl}/v1/stock`, { headers: { authorization: `Bearer ${key}` } })).status;
+  await eventually(async () => assert.deepEqual([await useKey(settings.SHOP_API_KEY), await useKey(renewed.SHOP_API_KEY)], [401, 200]));
+
+  const gap = { type: "feed.gap", data: {} };
+  assert.deepEqual([await sendWebhook("stanchion", renewed.SHOP_WEBHOOK_SECRET, gap), await status()], [401, 200]);
+  assert.equal(await sendWebhook("stanchion", settings.SHOP_WEBHOOK_SECRET, gap), 204);
+  await eventually(async () => assert.equal(await status(), 500));
 }
 
 async function main() {
-  const browser = await chromium.launch({ executablePath: execSync("command -v chromium", { encoding: "utf8" }).trim() });
-  try {
-    // Without the content security policy, the test shows that the code alone prevents script injection.
-    const shopper = new Shopper(await browser.newPage({ bypassCSP: true }));
-    for (const step of [browse, search, pickVariant, followOldLink]) await step(shopper);
-    // Each page has a browser context of its own, and so a cart of its own.
-    await compete([shopper, new Shopper(await browser.newPage())]);
-    await handleOrders();
-  } finally {
-    await browser.close();
+  setTimeout(() => assert.fail("the test has run out of time"), TOTAL_MS);
+  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
+  await startShop();
+  const client = installed("stanchion-client");
+  admin = new client.Stanchion(apiUrl, { apiKey: adminKey });
+  etagOf = client.etagOf;
+  settings = readSettings();
+  for (const file of fs.readdirSync(`${COPY}/.next/static`, { recursive: true })) {
+    if (file.endsWith(".js")) assert.doesNotMatch(fs.readFileSync(`${COPY}/.next/static/${file}`, "utf8"), /stn_|whsec_/);
   }
+
+  browser = await chromium.launch({ executablePath: execSync("command -v chromium", { encoding: "utf8" }).trim() });
+  const shopper = await Shopper.arrive();
+  const steps = [
+    importIntoEmptyShop,
+    browse,
+    changePrice,
+    renameAndArchive,
+    competeForLastUnit,
+    submitTwiceWithoutJavaScript,
+    reportPaymentsLate,
+    connectAgain,
+  ];
+  for (const step of steps) {
+    console.log(`${Math.round(process.uptime())} s: ${step.name}`);
+    await step(shopper);
+    assert.deepEqual(pageErrors, []);
+  }
+  await browser.close();
+  process.exit(0);
 }
 
 main();

@@ -1,42 +1,34 @@
-//! The shop in `examples/storefront`, in a browser.
+//! The Next.js shop in `examples/storefront`, in a browser.
 
-use stanchion_testkit::{Process, TempDir, eventually, free_port, in_repository};
+use stanchion_testkit::{Process, TempDir, free_port, in_repository};
 
 use crate::process::{DEADLINE, new_key, stanchion};
-use crate::server::Server;
+use crate::server::{Server, serve};
+
+/// The scopes that the example's README and the tutorial ask for.
+const SCOPES: &str = "ops,subscriptions:admin,catalog:read,catalog:write,stock:read,stock:write";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Chromium and Playwright"]
-async fn each_page_of_the_storefront_waits_for_one_request_without_a_key() {
+#[ignore = "needs Chromium, Playwright and an npm registry"]
+async fn the_storefront_follows_the_catalog_and_sells_the_last_unit_once() {
     let directory = TempDir::new().expect("a directory");
-    let [api, shop] = [free_port(), free_port()].map(|port| format!("127.0.0.1:{port}"));
-    let process = stanchion(directory.path())
-        .args(["serve", "--demo", "--listen", &api])
-        .env("STANCHION_SERVER__CORS_ORIGINS", format!("http://{shop}"))
-        .env("STANCHION_MEDIA__PUBLIC_URL", format!("http://{api}"));
-    let server = Server::start_demo(process).await;
-    let backend = Process::new("node")
-        .arg(in_repository("examples/storefront/server.js"))
-        .env("STANCHION_URL", &server.base)
-        .env(
-            "STANCHION_KEY",
-            new_key(stanchion(directory.path()), "stock:write").await,
-        )
-        .env("PORT", shop.trim_start_matches("127.0.0.1:"))
-        .start();
-    eventually("the shop listens", DEADLINE, async || {
-        backend.stdout().contains("listens on")
-    })
-    .await;
+    let process =
+        serve(directory.path()).env("STANCHION_WEBHOOKS__ALLOWED_NETWORKS", "127.0.0.1/32");
+    let server = Server::start(process).await;
+    let key = new_key(stanchion(directory.path()), SCOPES).await;
     let packages = std::env::var_os("STANCHION_NODE_MODULES");
     let packages = packages.expect("`cargo xtask test --all` installs Playwright");
     let browser = Process::new("node")
         .arg(in_repository("crates/server/tests/it/tools/storefront.cjs"))
-        .args([&server.base, &format!("http://{shop}")])
-        .arg(in_repository("examples/storefront/orders.js"))
+        .cwd(directory.path())
+        // npm needs the machine's settings for its registry, proxy and certificates.
+        .envs(std::env::vars_os())
         .env("NODE_PATH", packages)
-        .env("STANCHION_KEY", &server.key)
+        .env("STANCHION_URL", &server.base)
+        .env("STANCHION_ADMIN_KEY", key)
+        .env("PORT", free_port().to_string())
         .start();
+    // The script has a shorter deadline of its own, so that it can stop the shop.
     let status = browser.wait(3 * DEADLINE).await;
-    assert!(status.success(), "{}", browser.stderr());
+    assert!(status.success(), "{}{}", browser.stdout(), browser.stderr());
 }

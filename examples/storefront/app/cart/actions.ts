@@ -1,0 +1,74 @@
+"use server";
+
+// Each action returns a message for the shopper if it fails.
+import { redirect } from "next/navigation";
+import { etagOf, InsufficientStockError, type Line } from "stanchion-client";
+import { fitsInCookie, isValidLine, MAX_QUANTITY, priceLines, readCart, saveCart } from "@/lib/cart";
+import { closeSession, createSession } from "@/lib/payment-provider";
+import { stanchion } from "@/lib/stanchion";
+
+const HOLD_SECONDS = 40 * 60;
+/** The hold outlives the payment session by this much, because the webhook for a last-second payment takes a while to arrive. */
+const WEBHOOK_MARGIN_MS = 10 * 60 * 1000;
+
+async function replaceLines(lines: Line[]) {
+  if (!lines.every(isValidLine)) return `You can order up to ${MAX_QUANTITY} of each item.`;
+  if (!fitsInCookie(lines)) return "Your cart is full.";
+  // The old cart must no longer be payable. The provider's webhook then releases its units.
+  const { openSession } = await readCart();
+  if (openSession) await closeSession(openSession.id, "expired");
+  await saveCart(lines);
+}
+
+export async function addToCart(_previous: unknown, form: FormData) {
+  const sku = String(form.get("sku"));
+  const { lines } = await readCart();
+  const line = lines.find((line) => line.sku === sku);
+  if (line) line.quantity += 1;
+  else lines.push({ sku, quantity: 1 });
+  return (await replaceLines(lines)) ?? redirect("/cart");
+}
+
+export async function setQuantity(_previous: unknown, form: FormData) {
+  const quantity = Number(form.get("quantity"));
+  const { lines } = await readCart();
+  const changed = lines.map((line) => (line.sku === form.get("sku") ? { ...line, quantity } : line));
+  return replaceLines(changed.filter((line) => line.quantity !== 0));
+}
+
+export async function checkOut() {
+  const cart = await readCart();
+  if (cart.openSession) redirect(`/pay/${cart.openSession.id}`);
+  if (cart.lines.length === 0) redirect("/cart");
+  const lines = await priceLines(cart.lines);
+  if (lines.some((line) => !line.offer)) return refuse(cart.lines, "Please remove the items that are no longer for sale.");
+
+  let reservation;
+  try {
+    // A form that is submitted twice has the same cart id both times, so it gets one reservation and one payment session.
+    reservation = await stanchion.createReservation(
+      { lines: cart.lines, ttl_seconds: HOLD_SECONDS },
+      { idempotencyKey: `cart-${cart.id}` },
+    );
+  } catch (error) {
+    if (!(error instanceof InsufficientStockError)) throw error;
+    const short = lines.filter((line) => error.lines.some(({ sku }) => sku === line.sku));
+    return refuse(cart.lines, `Sorry, we don’t have enough of: ${short.map((line) => line.name).join("; ")}.`);
+  }
+  if (reservation.state !== "held") return refuse(cart.lines, "That checkout has already ended. Check out again to place a new order.");
+
+  const session = createSession({
+    idempotencyKey: reservation.id,
+    expiresAt: Date.parse(reservation.expires_at) - WEBHOOK_MARGIN_MS,
+    lines: lines.map(({ sku, quantity, name, amount }) => ({ sku, quantity, name, amount })),
+    metadata: { reservationId: reservation.id, etag: etagOf(reservation) },
+  });
+  await saveCart(cart.lines, session.id);
+  redirect(`/pay/${session.id}`);
+}
+
+/** Stanchion repeats a refusal for the same idempotency key, even after a delivery. Saving the cart gives the next attempt a new one. */
+async function refuse(lines: Line[], message: string) {
+  await saveCart(lines);
+  return message;
+}

@@ -1,0 +1,38 @@
+import type { Metadata } from "next";
+import Link from "next/link";
+import { permanentRedirect } from "next/navigation";
+import { Breadcrumbs } from "@/components/breadcrumbs";
+import { Listing } from "@/components/listing";
+import { getCategory, getMenu } from "@/lib/catalog";
+import { Filters } from "@/lib/filters";
+import { categoryPath } from "@/lib/shop";
+
+type Props = PageProps<"/categories/[slug]">;
+
+export async function generateMetadata({ params }: Props): Promise<Metadata> {
+  const category = await getCategory((await params).slug);
+  return { title: category.seo_title ?? category.name, description: category.seo_description ?? category.description };
+}
+
+export default async function CategoryPage({ params, searchParams }: Props) {
+  // Next.js decodes the parameters for `generateMetadata`, but not for the page.
+  const slug = decodeURIComponent((await params).slug);
+  const category = await getCategory(slug);
+  if (category.slug !== slug) permanentRedirect(categoryPath(category.slug));
+  const children = await getMenu(category.key);
+  return (
+    <>
+      <Breadcrumbs categories={[...category.ancestors, category]} />
+      <h1>{category.name}</h1>
+      {category.description && <p className="muted">{category.description}</p>}
+      <nav className="chips" aria-label="Subcategories">
+        {children.map((child) => (
+          <Link key={child.key} href={categoryPath(child.slug)}>
+            {child.name}
+          </Link>
+        ))}
+      </nav>
+      <Listing filters={new Filters(categoryPath(slug), await searchParams)} category={category.key} />
+    </>
+  );
+}

@@ -1,0 +1,55 @@
+import type { Metadata } from "next";
+import Form from "next/form";
+import Link from "next/link";
+import { readCart } from "@/lib/cart";
+import { getMenu } from "@/lib/catalog";
+import { categoryPath, LOCALE, SHOP_NAME } from "@/lib/shop";
+import { shopUrl } from "@/lib/stanchion";
+import "./base.css";
+import "./pages.css";
+
+export const metadata: Metadata = {
+  metadataBase: new URL(shopUrl("/")),
+  title: { default: SHOP_NAME, template: `%s · ${SHOP_NAME}` },
+  description: "Well-made goods for every day.",
+};
+
+export default async function Layout({ children }: LayoutProps<"/">) {
+  const { lines } = await readCart();
+  const count = lines.reduce((sum, line) => sum + line.quantity, 0);
+  // The error page needs this layout, so it must render even if Stanchion is down.
+  const menu = await getMenu().catch(console.error);
+  return (
+    <html lang={LOCALE}>
+      <body>
+        <header>
+          <a className="visually-hidden" href="#main">
+            Skip to content
+          </a>
+          <Link className="logo" href="/">
+            <img src="/icon.svg" alt="" width={30} height={30} />
+            {SHOP_NAME}
+          </Link>
+          <nav aria-label="Categories">
+            {menu?.map((category) => (
+              <Link key={category.key} href={categoryPath(category.slug)}>
+                {category.name}
+              </Link>
+            ))}
+          </nav>
+          <Form action="/search" role="search">
+            <input type="search" name="q" placeholder="Search products" aria-label="Search products" maxLength={100} />
+          </Form>
+          <Link className="cart-link" href="/cart">
+            Cart <span>{count}</span>
+          </Link>
+        </header>
+        <main id="main">{children}</main>
+        <footer className="row">
+          <span className="logo">{SHOP_NAME}</span>
+          <p className="muted">An example shop, built with Next.js and Stanchion. Payments are simulated.</p>
+        </footer>
+      </body>
+    </html>
+  );
+}

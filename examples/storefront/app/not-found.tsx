@@ -1,0 +1,12 @@
+import Link from "next/link";
+
+export default function NotFound() {
+  return (
+    <div className="panel narrow">
+      <h1>We can’t find that page</h1>
+      <Link className="button" href="/search">
+        Browse all products
+      </Link>
+    </div>
+  );
+}

@@ -1,0 +1,34 @@
+// The page to which the shopper returns. It only shows the outcome, because the payment's webhook confirms the order.
+import Link from "next/link";
+import { notFound, redirect } from "next/navigation";
+import { Receipt } from "@/components/price";
+import { getSession } from "@/lib/payment-provider";
+import { stanchion } from "@/lib/stanchion";
+import { Refresh } from "./refresh";
+
+export const metadata = { title: "Your order" };
+
+export default async function OrderPage({ params }: PageProps<"/orders/[id]">) {
+  const session = getSession((await params).id) ?? notFound();
+  if (session.status === "open") redirect(`/pay/${session.id}`);
+  if (session.status === "expired") redirect("/cart");
+  const order = await stanchion.getReservation(session.metadata.reservationId);
+
+  let heading = "Thank you for your order";
+  if (session.status === "refunded") heading = "Your payment has been refunded";
+  else if (!order.confirmed_at) heading = "We’re confirming your order";
+  else if (order.state === "released") heading = "Your order was canceled";
+
+  return (
+    <div className="panel narrow">
+      <h1 aria-live="polite">{heading}</h1>
+      {session.status === "refunded" && <p>Sorry, an item became unavailable while you were paying.</p>}
+      {session.status === "paid" && !order.confirmed_at && <Refresh />}
+      <p className="muted">Order {order.id}</p>
+      <Receipt lines={session.lines} />
+      <Link className="button" href="/">
+        Continue shopping
+      </Link>
+    </div>
+  );
+}

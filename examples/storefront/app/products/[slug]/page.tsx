@@ -1,0 +1,93 @@
+import type { Metadata } from "next";
+import { permanentRedirect } from "next/navigation";
+import { addToCart } from "@/app/cart/actions";
+import { ActionForm } from "@/components/action-form";
+import { Breadcrumbs } from "@/components/breadcrumbs";
+import { JsonLd } from "@/components/json-ld";
+import { Photo } from "@/components/photo";
+import { Price } from "@/components/price";
+import { Shelf } from "@/components/product-grid";
+import { cached, getProduct, tags } from "@/lib/catalog";
+import { productPath } from "@/lib/shop";
+import { mediaUrl, stanchion } from "@/lib/stanchion";
+import { structuredData } from "./structured-data";
+import { imagesOf, OptionPicker, selectVariant } from "./variants";
+
+type Props = PageProps<"/products/[slug]">;
+
+const AVAILABILITY = { in_stock: "In stock", low: "Only a few left", backorder: "On backorder", sold_out: "Sold out" };
+
+export async function generateMetadata({ params }: Props): Promise<Metadata> {
+  const product = await getProduct((await params).slug);
+  return {
+    title: product.seo_title ?? product.name,
+    description: product.seo_description ?? product.description,
+    alternates: { canonical: productPath(product.slug) },
+    openGraph: { images: product.images.flatMap(({ url }) => (url ? mediaUrl(url) : [])) },
+  };
+}
+
+export default async function ProductPage({ params, searchParams }: Props) {
+  // Next.js decodes the parameters for `generateMetadata`, but not for the page.
+  const slug = decodeURIComponent((await params).slug);
+  const sku = (await searchParams).sku?.toString();
+  const product = await getProduct(slug);
+  if (product.slug !== slug) permanentRedirect(productPath(product.slug, sku));
+  const variant = selectVariant(product, sku);
+  const [cover, ...images] = imagesOf(product, variant);
+  const details = Object.entries({ ...product.attributes, ...variant.attributes, SKU: variant.sku });
+  // The product can be sold without recommendations.
+  const related = await stanchion.listRelatedProducts(product.id, { limit: 4, maxRetries: 0, ...cached(tags.lists) }).catch(console.error);
+
+  return (
+    <>
+      <JsonLd data={structuredData(product)} />
+      <Breadcrumbs categories={product.breadcrumbs} />
+      <div className="product">
+        <div className="gallery">
+          <Photo image={cover} alt={cover?.alt ?? product.name} sizes="(max-width: 50rem) 100vw, 44rem" loading="eager" />
+          {images.map((image) => (
+            <Photo key={image.id} image={image} alt={image.alt ?? ""} sizes="22rem" />
+          ))}
+        </div>
+        <div className="offer">
+          <h1>{product.name}</h1>
+          <Price price={variant.price} />
+          {product.options.map((option) => (
+            <OptionPicker key={option.name} product={product} option={option} current={variant} />
+          ))}
+          <p role="status" className={`availability ${variant.availability}`}>
+            {AVAILABILITY[variant.availability]}
+          </p>
+          <ActionForm action={addToCart} key={variant.sku}>
+            <input type="hidden" name="sku" value={variant.sku} />
+            <button className="button" disabled={variant.availability === "sold_out"}>
+              Add to cart
+            </button>
+          </ActionForm>
+          {/* Stanchion sanitizes this HTML whenever it is written. */}
+          {product.description_html ? (
+            <div className="prose" dangerouslySetInnerHTML={{ __html: product.description_html }} />
+          ) : (
+            <p>{product.description}</p>
+          )}
+          {variant.description && <p>{variant.description}</p>}
+          <dl>
+            {details.map(([name, value]) => (
+              <div key={name} className="row">
+                <dt>{name.replaceAll("_", " ")}</dt>
+                <dd>{describe(value)}</dd>
+              </div>
+            ))}
+          </dl>
+        </div>
+      </div>
+      <Shelf title="You might also like" items={related?.items ?? []} />
+    </>
+  );
+}
+
+function describe(attribute: unknown) {
+  if (typeof attribute === "boolean") return attribute ? "yes" : "no";
+  return [attribute].flat().join(", ");
+}

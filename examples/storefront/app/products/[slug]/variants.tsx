@@ -1,0 +1,47 @@
+// The selected variant is part of the URL, so it can be shared and indexed, and choosing one needs no JavaScript.
+import Link from "next/link";
+import { notFound } from "next/navigation";
+import type { PageVariant, ProductOption, ProductPage } from "stanchion-client";
+import { productPath } from "@/lib/shop";
+
+const isAvailable = (variant: PageVariant) => variant.availability !== "sold_out";
+
+export function selectVariant({ variants }: ProductPage, sku?: string) {
+  return variants.find((variant) => variant.sku === sku) ?? variants.find(isAvailable) ?? variants[0] ?? notFound();
+}
+
+/** Returns a variant's own images, and then those that belong to no variant. If there are none, it returns all images. */
+export function imagesOf(product: ProductPage, variant: PageVariant) {
+  const ready = product.images.filter((image) => image.url);
+  const own = ready.filter((image) => variant.image_ids.includes(image.id));
+  const shared = ready.filter((image) => !product.variants.some((other) => other.image_ids.includes(image.id)));
+  return own.length + shared.length > 0 ? [...own, ...shared] : ready;
+}
+
+export function OptionPicker({ product, option, current }: { product: ProductPage; option: ProductOption; current: PageVariant }) {
+  const kept = (variant: PageVariant) => product.options.filter(({ name }) => variant.options[name] === current.options[name]).length;
+  return (
+    <fieldset>
+      <legend>{option.name}</legend>
+      <div className="chips">
+        {option.values.map((value) => {
+          // Not every combination exists, so go to the variant that keeps the most of the other choices.
+          const [target] = product.variants.filter((variant) => variant.options[option.name] === value).sort((a, b) => kept(b) - kept(a));
+          if (!target) return null;
+          return (
+            <Link key={value} href={productPath(product.slug, target.sku)} aria-current={target === current} replace scroll={false}>
+              {isAvailable(target) ? (
+                value
+              ) : (
+                <s>
+                  {value}
+                  <span className="visually-hidden"> (sold out)</span>
+                </s>
+              )}
+            </Link>
+          );
+        })}
+      </div>
+    </fieldset>
+  );
+}

@@ -1,0 +1,20 @@
+import Link from "next/link";
+import type { CategoryLink } from "stanchion-client";
+import { categoryPath } from "@/lib/shop";
+import { shopUrl } from "@/lib/stanchion";
+import { JsonLd } from "./json-ld";
+
+export function Breadcrumbs({ categories }: { categories: CategoryLink[] }) {
+  const links = [{ name: "Shop", path: "/" }, ...categories.map(({ name, slug }) => ({ name, path: categoryPath(slug) }))];
+  const itemListElement = links.map(({ name, path }, index) => ({ "@type": "ListItem", position: index + 1, name, item: shopUrl(path) }));
+  return (
+    <nav className="breadcrumbs" aria-label="Breadcrumbs">
+      {links.map(({ name, path }) => (
+        <Link key={path} href={path}>
+          {name}
+        </Link>
+      ))}
+      <JsonLd data={{ "@type": "BreadcrumbList", itemListElement }} />
+    </nav>
+  );
+}

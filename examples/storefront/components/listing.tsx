@@ -1,0 +1,82 @@
+import Link from "next/link";
+import type { ComponentProps } from "react";
+import type { Facet } from "stanchion-client";
+import { search } from "@/lib/catalog";
+import { type Filters, MAX_PAGE, PAGE_SIZE, SORTS } from "@/lib/filters";
+import { LOCALE } from "@/lib/shop";
+import { ProductGrid, Shelf } from "./product-grid";
+
+/** The products of a category or a search. One request returns them with their total and their facets. */
+export async function Listing({ filters, category }: { filters: Filters; category?: string }) {
+  const { query, page } = filters;
+  const results = await search({ ...query, category: category ? [category] : [] });
+  const pages = Math.min(Math.ceil(results.total / PAGE_SIZE), MAX_PAGE);
+  return (
+    <div className="listing">
+      <nav className="filters" aria-label="Filters">
+        <Choice href={filters.toggle("in_stock", "true")} aria-current={query.in_stock}>
+          In stock only
+        </Choice>
+        {results.facets.map((facet, index) => (
+          <FacetChoices key={facet.name} facet={facet} filters={filters} open={index === 0} />
+        ))}
+      </nav>
+      <div>
+        <div className="row toolbar">
+          <p role="status">
+            {results.total.toLocaleString(LOCALE)} {results.total === 1 ? "product" : "products"}
+            {results.corrected_words.map(({ from, to }) => `, with “${to}” instead of “${from}”`)}
+            {results.dropped_words.map((word) => `, without “${word}”`)}
+          </p>
+          <nav aria-label="Sort by">
+            {SORTS.map(({ value, label }) => (
+              <Choice key={label} href={filters.with("sort", value ? [value] : [])} aria-current={value === query.sort}>
+                {label}
+              </Choice>
+            ))}
+          </nav>
+        </div>
+        <div className="chips">
+          {filters.selected.map(([name, value]) => (
+            <Choice key={`${name}:${value}`} href={filters.toggle(name, value)} aria-label={`Remove the filter ${value}`}>
+              {value} ×
+            </Choice>
+          ))}
+        </div>
+        {results.total === 0 && <p className="panel">Nothing matches. Try other words or fewer filters.</p>}
+        <ProductGrid items={results.items} />
+        {pages > 1 && (
+          <nav className="chips pages" aria-label="Pages">
+            {page > 1 && <Link href={filters.with("page", [`${page - 1}`])}>Previous</Link>}
+            <span>
+              Page {page} of {pages}
+            </span>
+            {page < pages && <Link href={filters.with("page", [`${page + 1}`])}>Next</Link>}
+          </nav>
+        )}
+        <Shelf title="You might also like" items={results.similar} />
+      </div>
+    </div>
+  );
+}
+
+function FacetChoices({ facet, filters, open }: { facet: Facet; filters: Filters; open: boolean }) {
+  if (facet.values.length === 0) return null;
+  return (
+    <details open={open}>
+      <summary>{facet.name}</summary>
+      <div>
+        {facet.values.map(({ value, count, selected }) => (
+          <Choice key={value} href={filters.toggle(facet.name.toLowerCase(), value)} aria-current={selected}>
+            {value} <small>{count}</small>
+          </Choice>
+        ))}
+      </div>
+    </details>
+  );
+}
+
+/** Filters have countless combinations, so neither the browser nor a crawler should fetch them in advance. */
+function Choice(props: ComponentProps<typeof Link>) {
+  return <Link {...props} rel="nofollow" prefetch={false} scroll={false} />;
+}

@@ -1,0 +1,55 @@
+import Link from "next/link";
+import type { SearchItem } from "stanchion-client";
+import { productPath } from "@/lib/shop";
+import { Photo } from "./photo";
+import { Money, Price } from "./price";
+
+export function ProductGrid({ items }: { items: SearchItem[] }) {
+  return (
+    <ul className="grid">
+      {items.map((item) => (
+        <li key={item.id}>
+          <Card item={item} />
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+/** A grid with a heading, or nothing if there are no items. */
+export function Shelf({ title, items, href }: { title: string; items: SearchItem[]; href?: string }) {
+  if (items.length === 0) return null;
+  return (
+    <section className="shelf">
+      <div className="row">
+        <h2>{title}</h2>
+        {href && (
+          <Link className="link" href={href} aria-label={`View all: ${title}`}>
+            View all
+          </Link>
+        )}
+      </div>
+      <ProductGrid items={items} />
+    </section>
+  );
+}
+
+function Card({ item }: { item: SearchItem }) {
+  const { variant, price_range: range } = item;
+  const isSoldOut = item.availability === "sold_out";
+  return (
+    <Link className="card" href={productPath(item.slug, item.variant_count > 1 ? variant.sku : undefined)} prefetch={false}>
+      <Photo image={item.images[0]} sizes="(max-width: 50rem) 50vw, 19rem" />
+      <p className="name">{item.name}</p>
+      {range.min === range.max ? (
+        <Price price={variant.price} />
+      ) : (
+        <p className="price">
+          From <Money amount={range.min} />
+        </p>
+      )}
+      {isSoldOut && <span className="badge">Sold out</span>}
+      {!isSoldOut && variant.price.compare_at && <span className="badge sale">Sale</span>}
+    </Link>
+  );
+}

@@ -1,0 +1,61 @@
+// The cart lives in a cookie. Shoppers can edit it, so it has no prices, and is validated whenever it is read.
+import { cookies } from "next/headers";
+import type { Line } from "stanchion-client";
+import { getSession } from "./payment-provider";
+import { shopUrl, stanchion } from "./stanchion";
+
+export const MAX_QUANTITY = 10;
+/** Browsers drop a cookie that is larger than 4 KB. */
+const MAX_BYTES = 3500;
+
+interface Cart {
+  /** The idempotency key of the next checkout. It changes whenever the cart is saved. */
+  id: string;
+  lines: Line[];
+  /** The payment session of the last checkout. */
+  sessionId?: string;
+}
+
+export function isValidLine({ sku, quantity }: Line) {
+  return typeof sku === "string" && sku !== "" && Number.isInteger(quantity) && quantity >= 1 && quantity <= MAX_QUANTITY;
+}
+
+export const fitsInCookie = (lines: Line[]) => encodeURIComponent(JSON.stringify(lines)).length <= MAX_BYTES;
+
+function parse(cookie = ""): Cart | undefined {
+  try {
+    const cart: Cart = JSON.parse(cookie);
+    return /^[\da-f-]{36}$/.test(cart.id) && cart.lines.every(isValidLine) && fitsInCookie(cart.lines) ? cart : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export async function readCart() {
+  const empty: Cart = { id: crypto.randomUUID(), lines: [] };
+  const cart = parse((await cookies()).get("cart")?.value) ?? empty;
+  const session = cart.sessionId ? getSession(cart.sessionId) : undefined;
+  // A payment empties the cart, even if the shopper never returns from the payment page. An unknown session may have been paid too.
+  const isBought = cart.sessionId && (!session || session.status === "paid");
+  return { ...(isBought ? empty : cart), openSession: session?.status === "open" ? session : undefined };
+}
+
+export async function saveCart(lines: Line[], sessionId?: string) {
+  const cart: Cart = { id: crypto.randomUUID(), lines, sessionId };
+  const secure = shopUrl("/").startsWith("https:");
+  (await cookies()).set("cart", JSON.stringify(cart), { httpOnly: true, sameSite: "lax", secure, maxAge: 30 * 24 * 3600 });
+}
+
+/** Adds current prices, which never come from a cache. A line that is no longer for sale has no `offer`. */
+export async function priceLines(lines: Line[]) {
+  const { items } = await stanchion.getAvailability({
+    sku: lines.map((line) => line.sku),
+    quantity: lines.map((line) => line.quantity),
+    details: true,
+  });
+  return lines.map(({ sku, quantity }) => {
+    const offer = items.find((item) => item.sku === sku);
+    const name = offer ? [offer.product.name, ...Object.values(offer.options)].join(", ") : sku;
+    return { sku, quantity, name, amount: (offer?.price.amount ?? 0) * quantity, offer };
+  });
+}

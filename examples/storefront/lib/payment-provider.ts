@@ -1,0 +1,73 @@
+// A stand-in for a provider such as Stripe, Adyen or Mollie. It moves no money, and keeps its sessions in memory.
+// Replace this file with your provider's SDK, and delete `app/pay`.
+import { Webhook } from "standardwebhooks";
+import { setting, shopUrl } from "./stanchion";
+
+const MAX_SESSIONS = 10_000;
+const MAX_RETRIES = 12;
+
+export interface Session {
+  id: string;
+  status: "open" | "paid" | "expired" | "refunded";
+  idempotencyKey: string;
+  expiresAt: number;
+  lines: { sku: string; quantity: number; name: string; amount: number }[];
+  metadata: { reservationId: string; etag: string };
+}
+
+// Next.js loads a module once for pages and once for route handlers, and both need the same sessions.
+const shared = globalThis as { paymentSessions?: Map<string, Session> };
+const sessions = (shared.paymentSessions ??= new Map<string, Session>());
+const webhook = new Webhook(setting("PAYMENT_WEBHOOK_SECRET"));
+
+export const getSession = (id: string) => sessions.get(id);
+
+export function createSession(input: Omit<Session, "id" | "status">): Session {
+  const all = [...sessions.values()];
+  const existing = all.find((session) => session.idempotencyKey === input.idempotencyKey);
+  if (existing) return existing;
+  if (all.length >= MAX_SESSIONS) sessions.delete(all[0].id);
+
+  const id = crypto.randomUUID();
+  const session: Session = { ...input, id, status: "open" };
+  sessions.set(id, session);
+  setTimeout(() => closeSession(id, "expired"), input.expiresAt - Date.now()).unref();
+  return session;
+}
+
+/** A session closes only once, so it cannot be paid twice or after it has expired. */
+export async function closeSession(id: string, status: "paid" | "expired") {
+  const session = sessions.get(id);
+  if (session?.status !== "open") return;
+  session.status = status;
+  await deliver(id, JSON.stringify(session));
+}
+
+/** Repeating a refund changes nothing. A real provider needs an idempotency key for that. */
+export function refund(id: string) {
+  const session = sessions.get(id);
+  if (session?.status === "paid") session.status = "refunded";
+}
+
+/** Returns the session that a webhook reports, or nothing if the request is forged or more than five minutes old. */
+export function verifyEvent(body: string, headers: Headers): Session | undefined {
+  try {
+    return webhook.verify(body, Object.fromEntries(headers)) as Session;
+  } catch {
+    return undefined;
+  }
+}
+
+async function deliver(id: string, body: string, retries = 0) {
+  const now = new Date();
+  const headers = {
+    "webhook-id": id,
+    "webhook-timestamp": String(Math.floor(now.getTime() / 1000)),
+    "webhook-signature": webhook.sign(id, now, body),
+  };
+  const request = { method: "POST", headers, body, signal: AbortSignal.timeout(15_000) };
+  const response = await fetch(shopUrl("/webhooks/payment"), request).catch(() => undefined);
+  if (response?.ok) return;
+  console.error(`Attempt ${retries + 1} to report the payment session ${id} failed.`);
+  if (retries < MAX_RETRIES) setTimeout(() => deliver(id, body, retries + 1), 1000 * 2 ** retries).unref();
+}

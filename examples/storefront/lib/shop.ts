@@ -1,0 +1,13 @@
+export const SHOP_NAME = "Corner Shop";
+export const LOCALE = "en-US";
+/** The category whose products open the home page. */
+export const FEATURED_CATEGORY = "sale";
+/** The options and attributes that are offered as filters. One that no product has is not shown. */
+export const FACETS = ["color", "material", "size"];
+
+export const categoryPath = (slug: string) => `/categories/${encodeURIComponent(slug)}`;
+
+export function productPath(slug: string, sku?: string) {
+  const path = `/products/${encodeURIComponent(slug)}`;
+  return sku ? `${path}?${new URLSearchParams({ sku })}` : path;
+}
