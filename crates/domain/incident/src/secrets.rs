@@ -24,6 +24,8 @@ const PHRASES: &[&str] = &[
 /// Length from which a mix of letters and digits can be a token, and number of digits of a card or phone number.
 const TOKEN_LENGTH: usize = 16;
 const LONG_NUMBER: usize = 11;
+/// Smallest number of digits of a phone number with a country code.
+const PHONE_NUMBER: usize = 9;
 
 /// Returns the text without the values of credentials, without quoted values that are no identifiers, and without email addresses,
 /// tokens and long numbers. URLs keep only their host and path.
@@ -58,6 +60,13 @@ pub(crate) fn without_secrets(text: &str) -> Name {
                 tail.rsplit_once(')').map_or("", |(_, after)| after)
             }
             '0'..='9' if starts_word && let Some(after) = after_spaced_number(rest) => {
+                kept += REMOVED;
+                after
+            }
+            '+' if starts_word
+                && !is_credential
+                && let Some(after) = after_phone_number(tail) =>
+            {
                 kept += REMOVED;
                 after
             }
@@ -105,6 +114,14 @@ fn after_spaced_number(text: &str) -> Option<&str> {
     let number = text[..text.len() - after.len()].trim_end();
     let is_long = number.bytes().filter(u8::is_ascii_digit).count() >= LONG_NUMBER;
     (is_long && number.contains(' ')).then(|| &text[number.len()..])
+}
+
+/// Returns the text after a phone number that starts with its country code. A leading zero belongs to a time zone.
+fn after_phone_number(text: &str) -> Option<&str> {
+    let after = text.trim_start_matches(|c: char| c.is_ascii_digit() || " -./()".contains(c));
+    let number = text[..text.len() - after.len()].trim_end_matches(|c: char| !c.is_ascii_digit());
+    let is_long = number.bytes().filter(u8::is_ascii_digit).count() >= PHONE_NUMBER;
+    (is_long && !number.starts_with('0')).then(|| &text[number.len()..])
 }
 
 /// Whether the text ends with one of the [`PHRASES`], or with the name of a credential and `=`, `:`, `=>` or the end of its tag.
@@ -162,6 +179,7 @@ fn word(text: &str) -> String {
             .all(|c| c.is_ascii_digit() || b"+-".contains(&c));
         let is_date = part.find('-') == Some(4) && part.rfind('-') == Some(7);
         part.contains('@')
+            || part.contains("%40")
             || (is_number && digits >= LONG_NUMBER)
             || (part.len() >= TOKEN_LENGTH && digits >= 2 && !is_date && !is_dotted_name(part))
     };
@@ -213,6 +231,8 @@ mod tests {
             ("card 4111 1111 1111 1111 was declined", "card … was declined"),
             ("DB_PASSWORD:abc is wrong", "DB_PASSWORD:… is wrong"),
             ("Key (name)=(Ann (Lee)) already exists.", "Key (name)=(…) already exists."),
+            ("call +49 171 5550123 or +1 (415) 555-0123.", "call … or …."),
+            ("/users/ann%40example.com/cart", "/users/…/cart"),
             ("no user ann@example.com", "no user …"),
             ("Duplicate entry 'Ann Lee' for key 'users.name'", "Duplicate entry '…' for key 'users.name'"),
             ("card 4111-1111-1111-1111 of +4915112345678", "card … of …"),
@@ -234,6 +254,7 @@ mod tests {
             r#"relation "orders" doesn't exist"#,
             "TypeError: Cannot read properties of undefined (reading 'name')",
             "KeyError: 'price'",
+            "expired at 08:43:04 +0100 2026-01-29, +250 ms",
             "no route to db-1.eu-west-1.example.com at 2026-01-29T08:43:04Z",
             r#"request failed (status=503, detail="The database is unavailable.")"#,
         ] {

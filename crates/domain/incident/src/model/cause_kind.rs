@@ -117,7 +117,7 @@ impl CauseKind {
     #[rustfmt::skip]
     pub(crate) fn texts(self) -> (&'static str, &'static str) {
         match self {
-            Self::RelatedChange => ("Related change", UNEXPLAINED),
+            Self::RelatedChange => ("Related change", "Only metrics or logs point to this service, and they do not prove a cause. Start with the evidence."),
             Self::TrafficDrop => ("Traffic drop", "Requests no longer arrive or no longer finish. Send one yourself, and check DNS, the certificate, the load balancer and the last release of the clients. If it works, only the spans are missing."),
             Self::StalledConsumer => ("Stalled consumer", "Check that the consumer runs and is connected to its queue, and look at the length of the queue in the broker."),
             Self::ClientErrors => ("Rejected requests", UNEXPLAINED),

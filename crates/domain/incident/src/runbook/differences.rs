@@ -13,7 +13,7 @@ use super::budget::{Budget, Change, MIN_SLOWDOWN, Request, Way};
 use super::critical_path::Tree;
 use super::place::COMPARABLE;
 use crate::detect::{MIN_FACTOR, MIN_RISE};
-use crate::secrets::without_secrets;
+use crate::secrets::{REMOVED, without_secrets};
 use crate::statistics::{Share, millis, number, ratio, weighted_quantile};
 use crate::window::Trace;
 use crate::{Difference, Micros, Name, Operation, RequestCount, SECOND, SpanKind, Tag, report};
@@ -29,6 +29,8 @@ const MAX_NUMBER: f64 = 1e9;
 const LEAD: Micros = 6 * SECOND;
 /// Smallest change of a count that has not risen from zero.
 const MIN_COUNT: f64 = 20.0;
+/// Smallest number of kept traces with an attribute that is listed as a change at the onset.
+const MIN_TRACES: usize = 3;
 /// Largest number of operations, of attributes, of log lines and of metrics that are listed as changes at the onset.
 pub(super) const MAX_COINCIDENCES: usize = 4;
 
@@ -232,6 +234,12 @@ pub(super) fn table(budget: &Budget<'_>, main: &Change<'_>) -> Vec<Difference> {
             Property::Link(..) => gap,
             // A request that fails early lacks the attributes of all later spans.
             Property::Attribute(..) if main.way == Way::Failing => gap,
+            // The hidden values of other users would all look like the one of the affected requests.
+            Property::Attribute((Tag::Other, text), _)
+                if gap < 0.0 && without_secrets(text).ends_with(REMOVED) =>
+            {
+                continue;
+            }
             // What the affected requests have says more than what they lack.
             _ => gap.max(-gap / 2.0),
         };
@@ -273,8 +281,9 @@ pub(super) fn coincidences(context: &Context<'_>, table: &[Difference]) -> Vec<S
     let split = incident.start - LEAD;
     let length = (incident.end - split).min(split.saturating_sub(baseline.start));
     let periods = [split - length..split, split..split + length];
-    let mut spans: BTreeMap<Property<'_>, [f64; 2]> = BTreeMap::new();
+    let mut spans: BTreeMap<Property<'_>, ([f64; 2], usize)> = BTreeMap::new();
     for trace in context.traces.iter().flatten() {
+        let mut seen = BTreeSet::new();
         for span in &trace.spans {
             if let Some(side) = periods.iter().position(|side| side.contains(&span.start)) {
                 let weight = trace.weight * f64::from(span.weight);
@@ -284,17 +293,20 @@ pub(super) fn coincidences(context: &Context<'_>, table: &[Difference]) -> Vec<S
                     .filter(|(tag, _)| !matches!(tag, Tag::Message | Tag::Status));
                 let tags = tags.map(|tag| Property::Attribute(tag, &span.operation.service));
                 for property in tags.chain([Property::Span(&span.operation)]) {
-                    spans.entry(property).or_default()[side] += weight;
+                    let (counts, traces) = spans.entry(property).or_default();
+                    counts[side] += weight;
+                    *traces += usize::from(seen.insert(property));
                 }
             }
         }
     }
     let mut operations = Vec::new();
     let mut attributes = Vec::new();
-    for (property, [old, new]) in spans {
+    for (property, ([old, new], traces)) in spans {
         match property {
             Property::Span(_) => operations.push((property.name(), [old, new])),
-            // Each id is new once.
+            // Each id is new once, and one trace can stand for many requests.
+            _ if traces < MIN_TRACES => {}
             _ if new >= old + MIN_COUNT => attributes.push((property.name(), [old, new])),
             _ => {}
         }

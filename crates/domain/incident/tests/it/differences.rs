@@ -100,6 +100,33 @@ fn attributes_are_redacted_escaped_bounded_and_not_in_the_verdict() {
 }
 
 #[test]
+fn a_person_gets_one_row_without_a_name() {
+    let incident = partial_fault(|trace, is_slow| {
+        let name = if is_slow { "Ann Lee" } else { "Bob Lee" };
+        let keys = ["app.buyer", "app.firstName", "app.user_id", "homeAddress"];
+        trace.spans[2].1["attributes"] = json!(keys.map(|key| attribute(key, name)));
+    });
+    let text = json!(incident).to_string();
+    assert_lacks(&text, " Lee");
+    assert_eq!(text.matches("app.buyer = … in api").count(), 1);
+}
+
+#[test]
+fn the_id_of_a_single_trace_is_no_change_at_the_onset() {
+    let incident = partial_fault(|trace, _| {
+        if number(trace) == 295 {
+            for _ in 0..25 {
+                let span = trace.span("backup", ("dump", CLIENT), 0, (0.0, 5.0));
+                span["attributes"] = json!([attribute("run.id", "r7")]);
+            }
+        }
+    });
+    let text = incident.coincidences.join("\n");
+    assert_contains(&text, "Span dump in backup");
+    assert_lacks(&text, "run.id");
+}
+
+#[test]
 fn lost_parallelism_belongs_to_the_caller_and_slower_parallel_calls_to_the_callee() {
     for (fault, service, property, before, after) in [
         (

@@ -15,19 +15,25 @@ const MAX_ATTRIBUTES: usize = 16;
 const MAX_KEY_BYTES: usize = 64;
 const MAX_VALUE_BYTES: usize = 128;
 
-/// Starts of keys that repeat the operation, the outcome or the instance, or that can contain whole requests.
+/// Starts of keys that repeat the operation, the outcome or the instance, that never change, or that can contain whole requests.
 #[rustfmt::skip]
 const IGNORED: &[&str] = &[
     "http.method", "http.request.method", "http.route", "http.status_text", "http.url", "http.target", "http.host", "http.client_ip",
     "url.full", "url.original", "url.fragment", "net.", "network.peer.port", "network.local.", "server.", "client.", "peer.", "rpc.s",
     "rpc.method", "db.system", "db.statement", "db.operation", "db.connection_string", "db.user", "error", "exception.", "code.",
     "thread.", "express.", "otel.", "telemetry.", "process.command", "process.executable", "process.owner", "process.pid", "os.",
-    "host.id", "container.id", "service.", "stanchion.", "feature_flag.",
+    "host.id", "container.id", "service.", "stanchion.", "feature_flag.", "url.scheme", "http.scheme", "network.transport",
+    "process.runtime.name", "process.runtime.description", "process.parent_pid", "process.environment_variable", "graphql.document",
 ];
 /// Ends of keys that are harmless although they contain a private word, as in `http.request.body.size`.
 const HARMLESS: &[&str] = &[".size", "_size", "length", ".count", "_count"];
-/// Keys whose values are kept only as a hash. A report removes it like any long number, and still shows that requests share one user.
-const IDENTITIES: &[&str] = &["user.id", "enduser.id", "session.id"];
+/// Ends of keys, without punctuation, whose values identify a person and are kept only as a hash. A report removes it like any long
+/// number, and still shows that requests share one user.
+#[rustfmt::skip]
+const IDENTITIES: &[&str] = &[
+    "user", "userid", "username", "sessionid", "buyer", "buyername", "customername", "recipient", "recipientname", "contact",
+    "contactname", "firstname", "lastname", "fullname", "surname",
+];
 /// Keys with the result of a feature flag, in the present and in the earlier conventions.
 #[rustfmt::skip]
 const VARIANTS: &[&str] = &["feature_flag.result.variant", "feature_flag.variant", "feature_flag.result.value"];
@@ -36,6 +42,7 @@ const VARIANTS: &[&str] = &["feature_flag.result.variant", "feature_flag.variant
 const PRIVATE: &[&str] = &[
     "pass", "pwd", "secret", "token", "key", "access", "auth", "cookie", "session", "credential", "signature", "jwt", "otp",
     "pin", "email", "phone", "card", "iban", "ssn", "enduser", "username", "address", "body", "param", "query", "header",
+    "street", "birth",
 ];
 #[rustfmt::skip]
 const SQL_VERBS: &[&str] = &[
@@ -50,7 +57,7 @@ pub(super) fn comparable(attributes: &[KeyValue]) -> impl Iterator<Item = (Tag, 
             return None;
         }
         let value = scalar(attribute.value.as_ref()?)?;
-        if IDENTITIES.contains(&key) {
+        if is_identity(key) && value.parse::<bool>().is_err() {
             return tag(
                 key,
                 &format!("{:020}", FixedState::default().hash_one(value)),
@@ -104,11 +111,15 @@ pub(super) fn scalar(value: &AnyValue) -> Option<String> {
         .or(value.bool_value.map(|flag| flag.to_string()))
 }
 
+fn is_identity(key: &str) -> bool {
+    let letters = key.replace(['.', '_', '-'], "").to_ascii_lowercase();
+    IDENTITIES.iter().any(|end| letters.ends_with(end))
+}
+
 fn is_private(key: &str) -> bool {
     let lower = key.to_ascii_lowercase();
     has_word(key, PRIVATE)
-        || ["user.name", "user.full_name"].contains(&key)
-        || ["token", "secret", "password", "key"]
+        || ["token", "secret", "password", "key", "phone", "address"]
             .iter()
             .any(|word| lower.contains(word))
 }
