@@ -117,10 +117,20 @@ fn explain(
     let labels = observations.iter().filter(fits);
     let label = labels.min_by_key(|label| std::cmp::Reverse(label.kind));
     let is_own = context.is_stanchion(place.service);
+    // The same delay in another statement points to what they share, such as the network or the host of the database.
+    let is_shared = budget.changes.iter().any(|other| {
+        let delay = place.change.delay;
+        (other.part.kind, other.way) == (SpanKind::Statement, Way::Slower)
+            && other.part.operation != part.operation
+            && other.part.operation.service == *place.service
+            && other.delay.max(delay) <= MIN_RISE * other.delay.min(delay)
+    });
     let is_measured = match (label, place.kind) {
         (Some(label), _) => !label.is_doubtful,
         // A statement that was rare can have its usual duration, and a slow process also ends its statements late.
-        (_, SlowStatement) => place.change.way == Way::Slower && (is_own || !is_inside),
+        (_, SlowStatement) => {
+            place.change.way == Way::Slower && (is_own || !(is_inside || is_shared))
+        }
         (_, SlowDependency) => is_own,
         // A connection that is refused at once is no wait.
         (_, PoolExhaustion) => is_own || place.change.way == Way::Slower,

@@ -151,6 +151,16 @@ fn faults_in_two_services_are_two_causes() {
 }
 
 #[test]
+fn the_same_delay_of_all_statements_proves_nothing_about_one() {
+    let rename = spans(
+        |span| span.id == 4,
+        |span| span.operation.name = (span.trace % 3).to_string().into(),
+    );
+    let incident = incident(slow, rename);
+    assert_eq!(finding(&incident), Some((SlowStatement, false)));
+}
+
+#[test]
 fn a_surge_of_one_group_explains_a_slow_statement_and_a_deployment_does_not() {
     let groups = [
         (Tag::Client, 200.0, GreedyClient),
