@@ -162,15 +162,8 @@ impl Investigator {
                 continue;
             }
             if service.is_some_and(|service| self.has_room(service)) {
-                let case = Case::open(
-                    self.ids.next(),
-                    config,
-                    window.select(is_trusted),
-                    question,
-                    now,
-                );
-                if let Some(mut case) = case {
-                    case.is_trusted = is_trusted;
+                let case = Case::open(self.ids.next(), config, window, is_trusted, question, now);
+                if let Some(case) = case {
                     self.admit(window, case, now);
                 }
             } else {

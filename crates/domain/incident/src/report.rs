@@ -6,7 +6,9 @@ mod text;
 use stanchion_kernel::Timestamp;
 
 use crate::statistics::{number, percent};
-use crate::{Difference, Exemplar, ExemplarKind, FailureGroup, Incident, IncidentChart, SECOND};
+use crate::{
+    Difference, Evidence, Exemplar, ExemplarKind, FailureGroup, Incident, IncidentChart, SECOND,
+};
 pub use html::html;
 pub use text::{markdown, plain};
 
@@ -57,13 +59,9 @@ fn blocks(incident: &Incident) -> Vec<Block<'_>> {
             0 => "Evidence".to_owned(),
             _ => format!("Further cause: {cause}"),
         };
-        let evidence = cause
-            .evidence
-            .iter()
-            .map(|evidence| (evidence.text.clone(), Some(&*evidence.query)));
         blocks.extend([
             Block::Heading(2, title),
-            Block::List(evidence.collect()),
+            evidence(&cause.evidence),
             Block::Paragraph(format!("Next step: {}", cause.advice)),
         ]);
     }
@@ -135,15 +133,12 @@ fn analysis(incident: &Incident) -> Vec<Block<'_>> {
     let mut blocks = vec![Block::Heading(2, "Runbook".to_owned())];
     for (number, result) in (1..).zip(&incident.steps) {
         let title = format!("{number}. {:?}", result.step);
-        let evidence = result.evidence.iter();
-        let has_changed = evidence.clone().any(|evidence| evidence.is_change);
-        let evidence = evidence.map(|evidence| (evidence.text.clone(), Some(&*evidence.query)));
         let step = vec![
             Block::Heading(3, title),
             Block::Paragraph(result.finding.clone()),
-            Block::List(evidence.collect()),
+            evidence(&result.evidence),
         ];
-        if has_changed {
+        if result.evidence.iter().any(|evidence| evidence.is_change) {
             blocks.extend(step);
         } else {
             blocks.push(Block::Quiet(step));
@@ -189,6 +184,11 @@ fn summary(incident: &Incident) -> Vec<String> {
         ));
     }
     lines
+}
+
+fn evidence(all: &[Evidence]) -> Block<'_> {
+    let items = all.iter().map(|one| (one.text.clone(), Some(&*one.query)));
+    Block::List(items.collect())
 }
 
 fn list(items: Vec<String>) -> Block<'static> {

@@ -31,11 +31,10 @@ use crate::{
 };
 use budget::Budget;
 pub(crate) use charts::{charts, extend_charts};
-use differences::MAX_COINCIDENCES;
 use finding::Finding;
 pub(crate) use measure::Measure;
 pub(crate) use metrics::likely_onsets;
-pub(crate) use scope::slow_group;
+pub(crate) use scope::slow_feature;
 
 /// Smallest number of traces on each side of the onset from which they show the symptoms.
 pub(crate) const MIN_TRACES: usize = 10;
@@ -65,7 +64,6 @@ struct Observation {
 impl Observation {
     /// Creates the observation of a normal value.
     fn new(service: &Name, kind: CauseKind, text: String, query: String) -> Self {
-        let is_change = false;
         Self {
             step: kind.step(),
             service: service.clone(),
@@ -74,7 +72,7 @@ impl Observation {
             evidence: Evidence {
                 text,
                 query,
-                is_change,
+                is_change: false,
             },
             measure: None,
             is_label: false,
@@ -278,24 +276,17 @@ fn analyze<'a>(context: &Context<'_>, budget: &'a Budget<'a>) -> Analysis<'a> {
     observations.splice(..0, budget.changes.iter().map(wording::observation));
 
     let mut findings = finding::of_traces(context, budget, &places, &observations);
-    let has_place = |finding: &Finding| {
-        places
-            .iter()
-            .any(|place| **place.service == finding.cause.service)
-    };
+    let traced = places.iter().map(|place| &**place.service);
+    let has_place = |finding: &Finding| traced.clone().any(|name| name == finding.cause.service);
     let is_traced = findings.iter().any(has_place);
     let suspects = ranking::suspects(&observations);
     if findings.is_empty() {
         findings.extend(ranking::finding(context, &suspects, &observations));
     }
-    let traced = places
-        .iter()
-        .map(|place| &**place.service)
-        .filter(|_| is_traced);
     let ranked = findings
         .iter()
         .map(|finding| &*finding.cause.service)
-        .chain(traced)
+        .chain(traced.filter(|_| is_traced))
         .chain(suspects.iter().map(|suspect| &**suspect.service));
     let mut known = BTreeSet::new();
     let services = ranked
@@ -324,22 +315,9 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> (Incident, Vec<Measure>) {
     let table = analysis
         .main
         .map_or_else(Vec::new, |main| differences::table(&budget, main));
-    let mut coincidences = Vec::new();
-    if let Some(cause) = causes.first() {
-        let metrics = analysis.observations.iter().filter(|seen| {
-            let is_metric = matches!(seen.measure, Some(Measure::Series(_))) && !seen.is_symptom;
-            is_metric
-                && seen.evidence.is_change
-                && !seen.is_unknown()
-                && !cause.evidence.contains(&seen.evidence)
-        });
-        coincidences = differences::coincidences(context, &table);
-        coincidences.extend(
-            metrics
-                .take(MAX_COINCIDENCES)
-                .map(|seen| seen.evidence.text.clone()),
-        );
-    }
+    let coincidences = causes
+        .first()
+        .map(|_| differences::coincidences(context, &table));
     let measures = analysis
         .findings
         .first()
@@ -358,7 +336,7 @@ pub(crate) fn run(context: &Context<'_>, slo: Slo) -> (Incident, Vec<Measure>) {
         exemplar: analysis.main.and_then(exemplar),
         failures,
         differences: table,
-        coincidences,
+        coincidences: coincidences.unwrap_or_default(),
         limitations: limitations(context, &budget),
         steps: steps(context, &analysis.observations),
         suggestion: None,

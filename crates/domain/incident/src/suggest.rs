@@ -6,16 +6,17 @@ mod reach;
 
 use std::collections::BTreeSet;
 
-use crate::runbook::{Context, slow_group};
+use crate::runbook::{Context, slow_feature};
 use crate::signals::STREAMS;
 use crate::sketch::Sketch;
 use crate::statistics::median;
 use crate::window::per_second;
 use crate::{
-    CauseKind, IncidentCause, Name, Operation, Period, Suggestion, SuggestionKind, Tag, Window,
+    CauseKind, IncidentCause, InvestigatorConfig, Name, Operation, Period, Suggestion,
+    SuggestionKind, Tag, Window,
 };
 pub(crate) use guardrail::Guardrail;
-use reach::Reach;
+use reach::{Reach, class_of};
 
 /// Class with the reservations, and class that needs no database.
 const SALES: &str = "sales";
@@ -53,14 +54,15 @@ impl TrafficClass {
 /// Kind, target and requests per second of all servers.
 type Choice = (SuggestionKind, String, f64);
 
-/// Returns a mitigation with its command; `None` if no mitigation of the server addresses the cause.
+/// Returns a mitigation with its guardrails; `None` if no mitigation of the server addresses the cause.
 pub(crate) fn suggest(
     context: &Context<'_>,
     cause: &IncidentCause,
-    service: &Name,
-    classes: &[TrafficClass],
-    ttl_seconds: u32,
-) -> Option<Suggestion> {
+    config: &InvestigatorConfig,
+) -> Option<(Suggestion, Vec<Guardrail>)> {
+    let service = &config.service;
+    let classes = &config.classes;
+    let ttl_seconds = config.ttl_seconds;
     let reach = Reach::new(context, service, classes);
     let choice = match cause.kind {
         CauseKind::GreedyClient => callers::limit(&reach, &[&cause.subject]),
@@ -70,6 +72,7 @@ pub(crate) fn suggest(
         ),
     };
     let affected_share = reach.affected_share(&choice);
+    let guardrails = Guardrail::all(context, config, &reach, &choice);
     let (kind, target, rate) = choice;
     // Targets come from telemetry, and operators paste the command into a shell.
     let is_safe = |c: char| c.is_ascii_alphanumeric() || " :/{}._-,".contains(c);
@@ -77,10 +80,8 @@ pub(crate) fn suggest(
         return None;
     }
     let spans = context.traces[1].iter().flat_map(|trace| &trace.spans);
-    let tags = spans
-        .filter(|span| span.operation.service == *service)
-        .flat_map(|span| &span.tags);
-    let servers: BTreeSet<_> = tags.filter(|(tag, _)| *tag == Tag::Instance).collect();
+    let own = spans.filter(|span| span.operation.service == *service);
+    let servers: BTreeSet<_> = own.filter_map(|span| span.tag(Tag::Instance)).collect();
     let each = (rate / servers.len().max(1) as f64).ceil() as u32;
     let effect = match kind {
         SuggestionKind::Shed | SuggestionKind::Limit => {
@@ -94,7 +95,7 @@ pub(crate) fn suggest(
     let command = format!(
         "stanchion mitigate start {name} {effect} --ttl {ttl_seconds}s --reason '{reason}'"
     );
-    Some(Suggestion {
+    let suggestion = Suggestion {
         kind,
         target,
         per_second: each,
@@ -103,7 +104,8 @@ pub(crate) fn suggest(
         ttl_seconds,
         reason: reason.to_owned(),
         command,
-    })
+    };
+    Some((suggestion, guardrails))
 }
 
 /// Replaces a mitigation that affects all callers by a limit on the few that cause the load, if there are any.
@@ -127,17 +129,11 @@ fn choose(
     subject: &str,
 ) -> Option<Choice> {
     use CauseKind::*;
-    let is_sale = |route: &str| {
-        let mut sales = classes.iter().filter(|class| class.name == SALES);
-        sales.any(|class| class.routes.iter().any(|other| other == route))
-    };
+    let is_sale = |route: &str| class_of(classes, route) == SALES;
     let slow_route = || {
-        let endpoint = context.question.endpoint.as_ref()?;
-        let (route, _) = context
-            .window
-            .routes(service)
-            .find(|(route, _)| *route == endpoint)?;
-        Some(shed("route", &route.name, rates(context, route)[0] / 2.0))
+        let route = context.question.endpoint.as_ref()?;
+        let is_own = route.service == *service && !context.window.is_queue(route);
+        is_own.then(|| shed("route", &route.name, rates(context, route)[0] / 2.0))
     };
     let no_sale = |(_, target, _): &Choice| !is_sale(target.trim_start_matches("route:"));
     let has_only_sales = classes.iter().all(|class| {
@@ -149,7 +145,7 @@ fn choose(
             .contains(&feature)
             .then(|| (SuggestionKind::Disable, feature.to_owned(), 0.0))
     };
-    let feature = || disable(&slow_group(context, Tag::Feature)?);
+    let feature = || disable(&slow_feature(context)?);
     match kind {
         ExpensiveFeature => disable(subject),
         PoisonJobs => Some((SuggestionKind::Pause, format!("queue.{subject}"), 0.0)),

@@ -9,9 +9,9 @@ use clap::{ArgGroup, Args};
 use indicatif::ProgressBar;
 use reqwest::Method;
 use serde_json::json;
-use stanchion_incident::ingest::files::{Recording, Sources, Telemetry};
+use stanchion_incident::ingest::files::{Recording, Sources};
 use stanchion_incident::ingest::prometheus::Metrics;
-use stanchion_incident::{Incident, IncidentStatus, Micros, SECOND, report};
+use stanchion_incident::{Batch, Incident, IncidentStatus, Micros, SECOND, report};
 use stanchion_kernel::{Clock, Timestamp, Uuid};
 use stanchion_ops::IncidentSection;
 
@@ -151,14 +151,11 @@ fn from_recording(
     config: &IncidentSection,
 ) -> anyhow::Result<Incident> {
     let mut recording = if sources.paths.is_empty() {
-        Recording::new(Telemetry {
-            batch: points.into_iter().collect(),
-            onset: sources.onset,
-            ..Telemetry::default()
-        })
-        .context("cannot investigate the metrics")?
+        let batch = points.into_iter().collect();
+        Recording::new(batch, Batch::default(), sources.onset)
+            .context("cannot investigate the metrics")?
     } else {
-        Recording::load_with(sources, points)?
+        Recording::load(sources, points)?
     };
     recording.window.queries = queries;
     let incident = recording.investigate(config.detector(), config.slo());

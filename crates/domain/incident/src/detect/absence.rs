@@ -28,12 +28,16 @@ pub(super) fn of(
         None if endpoint.is_entry && !endpoint.is_own => drop(window, operation, period)?,
         None => return None,
     };
-    Some(Question {
-        endpoint: Some(operation.clone()),
+    Some(question(operation, period, onset))
+}
+
+fn question(endpoint: &Operation, period: &Period, onset: Micros) -> Question {
+    Question {
+        endpoint: Some(endpoint.clone()),
         baseline: period.start.max(onset - COMPARED)..onset,
         incident: onset..period.end,
         is_searched: false,
-    })
+    }
 }
 
 /// Returns the time since which a steady queue has delivered nothing, although its publisher goes on.
@@ -107,12 +111,7 @@ pub(crate) fn silence(window: &Window, service: &Name, period: &Period) -> Optio
     let [old, new] = [before, window.traces.within(&later)].map(|all| failures(&all, &usual));
     let routes = window.routes(service);
     let (route, _) = routes.max_by(|(_, one), (_, other)| one.usage.total_cmp(&other.usage))?;
-    (new.exceeds(old) >= MIN_LIKELIHOOD).then(|| Question {
-        endpoint: Some(route.clone()),
-        baseline,
-        incident: onset..period.end,
-        is_searched: false,
-    })
+    (new.exceeds(old) >= MIN_LIKELIHOOD).then(|| question(route, period, onset))
 }
 
 /// Endpoint of a caller, and its client span. The name of the latter is often the same for all callees.

@@ -95,9 +95,7 @@ impl Symptom {
                 );
             }
             Self::Drop => {
-                return format!(
-                    "The requests to {name} in {service} fell from {old} to {new} per second"
-                );
+                return format!("The requests to {endpoint} fell from {old} to {new} per second");
             }
             Self::Stall => {
                 return format!(
@@ -107,14 +105,14 @@ impl Symptom {
             Self::Errors => "error ratio of",
             Self::HiddenErrors => {
                 return format!(
-                    "{new} of the requests to {name} in {service} succeed despite an error, instead of {old}"
+                    "{new} of the requests to {endpoint} succeed despite an error, instead of {old}"
                 );
             }
             Self::ClientErrors => "share of 4xx responses of",
             Self::Latency if window.is_queue(endpoint) => "wait in the queue",
             Self::Latency => "p95 of",
         };
-        format!("The {quantity} {name} in {service} rose from {old} to {new}")
+        format!("The {quantity} {endpoint} rose from {old} to {new}")
     }
 
     /// Returns the event of the onset, without a period.
@@ -166,14 +164,13 @@ pub(crate) fn spike(
         let start = *longest[0].0;
         let end = longest.last()?.0 + SLOT;
         let requests = window.latency(operation, &(start..end));
-        let Operation { service, name } = operation;
         let state = match runs.count() {
             _ if end > *slots.last()?.0 => "A spike at the end, too short to tell".to_owned(),
             1 => "A short spike that is over".to_owned(),
             count => format!("{count} short spikes that are over"),
         };
         let title = format!(
-            "{state}: for about {} seconds, {name} in {service} had a p95 of {} instead of {}, and {} errors",
+            "{state}: for about {} seconds, {operation} had a p95 of {} instead of {}, and {} errors",
             (end - start) / SECOND,
             millis(requests.p95()),
             millis(p95),

@@ -15,7 +15,7 @@ use crate::statistics::percent;
 use crate::window::{SLOT, Series, floor};
 use crate::{
     Batch, Detector, FileError, Incident, InvalidRecording, Micros, Period, Point, Question,
-    RunbookStep, SECOND, Slo, Window, WindowConfig, investigate,
+    SECOND, Slo, Window, WindowConfig, investigate,
 };
 use loader::{Loader, UNKNOWN_FORMAT};
 
@@ -40,19 +40,6 @@ pub struct Sources {
     pub onset: Option<Micros>,
 }
 
-/// Telemetry of one incident, as a parser returns it.
-#[derive(Clone, Debug, Default)]
-pub struct Telemetry {
-    /// Telemetry around the incident.
-    pub batch: Batch,
-    /// Additional telemetry without a fault, from any time.
-    pub baseline: Batch,
-    /// Start of the fault, if it is known.
-    pub onset: Option<Micros>,
-    /// Whether all of `batch` is from after the onset.
-    pub is_anomalous: bool,
-}
-
 /// Loaded telemetry of one incident.
 #[derive(Debug)]
 pub struct Recording {
@@ -70,23 +57,17 @@ pub struct Recording {
 
 impl Recording {
     /// Loads files and directories. The content of each file determines its layout.
+    /// `points` are additional metrics.
     ///
     /// # Errors
-    /// If a file is unreadable or malformed, if the files exceed 2 GiB, or if there is no telemetry before and after the onset.
-    pub fn load(sources: &Sources) -> Result<Self, FileError> {
-        Self::load_with(sources, Vec::new())
-    }
-
-    /// Like [`Recording::load`], with additional points of metrics.
-    ///
-    /// # Errors
-    /// Also if the files are from another period than the points.
-    pub fn load_with(sources: &Sources, points: Vec<Point>) -> Result<Self, FileError> {
+    /// If a file is unreadable or malformed, if the files exceed 2 GiB or are from another period than the points, or if there is no
+    /// telemetry before and after the onset.
+    pub fn load(sources: &Sources, points: Vec<Point>) -> Result<Self, FileError> {
         let failed = |paths: &[PathBuf], reason: &str| FileError {
             path: paths.first().cloned().unwrap_or_default(),
             reason: reason.to_owned(),
         };
-        let mut main = Loader::new(sources.onset);
+        let mut main = Loader::default();
         sources.paths.iter().try_for_each(|path| main.read(path))?;
         let files = extent(times(&mut main.batch).map(|at| *at));
         if files.is_none() && !main.skipped.is_empty() {
@@ -99,38 +80,29 @@ impl Recording {
             return Err(failed(&sources.paths, reason));
         }
         main.batch.points.extend(points);
-        let mut normal = Loader::new(None);
+        let mut normal = Loader::default();
         let mut baselines = sources.baseline.iter().chain(&main.baseline);
         baselines.try_for_each(|path| normal.read(path))?;
-        let telemetry = Telemetry {
-            batch: main.batch,
-            baseline: normal.batch,
-            onset: main.onset,
-            is_anomalous: main.is_anomalous,
-        };
-        let recording =
-            Self::new(telemetry).map_err(|error| failed(&sources.paths, &error.to_string()))?;
+        let recording = Self::new(main.batch, normal.batch, sources.onset.or(main.onset))
+            .map_err(|error| failed(&sources.paths, &error.to_string()))?;
         Ok(Self {
             skipped: [main.skipped, normal.skipped].concat(),
             ..recording
         })
     }
 
-    /// Creates a recording from telemetry in memory, for other file formats than those of [`Recording::load`].
+    /// Creates a recording from telemetry in memory. `baseline` is additional telemetry without a fault, from any time.
     ///
     /// # Errors
     /// If there is no telemetry before and after the onset.
-    pub fn new(telemetry: Telemetry) -> Result<Self, InvalidRecording> {
-        let Telemetry {
-            mut batch,
-            mut baseline,
-            onset,
-            is_anomalous,
-        } = telemetry;
+    pub fn new(
+        mut batch: Batch,
+        mut baseline: Batch,
+        onset: Option<Micros>,
+    ) -> Result<Self, InvalidRecording> {
         let mut period = extent(times(&mut batch).map(|at| *at)).ok_or(InvalidRecording::Empty)?;
-        let mut candidates =
+        let candidates =
             extent(batch.spans.iter().map(|span| span.start)).unwrap_or(period.clone());
-        let onset = onset.or(is_anomalous.then_some(period.start));
         if let Some(usual) = extent(times(&mut baseline).map(|at| *at)) {
             // A later baseline is moved into the past.
             let offset = if usual.end > period.start {
@@ -140,9 +112,6 @@ impl Recording {
             };
             times(&mut baseline).for_each(|at| *at += offset);
             period.start = usual.start + offset;
-            if is_anomalous {
-                candidates.start = period.start;
-            }
         }
         if onset.is_some_and(|onset| onset <= period.start || onset >= period.end) {
             return Err(InvalidRecording::OnsetOutside);
@@ -203,13 +172,6 @@ impl Recording {
             )
         });
         let failing = errors.max_by(|one, other| one.0.total_cmp(&other.0));
-        let logs = incident
-            .steps
-            .iter()
-            .filter(|step| step.step == RunbookStep::Logs);
-        let line = logs
-            .flat_map(|step| &step.evidence)
-            .find(|evidence| evidence.is_change);
         incident.title = if let Some((start, title)) = spike(&self.window, detector, &self.period) {
             incident.onset = Timestamp::from_micros(start);
             title
@@ -217,11 +179,6 @@ impl Recording {
             let share = percent(share);
             format!(
                 "{share} of the requests to {service} fail throughout. Choose a period that begins before the fault"
-            )
-        } else if let Some(line) = line {
-            format!(
-                "Latency and errors are as usual, but the logs have changed. {}",
-                line.text
             )
         } else {
             "Neither latency nor errors have doubled for long enough to be an incident".to_owned()

@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 
 use crate::conventions::{Quantity, SERVICE_GRAPH, scale};
-use crate::signals::{Formula, SIGNALS, Signal};
+use crate::signals::Formula::{Gauge, Mean, Rate};
+use crate::signals::{SIGNALS, Signal};
 use crate::{Micros, Name, Point, SeriesKey, Value};
 use expression::{Expression, Scope};
 pub(crate) use shown::query_of_service;
@@ -124,12 +125,12 @@ pub fn queries(names: &BTreeSet<String>) -> Vec<Query> {
         }
     }
     if exists(SERVICE_GRAPH) {
-        let requests = Expression::Rate(SERVICE_GRAPH.to_owned());
+        let requests = Expression::Of(Rate, SERVICE_GRAPH.to_owned());
         queries.extend([
             Query::new(SERVICE_GRAPH, requests.clone(), Split::Call),
             Query::new(
                 LATENCY,
-                Expression::Mean(GRAPH_DURATION.to_owned()),
+                Expression::Of(Mean, GRAPH_DURATION.to_owned()),
                 Split::Callee,
             ),
             Query::new(TRAFFIC, requests, Split::Callee),
@@ -145,15 +146,7 @@ pub fn queries(names: &BTreeSet<String>) -> Vec<Query> {
 
 fn of_signal(signal: &Signal) -> Query {
     let (metric, matcher) = signal.parts();
-    let metric = metric.to_owned();
-    let expression = match signal.formula {
-        Formula::Gauge => Expression::Gauge(metric),
-        Formula::Rate => Expression::Rate(metric),
-        Formula::Mean => Expression::Mean(metric),
-        Formula::Share(part) => Expression::Share(metric, part),
-        Formula::Per(whole) => Expression::Per(metric, whole),
-        Formula::Rest(whole) => Expression::Rest(metric, whole),
-    };
+    let expression = Expression::Of(signal.formula, metric.to_owned());
     let split = match signal.by {
         "" => Split::Process,
         label => Split::Label(label),
@@ -166,14 +159,14 @@ fn of_signal(signal: &Signal) -> Query {
 
 /// Returns the latency, the traffic and the errors of a histogram of requests. One slow route would vanish in the mean of all.
 fn of_requests(histogram: &str, factor: f64) -> [Query; 3] {
-    let mean = Expression::Mean(histogram.to_owned());
+    let mean = Expression::Of(Mean, histogram.to_owned());
     let count = format!("{histogram}_count");
     [
         Query {
             factor,
             ..Query::new(LATENCY, mean, Split::Route)
         },
-        Query::new(TRAFFIC, Expression::Rate(count.clone()), Split::Route),
+        Query::new(TRAFFIC, Expression::Of(Rate, count.clone()), Split::Route),
         Query::new(ERRORS, Expression::ServerErrors(count), Split::Process),
     ]
 }
@@ -196,10 +189,10 @@ fn of_convention(name: &str) -> Vec<Query> {
         // The metrics of a host belong to no service, and only the statuses of requests are known to be errors.
         (None | Some(Quantity::HostCpu | Quantity::Outcomes), _) => return Vec::new(),
         (Some(quantity), Some(base)) if quantity != Quantity::Pauses => {
-            Expression::Mean(base.to_owned())
+            Expression::Of(Mean, base.to_owned())
         }
-        _ if histogram.or(counter).is_some() => Expression::Rate(name.to_owned()),
-        _ => Expression::Gauge(name.to_owned()),
+        _ if histogram.or(counter).is_some() => Expression::Of(Rate, name.to_owned()),
+        _ => Expression::Of(Gauge, name.to_owned()),
     };
     vec![Query {
         factor,

@@ -118,7 +118,7 @@ impl Investigator {
             return Err(AlertOutcome::NoFinding);
         }
         let has_symptom = symptom != Symptom::Latency || new.p95() >= MIN_RISE * old.p95();
-        let case = Case::open(self.ids.next(), &self.config, window, question, now);
+        let case = Case::open(self.ids.next(), &self.config, window, false, question, now);
         case.filter(|case| has_symptom || case.incident.cause.is_some())
             .ok_or(AlertOutcome::NoFinding)
     }

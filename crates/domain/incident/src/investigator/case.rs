@@ -79,25 +79,15 @@ fn examine(
         .cause
         .iter()
         .find(|cause| cause.service == *config.service);
-    incident.suggestion = own_cause.and_then(|cause| {
-        suggest(
-            &context,
-            cause,
-            &config.service,
-            &config.classes,
-            config.ttl_seconds,
-        )
-    });
-    let guardrails = match &incident.suggestion {
-        Some(suggestion) => Guardrail::all(&context, config, suggestion),
-        None => Vec::new(),
-    };
+    let suggested = own_cause.and_then(|cause| suggest(&context, cause, config));
+    let (suggestion, guardrails) = suggested.unzip();
+    incident.suggestion = suggestion;
     incident.status = IncidentStatus::Open;
     let min_shift = config
         .detector
         .min_shift_of(window.endpoints.get(endpoint)?);
     let baseline = Baseline::new(&context, endpoint, measures.first(), min_shift);
-    Some((incident, baseline, measures, guardrails))
+    Some((incident, baseline, measures, guardrails.unwrap_or_default()))
 }
 
 impl Case {
@@ -105,16 +95,18 @@ impl Case {
         id: Uuid,
         config: &InvestigatorConfig,
         window: &Window,
+        is_trusted: bool,
         question: Question,
         now: Micros,
     ) -> Option<Self> {
+        let window = window.select(is_trusted);
         let (incident, baseline, measures, guardrails) = examine(config, window, &question)?;
         let onset = question.incident.start;
         let endpoint = question.endpoint.clone()?;
         let event = Symptom::of(window, &question).event();
         let mut case = Self {
             services: BTreeSet::from([endpoint.service.clone()]),
-            is_trusted: false,
+            is_trusted,
             others: BTreeMap::new(),
             incident: Incident { id, ..incident },
             endpoint,

@@ -116,7 +116,7 @@ pub(super) struct Request<'a> {
 pub(super) struct Phase<'a> {
     parts: HashMap<Part<'a>, Vec<Usage>>,
     pub(super) requests: Vec<Request<'a>>,
-    weight: f64,
+    pub(super) weight: f64,
     pub(super) damaged: Share,
 }
 
@@ -216,6 +216,11 @@ impl<'a> Phase<'a> {
         ratio(self.usages(part).iter().map(weighted).sum(), self.weight)
     }
 
+    /// Returns the median of a quantity among the requests that use a part.
+    fn median(&self, part: &Part<'a>, quantity: fn(&Usage) -> f64) -> f64 {
+        median(&self.usages(part).iter().map(quantity).collect::<Vec<_>>())
+    }
+
     fn sample(&self, request: usize, value: f64) -> Sample {
         let Request { span, weight, .. } = self.requests[request];
         let at = span.end();
@@ -288,8 +293,6 @@ pub(super) struct Change<'a> {
     pub(super) way: Way,
     /// Duration of a call, calls per request, parallel calls or share of failed requests, in the baseline and in the incident.
     pub(super) means: [f64; 2],
-    /// Mean duration of a call in the incident, in microseconds.
-    pub(super) duration: f64,
     /// Added time of a request that uses the part, in microseconds. A failure counts as [`FAILURE_COST`].
     pub(super) delay: f64,
     /// The same as a mean of all requests.
@@ -431,12 +434,7 @@ impl<'a> Budget<'a> {
             &[0, 1].map(|phase| self.phases[phase].durations(&peers[phase])),
             MIN_SLOWDOWN,
         )?;
-        let usages = self.phases[1].usages(&part).iter();
-        let cost = median(
-            &usages
-                .map(|usage| usage.duration / usage.calls)
-                .collect::<Vec<_>>(),
-        );
+        let cost = self.phases[1].median(&part, |usage| usage.duration / usage.calls);
         let is_more = |usage: &Usage| usage.successes > MIN_RISE * more.usual;
         Some(self.change(part, Way::More, &more, cost, peers, is_more))
     }
@@ -449,8 +447,7 @@ impl<'a> Budget<'a> {
         let failures =
             [0, 1].map(|phase| self.phases[phase].of_peers(&peers[phase], &part, |_| 1.0));
         let rise = rise(&failures, margin).filter(|rise| rise.excess >= margin)?;
-        let usages = self.phases[1].usages(&part).iter();
-        let cost = FAILURE_COST + median(&usages.map(|usage| usage.time).collect::<Vec<_>>());
+        let cost = FAILURE_COST + self.phases[1].median(&part, |usage| usage.time);
         Some(self.change(part, Way::Failing, &rise, cost, peers, |_| true))
     }
 
@@ -478,7 +475,6 @@ impl<'a> Budget<'a> {
             part,
             way,
             means: rise.means,
-            duration: mean(&new.of_users(&part, |usage| usage.duration / usage.calls)),
             delay,
             harm: delay * ratio(rise.weight, new.weight),
             likelihood: rise.likelihood,

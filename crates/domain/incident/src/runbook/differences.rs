@@ -31,8 +31,8 @@ const LEAD: Micros = 6 * SECOND;
 const MIN_COUNT: f64 = 20.0;
 /// Smallest number of kept traces with an attribute that is listed as a change at the onset.
 const MIN_TRACES: usize = 3;
-/// Largest number of operations, of attributes, of log lines and of metrics that are listed as changes at the onset.
-pub(super) const MAX_COINCIDENCES: usize = 4;
+/// Largest number of operations, of attributes and of log lines that are listed as changes at the onset.
+const MAX_COINCIDENCES: usize = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Property<'a> {
@@ -312,12 +312,8 @@ pub(super) fn coincidences(context: &Context<'_>, table: &[Difference]) -> Vec<S
         }
     }
     let lines = context.window.templates.by_id.values().map(|template| {
-        let name = format!(
-            "Lines like \"{}\" in {}",
-            template.example(),
-            template.service
-        );
-        (name, periods.each_ref().map(|side| template.count(side)))
+        let counts = periods.each_ref().map(|side| template.count(side));
+        (template.title(), counts)
     });
     let at = report::time(Timestamp::from_micros(split));
     let seconds = length / SECOND;

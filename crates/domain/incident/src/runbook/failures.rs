@@ -31,8 +31,12 @@ fn message(window: &Window, request: &Request<'_>, origin: &Span) -> Name {
     ([origin].into_iter().chain(enclosing))
         .find_map(|span| span.tag(Tag::Message).cloned())
         .or_else(|| lines.find_map(|line| Some(without_secrets(line.text.as_ref()?))))
-        .or_else(|| Some(format!("HTTP status {}", origin.tag(Tag::Status)?).into()))
+        .or_else(|| status(origin).map(Name::from))
         .unwrap_or_default()
+}
+
+fn status(span: &Span) -> Option<String> {
+    Some(format!("HTTP status {}", span.tag(Tag::Status)?))
 }
 
 /// Returns what the messages of one kind of failure have in common. Ids and durations differ, while a status tells them apart.
@@ -63,10 +67,7 @@ pub(super) fn groups(context: &Context<'_>, budget: &Budget<'_>) -> Vec<FailureG
             }
         }
     }
-    let all = budget
-        .phases
-        .each_ref()
-        .map(|phase| phase.requests.iter().map(|request| request.weight).sum());
+    let all = budget.phases.each_ref().map(|phase| phase.weight);
     let group = |([before, after], origin, message): ([f64; 2], &Span, Name)| FailureGroup {
         service: origin.operation.service.to_string(),
         operation: origin.operation.name.to_string(),
@@ -174,10 +175,7 @@ fn bars(tree: &Tree<'_>, request: &Span) -> Vec<ExemplarSpan> {
                }: &Segment<'_>| {
         let service = &span.operation.service;
         let name = &span.operation.name;
-        let status = span
-            .tag(Tag::Status)
-            .map(|status| format!("HTTP status {status}"));
-        let message = span.tag(Tag::Message).map(Name::to_string).or(status);
+        let message = span.tag(Tag::Message).map(Name::to_string).or(status(span));
         ExemplarSpan {
             name: match span.kind {
                 SpanKind::JobWait => format!("{service}: wait in the queue {name}"),

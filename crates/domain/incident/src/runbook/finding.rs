@@ -67,19 +67,13 @@ pub(super) fn of_traces(
         0 => place.change.is_noticeable || is_slow,
         _ => place.change.is_noticeable && place.harm >= COMPARABLE * places[0].harm,
     };
-    let causes: Vec<_> = places.iter().enumerate().take_while(is_cause).collect();
-    let explained: f64 = causes
-        .iter()
-        .take(MAX_CAUSES)
-        .map(|(_, place)| place.harm)
-        .sum();
+    let ranked = places.iter().take(MAX_CAUSES).enumerate();
+    let causes = ranked.take_while(is_cause).map(|(_, place)| place);
+    let explained: f64 = causes.clone().map(|place| place.harm).sum();
     let is_clear =
         2.0 * explained >= budget.harm() && budget.phases[1].damaged.value() < MAX_DAMAGED;
-    let explain =
-        |(_, place): &(usize, &Place<'_>)| explain(context, budget, place, observations, is_clear);
-    let findings = absence(context)
-        .into_iter()
-        .chain(causes.iter().filter_map(explain));
+    let found = causes.filter_map(|place| explain(context, budget, place, observations, is_clear));
+    let findings = absence(context).into_iter().chain(found);
     findings.take(MAX_CAUSES).collect()
 }
 

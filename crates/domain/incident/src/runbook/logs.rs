@@ -39,13 +39,9 @@ fn rate(context: &Context<'_>, id: u32, template: &Template) -> Option<Observati
     let [before, after] = question.periods().map(|period| template.count(period));
     let [old, new] = [&context.rate_baseline(), &question.incident]
         .map(|period| per_second(template.count(period), period));
-    let line = template.example();
-    let service = &template.service;
-    let shown = [old, new].map(number);
-    let text = format!(
-        "Lines like \"{line}\" in {service}: {} per second before, {} after.",
-        shown[0], shown[1]
-    );
+    let title = template.title();
+    let [usual, rate] = [old, new].map(number);
+    let text = format!("{title}: {usual} per second before, {rate} after.");
     let seen = |kind| Observation {
         measure: Some(Measure::Lines(id)),
         ..observation(template, kind, text)

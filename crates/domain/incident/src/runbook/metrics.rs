@@ -90,18 +90,10 @@ fn extreme(values: &[f64], level: f64) -> f64 {
         return median(values);
     }
     let initial = median(&values[..(values.len() / 4).max(8)]);
-    let distance = |value: f64| (value - level).abs();
-    let further = |one, other| {
-        if distance(other) > distance(one) {
-            other
-        } else {
-            one
-        }
-    };
-    further(
-        further(initial, quantile(values, 0.25)),
-        quantile(values, 0.75),
-    )
+    let distance = |value: &f64| (value - level).abs();
+    let mut levels = [initial, quantile(values, 0.25), quantile(values, 0.75)];
+    levels.sort_by(|one, other| distance(other).total_cmp(&distance(one)));
+    levels[0]
 }
 
 /// Whether a metric measures what users experience.

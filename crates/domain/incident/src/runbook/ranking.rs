@@ -20,7 +20,7 @@ pub(super) struct Suspect<'a> {
     evidence: Vec<&'a Observation>,
 }
 
-/// Lists the services with a surprising change, the most surprising first.
+/// Lists the services with a surprising change, the most surprising first. The surprising observations must be in that order too.
 pub(super) fn suspects(observations: &[Observation]) -> Vec<Suspect<'_>> {
     let mut strongest: BTreeMap<&Name, [Option<&Observation>; 3]> = BTreeMap::new();
     for seen in observations
@@ -31,10 +31,7 @@ pub(super) fn suspects(observations: &[Observation]) -> Vec<Suspect<'_>> {
             RunbookStep::Logs => 2,
             _ => usize::from(!seen.is_symptom),
         };
-        let known = &mut strongest.entry(&seen.service).or_default()[group];
-        if known.is_none_or(|known| known.surprise < seen.surprise) {
-            *known = Some(seen);
-        }
+        strongest.entry(&seen.service).or_default()[group].get_or_insert(seen);
     }
     let suspect = |(service, groups): (_, [Option<_>; 3])| {
         let mut evidence: Vec<&Observation> = groups.into_iter().flatten().collect();

@@ -92,8 +92,8 @@ fn observation(
     }
 }
 
-/// Returns the value of a tag that at least 80 % of the slow requests have, and at most 20 % of the other requests to the endpoint.
-pub(crate) fn slow_group(context: &Context<'_>, tag: Tag) -> Option<Name> {
+/// Returns the feature that at least 80 % of the slow requests have, and at most 20 % of the other requests to the endpoint.
+pub(crate) fn slow_feature(context: &Context<'_>) -> Option<Name> {
     let question = context.question;
     let traces = &context.traces[1];
     let endpoint = question.endpoint.as_ref()?;
@@ -108,7 +108,7 @@ pub(crate) fn slow_group(context: &Context<'_>, tag: Tag) -> Option<Name> {
         })
     });
     let is_typical = |group: &&&(Tag, Name)| {
-        group.0 == tag
+        group.0 == Tag::Feature
             && slow.requests(group) >= 0.8 * slow.total.requests
             && fast.requests(group) < 0.2 * fast.total.requests
     };

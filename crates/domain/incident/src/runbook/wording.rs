@@ -3,7 +3,7 @@
 use super::budget::{Change, Role, Way};
 use super::{Context, Observation, traceql};
 use crate::CauseKind::Slowdown;
-use crate::detect::MIN_REQUESTS;
+use crate::detect::{MIN_REQUESTS, MIN_RISE};
 use crate::statistics::{millis, number, percent};
 use crate::{Evidence, Name, Operation, RunbookStep, SpanKind};
 
@@ -25,7 +25,8 @@ pub(super) fn observation(change: &Change<'_>) -> Observation {
     };
     let (quantity, format): (_, fn(f64) -> String) = match (change.way, part.role) {
         (Way::Slower, _) => ("on average", millis),
-        (Way::More, _) => ("times per request", number),
+        (Way::More, Role::Pause) => ("times per request", number),
+        (Way::More, _) => ("successful calls per request", number),
         (Way::Serial, _) => ("calls in parallel", number),
         (_, Role::Refused) => ("returned a 4xx status", percent),
         _ => ("failed", percent),
@@ -38,9 +39,7 @@ pub(super) fn observation(change: &Change<'_>) -> Observation {
         _ => format!("{what}: {old} {quantity} before, {new} after."),
     };
     if part.role == Role::Abandoned {
-        let time = millis(change.duration);
-        text +=
-            &format!(" The caller gave up after {time} on average, although the callee succeeded.");
+        text += " The caller gave up or lost the response, although the callee succeeded.";
     }
     // A trace store does not know the names that contain a SQL text or a peer, nor the waits that the window has added.
     let spans = match part.kind {
@@ -51,9 +50,6 @@ pub(super) fn observation(change: &Change<'_>) -> Observation {
     let condition = match change.way {
         _ if part.role == Role::Refused => " && span.http.response.status_code >= 400",
         Way::Failing => " && status = error",
-        Way::Slower if part.kind != SpanKind::JobWait => {
-            &format!(" && duration > {:.0}ms", change.means[1] / 1e3)
-        }
         _ => "",
     };
     let query = traceql(service, &format!("{spans}{condition}"));
@@ -70,12 +66,13 @@ pub(super) fn callee(context: &Context<'_>, service: &Name) -> Option<Evidence> 
     let has_requests = requests
         .iter()
         .all(|sketch| sketch.admitted() >= MIN_REQUESTS);
-    let [old, new] = requests.map(|sketch| millis(sketch.quantile(0.5)));
+    let medians = requests.map(|sketch| sketch.quantile(0.5));
+    let [old, new] = medians.map(millis);
     has_requests.then(|| Evidence {
         text: format!(
             "Median duration of the requests in {service} itself: {old} before, {new} after."
         ),
         query: traceql(service, "kind = server") + " | quantile_over_time(duration, .5)",
-        is_change: false,
+        is_change: medians[1] >= MIN_RISE * medians[0],
     })
 }

@@ -2,13 +2,13 @@
 //!
 //! The counts come from the sketches, which include every request, so sampling does not affect them.
 
-use super::TrafficClass;
 use super::reach::{Reach, usual_period};
+use super::{Choice, TrafficClass};
 use crate::runbook::Context;
 use crate::statistics::{number, ratio};
 use crate::verify::{INTERVAL, INTERVALS};
 use crate::window::{SLOT, floor, per_second};
-use crate::{InvestigatorConfig, Micros, Period, SECOND, Suggestion, SuggestionKind, Window};
+use crate::{InvestigatorConfig, Micros, Period, SECOND, SuggestionKind, Window};
 
 /// Share of its expected goodput that a class must keep.
 const MIN_GOODPUT: f64 = 2.0 / 3.0;
@@ -30,19 +30,15 @@ pub(crate) struct Guardrail {
 
 impl Guardrail {
     /// Creates a guardrail for each class. A limit on a caller exempts no route, because the other callers must still be served.
-    pub(crate) fn all(
+    pub(super) fn all(
         context: &Context<'_>,
         config: &InvestigatorConfig,
-        suggestion: &Suggestion,
+        reach: &Reach<'_>,
+        choice: &Choice,
     ) -> Vec<Self> {
-        let reach = Reach::new(context, &config.service, &config.classes);
-        let choice = (suggestion.kind, suggestion.target.clone(), 0.0);
         let guardrail = |mut class: TrafficClass| {
-            if matches!(
-                suggestion.kind,
-                SuggestionKind::Shed | SuggestionKind::Disable
-            ) {
-                class.routes.retain(|route| !reach.includes(&choice, route));
+            if matches!(choice.0, SuggestionKind::Shed | SuggestionKind::Disable) {
+                class.routes.retain(|route| !reach.includes(choice, route));
             }
             let usual = class.goodput(context.window, &config.service, &usual_period(context));
             Self {

@@ -29,8 +29,7 @@ pub(super) struct Sample<'a> {
 impl Sample<'_> {
     /// Returns the id of the API key, or the address of a caller without one.
     pub(super) fn caller(&self) -> Option<&str> {
-        let mut tags = self.span.tags.iter();
-        Some(&tags.find(|(tag, _)| *tag == Tag::Client)?.1)
+        Some(self.span.tag(Tag::Client)?)
     }
 
     /// Whether a mitigation applies to the request.
@@ -156,7 +155,7 @@ pub(super) fn usual_period(context: &Context<'_>) -> Period {
     start.max(end - USUAL)..end
 }
 
-fn class_of<'a>(classes: &'a [TrafficClass], route: &str) -> &'a str {
+pub(super) fn class_of<'a>(classes: &'a [TrafficClass], route: &str) -> &'a str {
     let class = classes
         .iter()
         .find(|class| class.routes.iter().any(|other| other == route));

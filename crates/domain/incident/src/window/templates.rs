@@ -40,6 +40,11 @@ impl Template {
         without_secrets(&self.example)
     }
 
+    /// Describes the lines by an example and their service.
+    pub(crate) fn title(&self) -> String {
+        format!("Lines like \"{}\" in {}", self.example(), self.service)
+    }
+
     /// Returns a LogQL query for the longest constant part.
     pub(crate) fn query(&self) -> String {
         let pattern = self.pattern();

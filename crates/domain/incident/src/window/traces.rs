@@ -8,7 +8,7 @@ use std::hash::BuildHasher as _;
 use foldhash::quality::FixedState;
 use foldhash::{HashMap, HashSet};
 
-use crate::{Defect, LogLine, Micros, Name, Operation, Outcome, Period, SECOND, Span};
+use crate::{Defect, LogLine, Micros, Name, Operation, Period, SECOND, Span};
 
 /// Largest number of spans, and of log lines, in a trace.
 const MAX_ITEMS: usize = 1_024;
@@ -51,10 +51,7 @@ impl Trace {
 
     /// Returns a hash of the group.
     fn group(&self, interval: Micros) -> u64 {
-        let has_failed = self
-            .spans
-            .iter()
-            .any(|span| span.outcome == Outcome::Failure);
+        let has_failed = self.spans.iter().any(Span::has_failed);
         let request = self
             .longest()
             .map(|span| (&span.operation, span.outcome, span.duration.checked_ilog2()));
@@ -62,7 +59,7 @@ impl Trace {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Traces {
     by_id: HashMap<u128, Trace>,
     /// Hashes of recently dropped traces. Their late spans would look like traces without calls.
@@ -75,11 +72,8 @@ pub(crate) struct Traces {
 impl Traces {
     pub(super) fn new(max_bytes: usize) -> Self {
         Self {
-            by_id: HashMap::default(),
-            dropped: Default::default(),
-            bytes: 0,
             max_bytes,
-            is_full: false,
+            ..Self::default()
         }
     }
 

@@ -1,5 +1,5 @@
 use serde_json::json;
-use stanchion_incident::ingest::files::{Recording, Sources, Telemetry};
+use stanchion_incident::ingest::files::{Recording, Sources};
 use stanchion_incident::*;
 use stanchion_testkit::{TempDir, assert_contains};
 
@@ -12,19 +12,16 @@ fn explain_files(files: &[(&str, &str)], onset: Option<i64>) -> Result<Incident,
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     }
-    let recording = Recording::load(&Sources {
+    let sources = Sources {
         paths: vec![directory.path().into()],
         baseline: Vec::new(),
         onset: onset.map(|at| at * SECOND),
-    })?;
-    Ok(explain_recording(&recording))
+    };
+    Ok(explain_recording(&Recording::load(&sources, Vec::new())?))
 }
 
 pub(crate) fn recording(batch: Batch) -> Result<Recording, InvalidRecording> {
-    Recording::new(Telemetry {
-        batch,
-        ..Telemetry::default()
-    })
+    Recording::new(batch, Batch::default(), None)
 }
 
 pub(crate) fn explain_recording(recording: &Recording) -> Incident {
@@ -225,7 +222,9 @@ fn two_cases_are_not_merged() {
         paths: paths.into(),
         ..Sources::default()
     };
-    let error = Recording::load(&sources).unwrap_err().to_string();
+    let error = Recording::load(&sources, Vec::new())
+        .unwrap_err()
+        .to_string();
     assert!(
         error.contains("pass the directory of a single case"),
         "{error}"

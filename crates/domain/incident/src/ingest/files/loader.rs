@@ -23,21 +23,12 @@ pub(super) struct Loader {
     pub(super) onset: Option<Micros>,
     /// Files without a fault that belong to the layout.
     pub(super) baseline: Vec<PathBuf>,
-    /// Whether all telemetry is from after the onset.
-    pub(super) is_anomalous: bool,
     /// Files in directories that have an unknown format.
     pub(super) skipped: Vec<PathBuf>,
     bytes: u64,
 }
 
 impl Loader {
-    pub(super) fn new(onset: Option<Micros>) -> Self {
-        Self {
-            onset,
-            ..Self::default()
-        }
-    }
-
     pub(super) fn read(&mut self, path: &Path) -> Result<(), FileError> {
         self.visit(path, 0)
     }
@@ -77,12 +68,11 @@ impl Loader {
     /// Lists the entries of a directory that can contain telemetry of the incident.
     fn entries(&mut self, directory: &Path, depth: u32) -> Result<Vec<PathBuf>, Failure> {
         let anomalous = directory.join("anomalous.csv");
-        if (depth > 0 || self.is_anomalous) && anomalous.exists() {
+        if (depth > 0 || !self.baseline.is_empty()) && anomalous.exists() {
             return Err("it is a separate case: pass the directory of a single case".into());
         }
         if anomalous.exists() {
             self.baseline.push(directory.join("normal.csv"));
-            self.is_anomalous = true;
             return Ok(vec![anomalous]);
         }
         let mut entries = std::fs::read_dir(directory)?

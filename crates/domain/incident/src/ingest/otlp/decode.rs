@@ -58,9 +58,8 @@ struct Process {
 impl Process {
     fn new(resource: Option<&Resource>) -> Self {
         let attributes = resource.map_or(&[][..], |resource| &resource.attributes);
-        let instance = [Tag::Instance.attribute(), "k8s.pod.name", "host.name"]
-            .into_iter()
-            .find_map(|key| text(attributes, key));
+        let keys = [Tag::Instance.attribute(), "k8s.pod.name", "host.name"];
+        let instance = first(attributes, &keys);
         Self {
             service: text(attributes, "service.name")
                 .unwrap_or("unknown_service")
@@ -76,8 +75,7 @@ impl Process {
 
     fn span(&self, span: &messages::Span) -> Span {
         let attributes = &span.attributes;
-        let has = |key| text(attributes, key).is_some();
-        let is_database = has("db.system") || has("db.system.name");
+        let is_database = first(attributes, &["db.system", "db.system.name"]).is_some();
         let parent = u64::from_be_bytes(id(&span.parent_span_id));
         let kind = match (span.kind, text(attributes, WAIT)) {
             (_, Some("pool")) => SpanKind::PoolWait,

@@ -1,5 +1,7 @@
 //! Expressions in PromQL, written either for all series of a server or for one series of a report.
 
+use crate::signals::Formula::{self, *};
+
 /// Labels with the HTTP status of a request.
 const STATUS: [&str; 5] = [
     "http_response_status_code",
@@ -12,21 +14,14 @@ const STATUS: [&str; 5] = [
 /// A computation from metrics with these names.
 #[derive(Clone, Debug)]
 pub(super) enum Expression {
-    Gauge(String),
-    Rate(String),
-    /// Mean of a histogram.
-    Mean(String),
-    /// Share of a counter's increase that has a label matcher.
-    Share(String, &'static str),
+    /// A formula that is applied to a metric.
+    Of(Formula, String),
     /// Share of a counter's increase that has a status of 5xx.
     ServerErrors(String),
     /// Error ratio of Stanchion without its rejections, which are the requests that its histogram lacks.
     OwnErrors(&'static str, String),
     /// Quotient of the increases of two counters.
     RatePer(&'static str, &'static str),
-    /// Quotient of two gauges, and one minus that quotient.
-    Per(String, &'static str),
-    Rest(String, &'static str),
 }
 
 /// Series that an expression reads.
@@ -69,14 +64,14 @@ impl Scope<'_> {
         // A counter of failures often has no series before the first failure.
         let share = |part: String, whole: String| format!("({part} or 0 * {whole}) / {whole}");
         match expression {
-            Expression::Gauge(metric) => gauge(metric),
-            Expression::Rate(counter) => rate(counter, ""),
-            Expression::Mean(histogram) => {
+            Expression::Of(Gauge, metric) => gauge(metric),
+            Expression::Of(Rate, counter) => rate(counter, ""),
+            Expression::Of(Mean, histogram) => {
                 let [sum, count] =
                     ["sum", "count"].map(|suffix| rate(&format!("{histogram}_{suffix}"), ""));
                 format!("{sum} / {count}")
             }
-            Expression::Share(counter, part) => share(rate(counter, part), rate(counter, "")),
+            Expression::Of(Share(part), counter) => share(rate(counter, part), rate(counter, "")),
             Expression::ServerErrors(counter) => {
                 let failed = STATUS.map(|label| self.rate(counter, &format!("{label}=~\"5..\"")));
                 share(self.sum(&failed.join(" or ")), rate(counter, ""))
@@ -91,8 +86,8 @@ impl Scope<'_> {
                 )
             }
             Expression::RatePer(part, whole) => share(rate(part, ""), rate(whole, "")),
-            Expression::Per(part, whole) => format!("{} / {}", gauge(part), gauge(whole)),
-            Expression::Rest(part, whole) => format!("1 - {} / {}", gauge(part), gauge(whole)),
+            Expression::Of(Per(whole), part) => format!("{} / {}", gauge(part), gauge(whole)),
+            Expression::Of(Rest(whole), part) => format!("1 - {} / {}", gauge(part), gauge(whole)),
         }
     }
 }

@@ -1,6 +1,5 @@
 //! The queries that a report shows for its metrics.
 
-use crate::conventions::SERVICE_GRAPH;
 use crate::signals::Signal;
 use crate::{Name, SeriesKey, Value, Window};
 
@@ -12,11 +11,6 @@ impl Window {
         }
         if let Some(signal) = Signal::named(&key.metric) {
             return signal.promql();
-        }
-        if &*key.metric == SERVICE_GRAPH {
-            let client = key.service.quoted();
-            let server = key.labels.quoted();
-            return format!("sum(rate({SERVICE_GRAPH}{{client={client},server={server}}}[5m]))");
         }
         // Prometheus appends the unit and the type. It usually replaces dots with underscores, and a dot in a pattern matches both.
         let name = key
