@@ -3,7 +3,7 @@ import Form from "next/form";
 import Link from "next/link";
 import { readCart } from "@/lib/cart";
 import { getMenu } from "@/lib/catalog";
-import { categoryPath, LOCALE, SHOP_NAME } from "@/lib/shop";
+import { categoryPath, LOCALE, MENU_SIZE, SHOP_NAME } from "@/lib/shop";
 import { shopUrl } from "@/lib/stanchion";
 import "./base.css";
 import "./pages.css";
@@ -31,7 +31,7 @@ export default async function Layout({ children }: LayoutProps<"/">) {
             {SHOP_NAME}
           </Link>
           <nav aria-label="Categories">
-            {menu?.map((category) => (
+            {menu?.slice(0, MENU_SIZE).map((category) => (
               <Link key={category.key} href={categoryPath(category.slug)}>
                 {category.name}
               </Link>

@@ -7,28 +7,45 @@ import { stanchion } from "./stanchion";
 export const tags = {
   all: "catalog",
   lists: "lists",
+  stock: "stock",
   // A tag can have 256 characters.
   product: (slug: string) => `product:${encodeURIComponent(slug)}`.slice(0, 256),
 };
 
-export function cached(tag: string): RequestOptions {
-  return {
-    // The lifetime is only a safety net for a change that no webhook reports.
-    fetchOptions: { next: { tags: [tags.all, tag], revalidate: 600 } },
-    // An event can arrive before Stanchion's own cache and index have the change. Without this, we could cache the old data again.
-    headers: { "cache-control": "no-cache" },
-  };
+/** The lifetime is only a safety net for a change that no webhook reports. */
+export const cacheOptions = (names: string[]) => ({ tags: [tags.all, ...names], revalidate: 600 });
+
+/** An event can arrive before Stanchion's own cache and index have the change. Without this, we could cache the old data again. */
+export const LATEST = { "cache-control": "no-cache, stale-if-error=0" };
+
+async function cached<T>(names: string[], read: (options: RequestOptions) => Promise<T>) {
+  try {
+    return await read({ headers: LATEST, maxRetries: 0, fetchOptions: { next: cacheOptions(names) } });
+  } catch (error) {
+    if (isBadUrl(error)) throw error;
+    // While its database is slow or down, Stanchion may still have an older copy. That is good enough to show, but not to keep.
+    return read({ maxRetries: 1 });
+  }
 }
 
+/** These requests come from the URL of a page, so an invalid one means that there is no such page. */
+const isBadUrl = (error: unknown) => error instanceof ProblemError && [400, 404, 414, 431].includes(error.status);
+
 function showNotFound(error: unknown): never {
-  // These requests come from the URL of a page, so an invalid one means that there is no such page.
-  if (error instanceof ProblemError && [400, 404].includes(error.status)) notFound();
+  if (isBadUrl(error)) notFound();
   throw error;
 }
 
-export const getShop = cache(() => stanchion.getShop(cached(tags.lists)));
-export const getProduct = cache((slug: string) => stanchion.getProduct(slug, cached(tags.product(slug))).catch(showNotFound));
-export const getCategories = cache(async () => (await stanchion.listCategories(cached(tags.lists))).items);
+export const getShop = cache(() => cached([tags.lists], (options) => stanchion.getShop(options)));
+export const getCategories = cache(async () => (await cached([tags.lists], (options) => stanchion.listCategories(options))).items);
+
+export const getProduct = cache((slug: string) =>
+  cached([tags.product(slug), tags.stock], (options) => stanchion.getProduct(slug, options)).catch(showNotFound),
+);
+
+export function getRelated(id: string) {
+  return cached([tags.lists, tags.stock], (options) => stanchion.listRelatedProducts(id, { ...options, limit: 4, maxRetries: 0 }));
+}
 
 /** Unlike the route for one category, a search also returns its ancestors. */
 export const getCategory = cache(async (slug: string) => (await search({ category: [slug], limit: 1 })).category ?? notFound());
@@ -41,7 +58,9 @@ export async function getMenu(parent: string | null = null) {
 
 export type SearchQuery = NonNullable<Parameters<typeof stanchion.searchProducts>[0]>;
 
-/** Searches for a text are not cached. They rarely repeat, and Stanchion counts those that find nothing. */
+/** Texts and facet values are not cached. Visitors can invent any number of them, and Stanchion counts the texts that find nothing. */
 export function search(query: SearchQuery) {
-  return stanchion.searchProducts(query.q ? query : { ...query, ...cached(tags.lists) }).catch(showNotFound);
+  const read = (options?: RequestOptions) => stanchion.searchProducts({ ...query, ...options });
+  const results = query.q || query.attribute?.length ? read() : cached([tags.lists, tags.stock], read);
+  return results.catch(showNotFound);
 }

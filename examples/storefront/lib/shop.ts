@@ -2,6 +2,8 @@ export const SHOP_NAME = "Corner Shop";
 export const LOCALE = "en-US";
 /** The category whose products open the home page. */
 export const FEATURED_CATEGORY = "sale";
+/** The most categories that the header shows. Choose them with their `position` and `in_menu`. */
+export const MENU_SIZE = 12;
 /** The options and attributes that are offered as filters. One that no product has is not shown. */
 export const FACETS = ["color", "material", "size"];
 

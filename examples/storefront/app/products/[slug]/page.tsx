@@ -7,9 +7,9 @@ import { JsonLd } from "@/components/json-ld";
 import { Photo } from "@/components/photo";
 import { Price } from "@/components/price";
 import { Shelf } from "@/components/product-grid";
-import { cached, getProduct, tags } from "@/lib/catalog";
+import { getProduct, getRelated } from "@/lib/catalog";
 import { productPath } from "@/lib/shop";
-import { mediaUrl, stanchion } from "@/lib/stanchion";
+import { mediaUrl } from "@/lib/stanchion";
 import { structuredData } from "./structured-data";
 import { imagesOf, OptionPicker, selectVariant } from "./variants";
 
@@ -37,7 +37,7 @@ export default async function ProductPage({ params, searchParams }: Props) {
   const [cover, ...images] = imagesOf(product, variant);
   const details = Object.entries({ ...product.attributes, ...variant.attributes, SKU: variant.sku });
   // The product can be sold without recommendations.
-  const related = await stanchion.listRelatedProducts(product.id, { limit: 4, maxRetries: 0, ...cached(tags.lists) }).catch(console.error);
+  const related = await getRelated(product.id).catch(console.error);
 
   return (
     <>

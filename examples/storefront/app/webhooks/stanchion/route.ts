@@ -17,6 +17,8 @@ export async function POST(request: Request) {
 }
 
 function affectedTags(event: WebhookEvent): string[] {
+  // A stock event names no slug, and can also affect bundles.
+  if (event.type.startsWith("stock.")) return [tags.stock];
   switch (event.type) {
     case "product.created":
     case "product.updated":
@@ -25,7 +27,7 @@ function affectedTags(event: WebhookEvent): string[] {
       return [tags.lists, ...slugs.map(tags.product)];
     }
     default:
-      // A category appears on many pages, a stock event names no slug, and after `feed.gap` anything may have changed.
+      // A category appears on many pages, and after `feed.gap` anything may have changed.
       return [tags.all];
   }
 }
