@@ -17,7 +17,8 @@ interface Cart {
 }
 
 export function isValidLine({ sku, quantity }: Line) {
-  return typeof sku === "string" && sku !== "" && Number.isInteger(quantity) && quantity >= 1 && quantity <= MAX_QUANTITY;
+  const isSku = typeof sku === "string" && /^[^\0]{1,64}$/u.test(sku);
+  return isSku && Number.isInteger(quantity) && quantity >= 1 && quantity <= MAX_QUANTITY;
 }
 
 export const fitsInCookie = (lines: Line[]) => encodeURIComponent(JSON.stringify(lines)).length <= MAX_BYTES;
@@ -25,7 +26,10 @@ export const fitsInCookie = (lines: Line[]) => encodeURIComponent(JSON.stringify
 function parse(cookie = ""): Cart | undefined {
   try {
     const cart: Cart = JSON.parse(cookie);
-    return /^[\da-f-]{36}$/.test(cart.id) && cart.lines.every(isValidLine) && fitsInCookie(cart.lines) ? cart : undefined;
+    const lines = cart.lines.map(({ sku, quantity }) => ({ sku, quantity }));
+    const hasRepeats = new Set(lines.map((line) => line.sku)).size < lines.length;
+    const isValid = /^[\da-f-]{36}$/.test(cart.id) && lines.every(isValidLine) && !hasRepeats && fitsInCookie(lines);
+    return isValid ? { ...cart, lines } : undefined;
   } catch {
     return undefined;
   }

@@ -4,7 +4,7 @@ import { Webhook } from "standardwebhooks";
 import { setting, shopUrl } from "./stanchion";
 
 const MAX_SESSIONS = 10_000;
-const MAX_RETRIES = 12;
+const MAX_RETRY_DELAY_MS = 60_000;
 
 export interface Session {
   id: string;
@@ -69,5 +69,7 @@ async function deliver(id: string, body: string, retries = 0) {
   const response = await fetch(shopUrl("/webhooks/payment"), request).catch(() => undefined);
   if (response?.ok) return;
   console.error(`Attempt ${retries + 1} to report the payment session ${id} failed.`);
-  if (retries < MAX_RETRIES) setTimeout(() => deliver(id, body, retries + 1), 1000 * 2 ** retries).unref();
+  // Giving up would leave a payment without an order or a refund. Real providers keep trying for days.
+  const delay = Math.min(1000 * 2 ** retries, MAX_RETRY_DELAY_MS);
+  if (sessions.has(id)) setTimeout(() => deliver(id, body, retries + 1), delay).unref();
 }

@@ -23,7 +23,7 @@ const readSettings = () => parseEnv(fs.readFileSync(`${COPY}/.env.local`, "utf8"
 const readExample = (name) => fs.readFileSync(`${REPOSITORY}/docs/examples/tutorial/${name}`);
 const installed = createRequire(`${COPY}/package.json`);
 const pageErrors = [];
-let admin, etagOf, settings, browser;
+let admin, etagOf, settings, browser, paidOrderUrl;
 
 async function startShop() {
   const files = execSync("git ls-files examples/storefront clients/typescript", { cwd: REPOSITORY, encoding: "utf8" });
@@ -165,8 +165,12 @@ async function browse(shopper) {
   for (const section of ["products", "categories", "orders", "pay"]) {
     assert.equal((await fetch(`${shopUrl}/${section}/unknown`)).status, 404, section);
   }
-  const headers = { cookie: `cart={"id":"${crypto.randomUUID()}","lines":[{"sku":"MUG-BLUE-S","quantity":-1}]}` };
-  assert.match(await (await fetch(`${shopUrl}/cart`, { headers })).text(), /Your cart is empty/);
+  assert.equal((await fetch(`${shopUrl}/search?color=${"%FF".repeat(4000)}`)).status, 404);
+  const line = { sku: "MUG-BLUE-S", quantity: 1 };
+  for (const lines of [[{ ...line, quantity: -1 }], [{ ...line, sku: "\0" }], [line, line]]) {
+    const headers = { cookie: `cart=${encodeURIComponent(JSON.stringify({ id: crypto.randomUUID(), lines }))}` };
+    assert.match(await (await fetch(`${shopUrl}/cart`, { headers })).text(), /Your cart is empty/);
+  }
 }
 
 async function changePrice(shopper) {
@@ -220,6 +224,7 @@ async function competeForLastUnit(first) {
   await winner.press("Pay now");
   await winner.sees(".cart-link, h1, .total", "Cart 0", "Thank you for your order", "Total €39.00");
   await winner.audit();
+  paidOrderUrl = `${shopUrl}/orders/${id}`;
   for (const status of ["paid", "expired"]) assert.equal(await reportPayment(status, order, { id }), 204);
   const { on_hand, held, confirmed } = await admin.getStock("TEAPOT-1");
   assert.deepEqual({ on_hand, held, confirmed }, { on_hand: 1, held: 0, confirmed: 1 });
@@ -289,6 +294,8 @@ async function connectAgain() {
   const renewed = readSettings();
   const useKey = async (key) => (await fetch(`${apiUrl}/v1/stock`, { headers: { authorization: `Bearer ${key}` } })).status;
   await eventually(async () => assert.deepEqual([await useKey(settings.SHOP_API_KEY), await useKey(renewed.SHOP_API_KEY)], [401, 200]));
+
+  assert.match(await (await fetch(paidOrderUrl)).text(), /confirming your order/);
 
   const gap = { type: "feed.gap", data: {} };
   assert.deepEqual([await sendWebhook("stanchion", renewed.SHOP_WEBHOOK_SECRET, gap), await status()], [401, 200]);

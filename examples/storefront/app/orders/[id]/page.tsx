@@ -12,19 +12,20 @@ export default async function OrderPage({ params }: PageProps<"/orders/[id]">) {
   const session = getSession((await params).id) ?? notFound();
   if (session.status === "open") redirect(`/pay/${session.id}`);
   if (session.status === "expired") redirect("/cart");
-  const order = await stanchion.getReservation(session.metadata.reservationId);
+  // Someone who has just paid must not be told to try again. If Stanchion is down, the page keeps asking.
+  const order = await stanchion.getReservation(session.metadata.reservationId, { maxRetries: 0 }).catch(console.error);
 
   let heading = "Thank you for your order";
   if (session.status === "refunded") heading = "Your payment has been refunded";
-  else if (!order.confirmed_at) heading = "We’re confirming your order";
+  else if (!order?.confirmed_at) heading = "We’re confirming your order";
   else if (order.state === "released") heading = "Your order was canceled";
 
   return (
     <div className="panel narrow">
       <h1 aria-live="polite">{heading}</h1>
       {session.status === "refunded" && <p>Sorry, an item became unavailable while you were paying.</p>}
-      {session.status === "paid" && !order.confirmed_at && <Refresh />}
-      <p className="muted">Order {order.id}</p>
+      {session.status === "paid" && !order?.confirmed_at && <Refresh />}
+      <p className="muted">Order {session.metadata.reservationId}</p>
       <Receipt lines={session.lines} />
       <Link className="button" href="/">
         Continue shopping
