@@ -3,10 +3,10 @@
 # $KEY. `cargo xtask test --all -p stanchion -- tools::clients` provides the server and the tools.
 #
 #   run.sh typescript|python
-#   run.sh apps [ARGUMENTS OF PYTEST]
+#   run.sh web|workers [ARGUMENTS OF PYTEST]
 #
-# `apps` tests both packages inside the applications in `apps`. It also needs an empty PostgreSQL database at $DATABASE_URL, and the
-# server's program at $STANCHION_BINARY.
+# The last two test both packages inside the applications in `apps`. `web` also needs the server's program at $STANCHION_BINARY, and
+# `workers` an empty PostgreSQL database at $DATABASE_URL.
 set -euo pipefail
 clients=$(cd "$(dirname "$0")/.." && pwd)
 tests=$clients/tests
@@ -79,6 +79,14 @@ test_apps() {
     export HANDBOOK=$clients/../docs
     npm install --no-audit --no-fund --prefer-offline --loglevel=error "$work"/stanchion-client-*.tgz
     PATH=$work/venv/bin:$PWD/node_modules/.bin:$PATH "${pytest[@]}" --confcutdir "$work" "$@"
+}
+
+test_web() {
+    test_apps test_package.py test_web.py "$@"
+}
+
+test_workers() {
+    test_apps test_workers.py "$@"
 }
 
 "test_$1" "${@:2}"

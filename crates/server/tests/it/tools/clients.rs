@@ -40,14 +40,16 @@ async fn the_python_package_passes_its_scenarios() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Node.js and Python"]
+async fn slow_the_packages_work_inside_web_applications() {
+    assert_passes_its_scenarios("web", &[("STANCHION_BINARY", env!("CARGO_BIN_EXE_stanchion"))]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Node.js, Python and PostgreSQL"]
-async fn slow_the_packages_work_inside_applications() {
+async fn slow_the_packages_work_inside_workers() {
     let database = Postgres::shared().await.empty_database().await;
-    let variables = [
-        ("DATABASE_URL", database.url()),
-        ("STANCHION_BINARY", env!("CARGO_BIN_EXE_stanchion")),
-    ];
-    assert_passes_its_scenarios("apps", &variables).await;
+    assert_passes_its_scenarios("workers", &[("DATABASE_URL", database.url())]).await;
 }
 
 #[test]
