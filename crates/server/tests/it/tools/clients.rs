@@ -42,7 +42,8 @@ async fn the_python_package_passes_its_scenarios() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Node.js and Python"]
 async fn slow_the_packages_work_inside_web_applications() {
-    assert_passes_its_scenarios("web", &[("STANCHION_BINARY", env!("CARGO_BIN_EXE_stanchion"))]).await;
+    let variables = [("STANCHION_BINARY", env!("CARGO_BIN_EXE_stanchion"))];
+    assert_passes_its_scenarios("web", &variables).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
