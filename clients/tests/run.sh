@@ -69,24 +69,28 @@ test_python() {
 }
 
 # The tests run in a copy of `apps`, where Python and Node.js see only our packages and those that the applications list.
-test_apps() {
+install_apps() {
+    # No module comes from the repository here, so Python can use the bytecode that it already has.
+    unset PYTHONPYCACHEPREFIX
     build_typescript
     build_python
     cp -R "$tests"/{apps,conftest.py,waiting.py} .
     python -m venv --without-pip venv
-    pip --python venv install --quiet --disable-pip-version-check --no-compile stanchion_client-*.whl --requirement apps/requirements.txt
+    pip --python venv install --quiet --disable-pip-version-check --no-compile stanchion_client-*.whl --requirement "apps/$1/requirements.txt"
     cd apps
-    export HANDBOOK=$clients/../docs
+    cp "$1/package.json" .
     npm install --no-audit --no-fund --prefer-offline --loglevel=error "$work"/stanchion-client-*.tgz
-    PATH=$work/venv/bin:$PWD/node_modules/.bin:$PATH "${pytest[@]}" --confcutdir "$work" "$@"
+    PATH=$work/venv/bin:$PWD/node_modules/.bin:$PATH
 }
 
 test_web() {
-    test_apps test_package.py test_web.py "$@"
+    install_apps web
+    "${pytest[@]}" --confcutdir "$work" test_package.py test_web.py "$@"
 }
 
 test_workers() {
-    test_apps test_workers.py "$@"
+    install_apps workers
+    HANDBOOK=$clients/../docs "${pytest[@]}" --confcutdir "$work" test_workers.py "$@"
 }
 
 "test_$1" "${@:2}"

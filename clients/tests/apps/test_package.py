@@ -5,11 +5,6 @@ from pathlib import Path
 
 import pytest
 
-IMPORTS = """
-import { Stanchion } from "stanchion-client";
-import { Worker } from "stanchion-client/worker";
-export const start = () => new Worker(new Stanchion("http://127.0.0.1:8080"), { queue: "mail", handlers: {} });
-"""
 ONE_COPY = """
 import assert from "node:assert";
 import { createRequire } from "node:module";
@@ -24,6 +19,7 @@ def run(command, *arguments):
     subprocess.run([*command.split(), *arguments], check=True, timeout=300)
 
 
+# attw resolves the types of each entry point in every mode of TypeScript, including `moduleResolution: node`.
 @pytest.mark.parametrize("checker", ["publint --strict", "attw --no-definitely-typed"])
 def test_the_exports_are_valid(checker):
     (package,) = Path("..").glob("stanchion-client-*.tgz")
@@ -36,8 +32,3 @@ def test_jest_runs_an_express_application_without_transforms():
 
 def test_import_and_require_load_the_same_classes():
     run("node --no-experimental-require-module --input-type=module --eval", ONE_COPY)
-
-
-def test_the_types_are_found_with_the_old_module_resolution():
-    Path("imports.ts").write_text(IMPORTS)
-    run("tsc --noEmit --strict --skipLibCheck --target es2022 --module commonjs --moduleResolution node imports.ts")

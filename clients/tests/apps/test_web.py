@@ -1,4 +1,4 @@
-"""Forks, bursts and a deployment, on the applications in `web`. Each test has its own server, which it can stall and restart."""
+"""Forks, bursts and a deployment, on the applications in `web`. The tests share a server, which they stall and restart."""
 
 import json
 import os
@@ -35,7 +35,9 @@ SETTINGS = {
     "STANCHION_LIMITER__REPLY_MS": "2000",
     "STANCHION_STOCK__DEADLINE_MS": "60000",
 }
-http = httpx.Client(timeout=240, limits=httpx.Limits(max_keepalive_connections=0))
+MAX_CONNECTIONS = 10
+VISITOR = {"x-forwarded-for": "198.51.100.1"}
+http = httpx.Client(timeout=240, headers=VISITOR, limits=httpx.Limits(max_keepalive_connections=0))
 
 
 class Site:
@@ -43,6 +45,7 @@ class Site:
 
     def __init__(self, stack, directory):
         self.stack, self.directory = stack, directory
+        self.urls = {}
         self.gateway = self.listen("gateway")
         self.start_server()
         scopes = "catalog:write,stock:read,stock:write,limits:check,limits:admin"
@@ -72,9 +75,12 @@ class Site:
             return f"http://127.0.0.1:{listener.getsockname()[1]}"
 
     def start(self, name):
-        url = self.listen(name, BASE=self.gateway, KEY=self.key)
-        assert http.get(url).status_code == 404
-        return url
+        """Return the URL of an application, which starts on first use and has a limit of its own."""
+        if name not in self.urls:
+            self.client.update_limit(name, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 3})
+            self.urls[name] = self.listen(name, BASE=self.gateway, KEY=self.key, MAX_CONNECTIONS=str(MAX_CONNECTIONS))
+            assert http.get(self.urls[name]).status_code == 404
+        return self.urls[name]
 
     def count(self, name):
         return http.get(f"{self.gateway}/gateway").json()[name]
@@ -88,13 +94,12 @@ class Site:
             self.server.send_signal(signal.SIGCONT)
 
 
-@pytest.fixture
-def site(tmp_path):
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
     with ExitStack() as stack:
-        site = Site(stack, tmp_path)
+        site = Site(stack, tmp_path_factory.mktemp("site"))
         site.client.create_product({"sku": "LAMP-1", "name": "Lamp", "regular_price": 100, "currency": "EUR", "status": "active"})
         site.client.adjust_stock("LAMP-1", {"delta": 1_000_000})
-        site.client.update_limit("visitors", {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 3})
         yield site
 
 
@@ -102,7 +107,7 @@ def burst(url, path, size):
     """Send requests at once, without waiting for their responses."""
     connections = [HTTPConnection(url.removeprefix("http://"), timeout=240) for _ in range(size)]
     for connection in connections:
-        connection.request("GET", path)
+        connection.request("GET", path, headers=VISITOR)
     return connections
 
 
@@ -112,11 +117,13 @@ def status_of(connection):
 
 
 def test_each_customer_gets_their_own_cart_from_preloaded_gunicorn_workers(site):
-    ids = [site.client.create_reservation({"lines": [{"sku": "LAMP-1", "quantity": 1}]})["id"] for _ in range(100)]
+    ids = [site.client.create_reservation({"lines": [{"sku": "LAMP-1", "quantity": 1}]})["id"] for _ in range(20)] * 5
     url = site.start("django")
     with ThreadPoolExecutor(16) as customers:
         responses = list(customers.map(http.get, [f"{url}/carts/{id}" for id in ids]))
     assert [response.json()["id"] if response.is_success else response.status_code for response in responses] == ids
+    # A shared connection mixes up responses only if the timing is right.
+    assert site.count("shared") == 0
 
 
 @pytest.mark.parametrize("name", ["fastapi", "express"])
@@ -124,13 +131,13 @@ def test_bursts_during_a_stall_neither_lose_connections_nor_open_more(site, name
     url = site.start(name)
     with site.stalled():
         for _ in range(5):
-            assert set(map(status_of, burst(url, "/hurried", 400))) == {503}
+            assert set(map(status_of, burst(url, "/hurried", 8 * MAX_CONNECTIONS))) == {503}
         eventually(lambda: site.count("open") == 0)
-        waiting = burst(url, "/patient", 150)
-        eventually(lambda: site.count("open"), lambda count: count >= 100)
+        waiting = burst(url, "/patient", 2 * MAX_CONNECTIONS)
+        eventually(lambda: site.count("open"), lambda count: count >= MAX_CONNECTIONS)
         # By the time that a later check has timed out, the application has sent all that it will.
         assert http.get(f"{url}/hurried").status_code == 503
-        eventually(lambda: site.count("open"), lambda count: count == 100)
+        eventually(lambda: site.count("open"), lambda count: count == MAX_CONNECTIONS)
     # The server may shed a part of what has piled up.
     assert {429} <= set(map(status_of, waiting)) <= {200, 429, 503}
     eventually(lambda: http.get(f"{url}/hurried").status_code == 429)
@@ -146,6 +153,7 @@ def test_a_visitor_cannot_choose_their_address(site, name):
 
 def test_a_deployment_neither_fails_nor_repeats_a_reservation(site):
     carts = {site.start(name): [] for name in ["django", "fastapi", "express"]}
+    reserved_before = site.client.get_stock("LAMP-1")["reserved"]
     is_over = threading.Event()
 
     def shop(url):
@@ -174,4 +182,4 @@ def test_a_deployment_neither_fails_nor_repeats_a_reservation(site):
             is_over.set()
     assert [customer.exception() for customer in customers] == [None] * 6
     sold = [id for ids in carts.values() for id in ids]
-    assert len(sold) == len(set(sold)) == site.client.get_stock("LAMP-1")["reserved"]
+    assert len(sold) == len(set(sold)) == site.client.get_stock("LAMP-1")["reserved"] - reserved_before

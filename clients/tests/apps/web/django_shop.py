@@ -12,7 +12,8 @@ from stanchion import Stanchion
 settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"])
 app = get_wsgi_application()
 stanchion = Stanchion(os.environ["BASE"], api_key=os.environ["KEY"], max_retries=30)
-locations = stanchion.list_locations()
+# The gateway counts the requests that later use this connection without the header.
+locations = stanchion.list_locations(headers={"x-process": "parent"})
 
 
 def create_cart(request, sku):

@@ -6,7 +6,8 @@ const { clientAddress, rateLimit } = require("stanchion-client/express");
 const { verifyWebhook } = require("stanchion-client/webhooks");
 
 const stanchion = new Stanchion(process.env.BASE, { apiKey: process.env.KEY, maxRetries: 30 });
-const limited = { limit: "visitors", key: (request) => clientAddress(request, { proxies: 1 }) };
+const maxConnections = Number(process.env.MAX_CONNECTIONS ?? 100);
+const limited = { limit: "express", maxConnections, key: (request) => clientAddress(request, { proxies: 1 }) };
 // With this common setting, a visitor chooses `request.ip`.
 const app = express().set("trust proxy", true);
 

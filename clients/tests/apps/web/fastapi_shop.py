@@ -8,8 +8,10 @@ from stanchion import AsyncStanchion
 from stanchion.asgi import RateLimitMiddleware, client_address
 
 app = FastAPI()
-stanchion = AsyncStanchion(os.environ["BASE"], api_key=os.environ["KEY"], max_retries=30)
-limited = {"stanchion": stanchion, "limit": "visitors", "key": lambda scope: client_address(scope, proxies=1)}
+stanchion = AsyncStanchion(
+    os.environ["BASE"], api_key=os.environ["KEY"], max_retries=30, max_connections=int(os.environ["MAX_CONNECTIONS"])
+)
+limited = {"stanchion": stanchion, "limit": "fastapi", "key": lambda scope: client_address(scope, proxies=1)}
 app.add_middleware(RateLimitMiddleware, **limited, applies=lambda scope: scope["path"] == "/hurried")
 app.add_middleware(RateLimitMiddleware, **limited, applies=lambda scope: scope["path"] == "/patient", timeout=240)
 

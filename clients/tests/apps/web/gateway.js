@@ -4,7 +4,7 @@ const { createServer, request: forward } = require("node:http");
 const { pipeline } = require("node:stream");
 const { text } = require("node:stream/consumers");
 
-const counts = { open: 0, failed: 0 };
+const counts = { open: 0, failed: 0, shared: 0 };
 let target;
 
 createServer({ keepAliveTimeout: 0 }, async (request, response) => {
@@ -12,6 +12,8 @@ createServer({ keepAliveTimeout: 0 }, async (request, response) => {
     if (request.method === "PUT") target = await text(request);
     return response.end(JSON.stringify(counts));
   }
+  request.socket.owner ??= request.headers["x-process"];
+  if (request.socket.owner !== request.headers["x-process"]) counts.shared += 1;
   counts.open += 1;
   const sent = forward(target + request.url, { method: request.method, headers: request.headers, agent: false });
   sent.on("response", (upstream) => pipeline(upstream, response.writeHead(upstream.statusCode, upstream.headers), () => {}));
