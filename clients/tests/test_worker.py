@@ -48,6 +48,16 @@ def test_finished_work_is_completed_whatever_it_returns(queue):
     assert "generator" in queue.job(never_run, state="dead")["message"]
 
 
+def test_a_hook_cannot_complete_unfinished_work(queue):
+    # A context manager can only make the first of these mistakes.
+    ids = [queue.enqueue("broken", {"max_attempts": 1}, hook=hook) for hook in ["swallows", "hurries", "skips"]]
+    queue.start(grace=0)
+    interrupted = queue.begin("slow", seconds=600, hook="swallows")
+    eventually(lambda: all(queue.client.get_job(id)["state"] in ("completed", "dead") for id in ids))
+    queue.stop()
+    assert [queue.client.get_job(id)["state"] for id in [*ids, interrupted]] == ["dead", "dead", "dead", "waiting"]
+
+
 def test_a_dead_letter_shows_the_stack_and_the_root_cause(queue):
     ids = [queue.enqueue("wrapped", {"max_attempts": 1}, depth=depth, padding=padding) for depth, padding in [(1, 0), (20, 5000)]]
     queue.start()

@@ -123,6 +123,23 @@ def test_problems_become_typed_errors(connect, stocked):
     failure(api.NetworkError, connect(UNREACHABLE, max_retries=0).create_reservation, cart)
 
 
+def test_any_json_from_a_proxy_leaves_the_outcome_of_a_write_unknown(connect, faults):
+    for status, body in [(200, "null"), (200, "[]"), (503, "null"), (502, '{"detail": {"code": 7}, "errors": ["no upstream"]}')]:
+        client = connect(faults("", [status, {"content-type": "application/problem+json"}, body]).url, max_retries=0)
+        failure(api.UnknownOutcomeError, client.adjust_stock, "A", {"delta": 1})
+
+
+def test_a_new_event_loop_does_not_load_the_certificates_again(monkeypatch):
+    async def visit():
+        async with client:
+            await client.get_health()
+
+    client = AsyncStanchion(BASE)
+    asyncio.run(visit())
+    monkeypatch.setenv("SSL_CERT_FILE", "missing.pem")
+    asyncio.run(visit())
+
+
 def test_mistakes_are_rejected_and_not_ignored(connect):
     client = connect()
     failure(ValueError, client.delete_limit, "..")
@@ -379,6 +396,7 @@ def test_the_middleware_limits_an_asgi_application(connect, direct, faults):
         limited("/open", UNREACHABLE, fail_open=True),
         limited("/throttled", faults("", "429").url, fail_open=True),
         limited("/shed", faults("", "503").url, fail_open=True),
+        limited("/maintenance", faults("", [200, {}, "{}"]).url),
         limited("/wrong", BASE, limit="unknown", fail_open=True),
     ]
     app = Starlette(routes=[Route("/{path}", lambda request: Response())], middleware=middleware)
@@ -387,13 +405,8 @@ def test_the_middleware_limits_an_asgi_application(connect, direct, faults):
             first, second = visitor.get("/limited", headers=headers), visitor.get("/limited", headers=headers)
             assert (first.status_code, second.status_code) == (200, 429)
             assert "r=0" in first.headers["ratelimit"] and int(second.headers["retry-after"]) > 3000
-        assert [visitor.get(path).status_code for path in ["/closed", "/open", "/throttled", "/shed", "/wrong"]] == [
-            503,
-            200,
-            503,
-            503,
-            500,
-        ]
+        expected = {"/closed": 503, "/open": 200, "/throttled": 503, "/shed": 503, "/maintenance": 503, "/wrong": 500}
+        assert {path: visitor.get(path).status_code for path in expected} == expected
     assert connect().check_limit({"limit": limit, "key": "ann"})["allowed"] is False
 
 

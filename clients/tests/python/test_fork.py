@@ -4,6 +4,8 @@ import asyncio
 import gc
 import multiprocessing
 import os
+import subprocess
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -90,6 +92,11 @@ def test_a_child_does_not_wait_for_the_slots_and_locks_of_its_parents_threads():
         finally:
             may_end.set()
         assert call.result() == client.get_health()
+
+
+def test_a_server_may_call_only_the_fork_hook_of_the_child():
+    program = "import ctypes, stanchion.worker; ctypes.pythonapi.PyOS_AfterFork_Child()"
+    assert subprocess.run([sys.executable, "-c", program], capture_output=True, check=True).stderr == b""
 
 
 def test_one_http_client_cannot_serve_two_processes():

@@ -23,7 +23,7 @@ const unreachable = new Stanchion("http://127.0.0.1:2", { apiKey, maxRetries: 0 
 const unique = () => `n${randomUUID().replaceAll("-", "")}`;
 
 /** Creates a client whose requests get these faults; see ../proxy.mjs. */
-async function faulty(match: string, ...faults: string[]) {
+async function faulty(match: string, ...faults: unknown[]) {
   const { url } = await (await fetch(`${PROXY}/plans`, { method: "POST", body: JSON.stringify({ match, faults }) })).json();
   const seen = async (): Promise<{ key?: string; ms: number }[]> => (await fetch(url)).json();
   return { client: new Stanchion(url, { apiKey }), seen, url: url as string };
@@ -373,6 +373,7 @@ test("the middleware limits an Express application", async (context) => {
   app.use("/open", rateLimit(unreachable, { ...options, failOpen: true }));
   app.use("/throttled", rateLimit((await faulty("", "429")).client, { ...options, failOpen: true }));
   app.use("/shed", rateLimit((await faulty("", "503")).client, { ...options, failOpen: true }));
+  app.use("/proxy", rateLimit((await faulty("", [200, {}, "{}"])).client, options));
   app.use("/rejected", rateLimit(direct, { ...options, key: () => Promise.reject() }));
   app.use("/wrong", rateLimit(direct, { ...options, limit: "unknown", failOpen: true }));
   const url = await serve(
@@ -386,9 +387,9 @@ test("the middleware limits an Express application", async (context) => {
     assert.ok(Number(second.headers.get("retry-after")) > 3000);
   }
   const statuses = await Promise.all(
-    ["closed", "open", "throttled", "shed", "rejected", "wrong"].map(async (path) => (await fetch(`${url}/${path}`)).status),
+    ["closed", "open", "throttled", "shed", "proxy", "rejected", "wrong"].map(async (path) => (await fetch(`${url}/${path}`)).status),
   );
-  assert.deepEqual(statuses, [503, 200, 503, 503, 500, 500]);
+  assert.deepEqual(statuses, [503, 200, 503, 503, 503, 500, 500]);
   assert.equal((await direct.checkLimit({ limit, key: "ann" })).allowed, false);
 });
 

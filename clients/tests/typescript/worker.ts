@@ -29,6 +29,12 @@ await new Worker(new Stanchion(url, { apiKey }), {
   graceSeconds: Number(grace),
   reportTimeoutMs: 100_000,
   concurrency: Number(concurrency),
+  // The types forbid these mistakes, but JavaScript does not.
+  async around({ args }, run): Promise<any> {
+    if (args?.hook === "swallows") await run().catch(() => {});
+    else if (args?.hook === "hurries") void run();
+    else if (args?.hook !== "skips") await run();
+  },
   handlers: {
     greet: (job) => ({ greeted: `${job.args.name}` }),
     bug() {

@@ -3,7 +3,7 @@ import type { Request, RequestHandler, Response } from "express";
 import type { Stanchion } from "./client.js";
 import { isOutage, ProblemError, QuotaExceededError } from "./errors.js";
 import { Slots } from "./slots.js";
-import { checkOptions, headersOf } from "./transport.js";
+import { checkOptions, checkResponse, headersOf } from "./transport.js";
 
 export { clientAddress, type AddressOptions } from "./address.js";
 
@@ -47,6 +47,7 @@ export function rateLimit(stanchion: Stanchion, options: RateLimitOptions): Requ
     waiting.set(check.key, ahead + 1);
     try {
       const decision = await slots.run(timeoutMs, () => stanchion.checkLimits(check, { enforce: "true", maxRetries: 0, timeoutMs }));
+      checkResponse(typeof decision?.allowed === "boolean");
       copyHeaders(headersOf(decision), response);
       decisions += 1;
       return true;

@@ -97,6 +97,11 @@ export function checkOptions(options: object, known: string[]): void {
   }
 }
 
+/** A proxy's maintenance page can have the status 200, and can even be JSON. */
+export function checkResponse(isValid: boolean): void {
+  if (!isValid) throw new NetworkError("the response lacks the expected fields, so it does not come from Stanchion");
+}
+
 export class Transport {
   readonly #url: string;
   readonly #options: ClientOptions;

@@ -7,11 +7,11 @@ import { setMaxListeners } from "node:events";
 import { hostname } from "node:os";
 import { types } from "node:util";
 import type { Stanchion } from "./client.js";
-import { isOutage, LeaseLostError, NetworkError, NotFoundError, ProblemError, problemError } from "./errors.js";
+import { isOutage, LeaseLostError, NotFoundError, ProblemError, problemError } from "./errors.js";
 import type { ClaimedView, CompletedJob, Completion, Failed, FailInput, ProgressInput } from "./generated/schema.js";
 import type { Handler, RunningJob } from "./job.js";
 import { asResult, clamp, describe, truncate } from "./outcomes.js";
-import { backoffMs, checkOptions, MAX_TIMER_MS, sleep } from "./transport.js";
+import { backoffMs, checkOptions, checkResponse, MAX_TIMER_MS, sleep } from "./transport.js";
 import type { RequestOptions } from "./transport.js";
 
 export type { Handler, RunningJob };
@@ -84,7 +84,7 @@ export interface WorkerOptions {
   queue: string;
   /** A function for each kind of job. Jobs of other kinds are parked until a worker knows them. */
   handlers: Record<string, Handler>;
-  /** Encloses each handler. It must call `run` and return its result. If it throws, the attempt fails. */
+  /** Encloses each handler. It must call `run` and return its result. If either of them throws, the attempt fails. */
   around?: <Result>(job: RunningJob, run: () => Promise<Result>) => Promise<Result>;
   /** Maximum number of jobs that run at once; default 4. */
   concurrency?: number;
@@ -321,15 +321,11 @@ export class Worker {
   }
 
   async #handle(job: RunningJob): Promise<Outcome> {
-    const { handlers, around, logger } = this.#options;
+    const { handlers, logger } = this.#options;
     if (this.#stopping.signal.aborted) return { reason: "given_back" };
     if (!Object.hasOwn(handlers, job.kind)) return { reason: "unknown_kind" };
     try {
-      const value = await around(job, async () => {
-        // The hook may have waited, for example for a connection, while the job timed out.
-        job.signal.throwIfAborted();
-        return handlers[job.kind]!(job);
-      });
+      const value = await this.#callInsideHook(job);
       if (types.isGeneratorObject(value)) throw new PermanentError("the handler returned a generator, whose code has not run");
       return { result: this.#storable(job, value) };
     } catch (error) {
@@ -345,6 +341,25 @@ export class Worker {
       if (error instanceof RetryError) return { message, retry_after_seconds: clamp(error.seconds, MAX_DELAY_SECONDS) };
       return { message, reason: error instanceof PermanentError ? "permanent" : "error" };
     }
+  }
+
+  /** Only the handler can complete a job, even if the hook swallows its error or does not wait for it. */
+  async #callInsideHook(job: RunningJob): Promise<unknown> {
+    const { handlers, around } = this.#options;
+    const call = async () => {
+      // The hook may have waited, for example for a connection, while the job timed out.
+      job.signal.throwIfAborted();
+      return handlers[job.kind]!(job);
+    };
+    let work: Promise<unknown> | undefined;
+    await around(job, () => {
+      work = call();
+      // An unhandled rejection would end the process before the hook returns.
+      work.catch(() => {});
+      return work;
+    });
+    if (!work) throw new Error("the hook `around` has returned without calling `run`");
+    return work;
   }
 
   /** The handler has done its work, so a result that cannot be stored must not fail the job. */
@@ -477,11 +492,6 @@ function stopOnSignal(stop: () => void): () => void {
 /** Returns whether the server itself has refused a request. A proxy can respond with any status while the server is replaced. */
 function isRefusal(error: unknown): error is ProblemError {
   return error instanceof ProblemError && error.type !== "unknown" && !isOutage(error);
-}
-
-/** A proxy's maintenance page can have the status 200, and can even be JSON. */
-function checkResponse(isValid: boolean): void {
-  if (!isValid) throw new NetworkError("the response lacks the expected fields, so it does not come from Stanchion");
 }
 
 function isLost(error: unknown): boolean {

@@ -44,8 +44,10 @@ class ProblemError(StanchionError):
         """Seconds for which the server has asked you to wait."""
 
     def __str__(self) -> str:
-        fields = "; ".join(f"{field['pointer']} {field['message']}" for field in self.problem.get("errors") or [])
-        return ": ".join(filter(None, [f"{self.status} {self.problem.get('title')}", self.problem.get("detail"), fields]))
+        # The fields of a proxy's document can have any shape.
+        errors = None if self.type == "unknown" else self.problem.get("errors")
+        fields = "; ".join(f"{field['pointer']} {field['message']}" for field in errors or [])
+        return ": ".join(filter(None, [f"{self.status} {self.problem.get('title')}", str(self.problem.get("detail") or ""), fields]))
 
 
 class ShortLine(TypedDict):

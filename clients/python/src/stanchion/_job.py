@@ -58,7 +58,7 @@ class RunningJob(Generic[Args]):
 
     def progress(self, percent: float, message: str = "") -> None:
         """Set the progress, from 0 to 100. The latest value is sent within half a second."""
-        self._progress = {"percent": clamp(round(percent), 100), "message": truncate(message)}
+        self._progress = {"percent": clamp(round(percent, 0), 100), "message": truncate(message)}
 
     def check(self) -> None:
         """Raise `Stopped` if the job must stop."""

@@ -9,7 +9,9 @@ is never opened or removed, and a few bursts use up the pool for good.
 """
 
 import asyncio
+import functools
 import os
+import ssl
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager
@@ -23,9 +25,15 @@ LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=20)
 BUSY = "all connections are busy; see the option `max_connections`"
 
 
+@functools.cache
+def _tls_context(_pid: int) -> ssl.SSLContext:
+    """Loading the certificates takes far longer than a request, and Django under WSGI starts an event loop for each async view."""
+    return httpx.create_ssl_context()
+
+
 class Pool:
     def __init__(self, create_http: Callable[[], httpx.Client] | None, size: int) -> None:
-        self.http = create_http() if create_http else httpx.Client(limits=LIMITS)
+        self.http = create_http() if create_http else httpx.Client(limits=LIMITS, verify=_tls_context(os.getpid()))
         self._slots = threading.Semaphore(size)
 
     @contextmanager
@@ -40,7 +48,7 @@ class Pool:
 
 class AsyncPool:
     def __init__(self, create_http: Callable[[], httpx.AsyncClient] | None, size: int) -> None:
-        self.http = create_http() if create_http else httpx.AsyncClient(limits=LIMITS)
+        self.http = create_http() if create_http else httpx.AsyncClient(limits=LIMITS, verify=_tls_context(os.getpid()))
         self._slots = asyncio.Semaphore(size)
 
     @asynccontextmanager

@@ -66,8 +66,9 @@ def _block_signals() -> None:
 
 
 def _unblock_signals() -> None:
-    if _forking.mask is not None:
-        signal.pthread_sigmask(signal.SIG_SETMASK, _forking.mask)
+    # A server that forks in C may call only the child's hook.
+    if (mask := vars(_forking).pop("mask", None)) is not None:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
 
 def _reset_child() -> None:

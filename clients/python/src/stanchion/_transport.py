@@ -5,6 +5,7 @@ the repetition. Until a response settles the matter, every failure is reported a
 """
 
 import asyncio
+import copy
 import json
 import random
 import re
@@ -83,6 +84,13 @@ def etag_of(result: Mapping[str, object]) -> str:
     return headers_of(result)["etag"]
 
 
+def required_field(response: object, name: str, expected: type) -> Any:
+    """Return a field that the server always sends. A proxy's maintenance page can have the status 200, and can even be JSON."""
+    if not isinstance(response, dict) or not isinstance(response.get(name), expected):
+        raise NetworkError(f"the response has no valid `{name}`, so it does not come from Stanchion")
+    return response[name]
+
+
 def segment(value: str) -> str:
     """Encode a path parameter. An empty or dotted one would select another route."""
     if value in (None, "", ".", ".."):
@@ -134,6 +142,13 @@ def _header_value(name: str, value: object) -> str:
 def _exact(text: str) -> float | Decimal:
     """Parse a number with a fraction. It becomes a `Decimal` if a `float` would lose digits."""
     return float(text) if Decimal(repr(float(text))) == Decimal(text) else Decimal(text)
+
+
+def _json_object(response: httpx.Response, parse_float: Callable[[str], object] = float) -> dict[str, Any]:
+    body = response.json(parse_float=parse_float)
+    if not isinstance(body, dict):
+        raise ValueError("the body is not a JSON object")
+    return body
 
 
 def _checked(options: RequestOptions) -> RequestOptions:
@@ -208,7 +223,7 @@ class Call:
             if "location" in response.headers:
                 problem["detail"] = f"redirected to {response.headers['location']}, but only a read follows redirects"
             if response.headers.get("content-type", "").startswith("application/problem+json"):
-                problem.update(response.json())
+                problem.update(_json_object(response))
             raise problem_error({**problem, "status": response.status_code}, response.headers)
         if response.status_code == 204:
             return None
@@ -217,7 +232,7 @@ class Call:
         if self._route.returns == "lines":
             result = self._report(response)
         else:
-            result = Result(response.json(parse_float=_exact if self._route.returns == "exact" else float))
+            result = Result(_json_object(response, _exact if self._route.returns == "exact" else float))
         result.headers = response.headers
         return result
 
@@ -284,9 +299,15 @@ class Transport:
         """
         check_pool_options(http, max_connections)
         self._settings = Settings(url, api_key, options)
+        self._create_http, self._max_connections = http, max_connections
         self._pools = Pools(lambda: Pool(http, max_connections))
         # A mistake in `http` should show when the application starts.
         self._pools.get()
+
+    def _with_own_connections(self, at_least: int) -> Self:
+        client = copy.copy(self)
+        client._pools = Pools(lambda: Pool(self._create_http, max(self._max_connections, at_least)))
+        return client
 
     def _send(self, route: Route, options: RequestOptions) -> Any:
         pool = self._pools.get()

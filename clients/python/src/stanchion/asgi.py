@@ -14,7 +14,7 @@ import httpx
 
 from ._client import AsyncStanchion
 from ._errors import ProblemError, QuotaExceededError, StanchionError, is_outage
-from ._transport import encode, headers_of
+from ._transport import encode, headers_of, required_field
 from .types import CheckInput
 
 __all__ = ["RateLimitMiddleware", "client_address"]
@@ -100,7 +100,9 @@ class RateLimitMiddleware:
     async def _check(self, bucket: tuple[int, str], check: CheckInput) -> Headers:
         self._waiting[bucket] += 1
         try:
-            return _copied(headers_of(await self._stanchion.check_limits(check, enforce="true", max_retries=0, timeout=self._timeout)))
+            decision = await self._stanchion.check_limits(check, enforce="true", max_retries=0, timeout=self._timeout)
+            required_field(decision, "allowed", bool)
+            return _copied(headers_of(decision))
         finally:
             self._waiting[bucket] -= 1
             if not self._waiting[bucket]:

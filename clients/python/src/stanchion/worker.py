@@ -19,11 +19,11 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import Any, Literal, TypedDict
 
 from ._client import Stanchion
-from ._errors import LeaseLostError, NetworkError, NotFoundError, ProblemError, is_outage, problem_error
+from ._errors import LeaseLostError, NotFoundError, ProblemError, is_outage, problem_error
 from ._job import Handler, RunningJob, Stopped
 from ._outcomes import as_result, clamp, describe
 from ._process import ForkBoundary, exit_after, reset_in_children, stop_on_signal
-from ._transport import MAX_RETRY_AFTER_SECONDS, MAX_TIMEOUT_SECONDS, RequestOptions, backoff
+from ._transport import MAX_RETRY_AFTER_SECONDS, MAX_TIMEOUT_SECONDS, RequestOptions, backoff, required_field
 from .types import ClaimInput, Completion, FailInput, HeartbeatInput
 
 __all__ = ["Handler", "Health", "PermanentError", "RetryError", "RunningJob", "Snooze", "Stopped", "StuckError", "Worker"]
@@ -128,7 +128,9 @@ class Worker:
         self._around = around
         self._stuck_seconds = min(stuck_seconds, MAX_TIMEOUT_SECONDS)
         self._max_stuck = max_stuck or math.ceil(concurrency / 2)
-        self._stanchion, self._queue, self._handlers, self._name = stanchion, queue, dict(handlers), name
+        # A heartbeat must wait neither for the requests of handlers nor for a claim.
+        self._stanchion = stanchion._with_own_connections(at_least=2)
+        self._queue, self._handlers, self._name = queue, dict(handlers), name
         self._concurrency, self._lease_seconds, self._grace_seconds = concurrency, lease_seconds, min(grace_seconds, MAX_TIMEOUT_SECONDS)
         self._report_timeout = min(report_timeout, MAX_TIMEOUT_SECONDS)
         # The worker has its own rules for retries.
@@ -214,7 +216,7 @@ class Worker:
 
     def _work(self) -> None:
         self._is_working = True
-        with reset_in_children(self._reset):
+        with self._stanchion, reset_in_children(self._reset):
             try:
                 self._claim_jobs()
             finally:
@@ -253,7 +255,7 @@ class Worker:
             claim["max"], began = min(self._concurrency - len(running), MAX_BATCH), time.monotonic()
             try:
                 response = self._stanchion.claim_jobs(self._queue, claim, max_retries=0, timeout=CLAIM_TIMEOUT_SECONDS)
-                jobs: list[RunningJob] = [RunningJob(claimed) for claimed in _field(response, "jobs", list)]
+                jobs: list[RunningJob] = [RunningJob(claimed) for claimed in required_field(response, "jobs", list)]
             except Exception as error:
                 self._is_connected = False
                 if _is_refusal(error):
@@ -288,9 +290,7 @@ class Worker:
         if job.kind not in self._handlers:
             return job._failure("unknown_kind")
         try:
-            result = None
-            with self._around(job):
-                result = self._call_handler(job)
+            result = self._call_inside_hook(job)
             return {"id": job.id, "attempt": job.attempt, "lease": job.claimed["lease"], "result": _storable(job, result)}
         # Even `SystemExit` must end the attempt, or its lease would be renewed until the timeout.
         except BaseException as error:
@@ -302,18 +302,31 @@ class Worker:
             failure = job._failure("permanent" if isinstance(error, PermanentError) else "error", describe(error))
             return {**failure, "retry_after_seconds": error.seconds} if isinstance(error, RetryError) else failure
 
+    def _call_inside_hook(self, job: RunningJob) -> object:
+        with self._around(job):
+            try:
+                return self._call_handler(job)
+            except BaseException as error:
+                failure = error
+                raise
+        # The hook has swallowed the error, but the work is not done.
+        raise failure
+
     def _call_handler(self, job: RunningJob) -> object:
         # The hook may have waited, for example for a connection, while the job timed out.
         job.check()
         with ForkBoundary():
             result = self._handlers[job.kind](job)
         while inspect.isawaitable(result):
-            result = asyncio.run_coroutine_threadsafe(self._await(job, result), self._loop).result()
+            result, error = asyncio.run_coroutine_threadsafe(self._await(job, result), self._loop).result()
+            if error is not None:
+                raise error
         if inspect.isgenerator(result) or inspect.isasyncgen(result):
             raise PermanentError("the handler returned a generator, whose code has not run")
         return result
 
-    async def _await(self, job: RunningJob, work: Awaitable[object]) -> object:
+    async def _await(self, job: RunningJob, work: Awaitable[object]) -> tuple[object, BaseException | None]:
+        """Return the result or the error. Raised by a task, `SystemExit` would end the loop and `TimeoutError` would lose its stack."""
         task = asyncio.current_task()
         assert task
         job._awaitable = work
@@ -322,8 +335,11 @@ class Worker:
             if inspect.iscoroutine(work):
                 work.close()
             raise asyncio.CancelledError
-        with ForkBoundary():
-            return await work
+        try:
+            with ForkBoundary():
+                return await work, None
+        except (Exception, SystemExit, asyncio.CancelledError) as error:
+            return None, error
 
     def _watch(self, job: RunningJob) -> None:
         self._renew(job)
@@ -372,7 +388,7 @@ class Worker:
         heartbeat: HeartbeatInput = {"attempt": job.attempt, "lease": job.claimed["lease"], "progress": job._progress}
         try:
             response = self._stanchion.extend_job_lease(job.id, heartbeat, max_retries=0, timeout=timeout)
-            if _field(response, "cancel_requested", bool):
+            if required_field(response, "cancel_requested", bool):
                 job._stop()
         except LOST:
             job._is_lost = True
@@ -419,8 +435,8 @@ class Worker:
                     response = self._stanchion.complete_job(
                         job.id, {"attempt": job.attempt, "lease": outcome["lease"], "result": outcome["result"]}, **self._once
                     )
-                _field(response, "id", str)
-                _field(response, "state", str)
+                required_field(response, "id", str)
+                required_field(response, "state", str)
                 return
             except Exception as error:
                 is_invalid = isinstance(error, ProblemError) and error.status in (400, 413, 422)
@@ -458,7 +474,7 @@ class Worker:
         batch = self._take_completions(MAX_BATCH)
         try:
             response = self._stanchion.complete_jobs({"jobs": [completion for completion, _ in batch]}, **self._once)
-            pairs = list(zip(batch, _field(response, "results", list), strict=True))
+            pairs = list(zip(batch, required_field(response, "results", list), strict=True))
         except Exception as error:
             # The waiting ones fail too, so that they do not sit through one timeout for each batch.
             for _, done in batch + self._take_completions(self._concurrency):
@@ -481,13 +497,6 @@ def _pause(failures: int, error: Exception) -> float:
 def _is_refusal(error: Exception) -> bool:
     """Return whether the server itself has refused a request. A proxy can respond with any status while the server is replaced."""
     return isinstance(error, ProblemError) and error.type != "unknown" and not is_outage(error)
-
-
-def _field(response: object, name: str, expected: type) -> Any:
-    """Return a field that the server always sends. A proxy's maintenance page can have the status 200, and can even be JSON."""
-    if not isinstance(response, dict) or not isinstance(response.get(name), expected):
-        raise NetworkError(f"the response has no valid `{name}`, so it does not come from Stanchion")
-    return response[name]
 
 
 def _storable(job: RunningJob, value: object) -> object:
