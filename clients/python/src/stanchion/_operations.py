@@ -167,9 +167,9 @@ class Operations(Transport):
         return cast("types.Category", self._send(Route("GET", f"/v1/categories/{segment(key)}", "safe", "json"), options))
 
     def replace_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
-        """Create or replace a category (`PUT /v1/categories/{key}`).
+        """Create or update a category (`PUT /v1/categories/{key}`).
 
-        Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing."""
+        Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing."""
         return cast("types.Category", self._send(Route("PUT", f"/v1/categories/{segment(key)}", "never", "json", body=body), options))
 
     def delete_category(self, key: str, **options: Unpack[RequestOptions]) -> None:
@@ -616,7 +616,7 @@ class Operations(Transport):
         return cast("types.Location", self._send(Route("GET", f"/v1/locations/{segment(code)}", "safe", "json"), options))
 
     def replace_location(self, code: str, body: types.LocationInput, **options: Unpack[RequestOptions]) -> types.Location:
-        """Create or replace a location (`PUT /v1/locations/{code}`).
+        """Create or update a location (`PUT /v1/locations/{code}`).
 
         A new priority applies to later reservations. Existing ones keep their allocations."""
         return cast("types.Location", self._send(Route("PUT", f"/v1/locations/{segment(code)}", "never", "json", body=body), options))
@@ -1133,11 +1133,10 @@ class Operations(Transport):
         return cast("types.ScheduleList", self._send(Route("GET", "/v1/schedules", "safe", "json"), options))
 
     def put_schedule(self, name: str, body: types.ScheduleDefinition, **options: Unpack[RequestOptions]) -> types.Schedule:
-        """Create or replace a schedule (`PUT /v1/schedules/{name}`).
+        """Create or update a schedule (`PUT /v1/schedules/{name}`).
 
         Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same
-        scopes as for `POST /v1/jobs`. Repeating the request is safe. If the schedule has `time_zone`, `job.unique` or `job.policy`,
-        its replacement must have that field too. To reset them, send `UTC`, `null` and `{}` respectively."""
+        scopes as for `POST /v1/jobs`. Repeating the request is safe. Omitted fields keep their values, and so do those of `job`."""
         return cast("types.Schedule", self._send(Route("PUT", f"/v1/schedules/{segment(name)}", "never", "json", body=body), options))
 
     def delete_schedule(self, name: str, **options: Unpack[RequestOptions]) -> None:
@@ -1868,9 +1867,9 @@ class AsyncOperations(AsyncTransport):
         return cast("types.Category", await self._send(Route("GET", f"/v1/categories/{segment(key)}", "safe", "json"), options))
 
     async def replace_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
-        """Create or replace a category (`PUT /v1/categories/{key}`).
+        """Create or update a category (`PUT /v1/categories/{key}`).
 
-        Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing."""
+        Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing."""
         return cast("types.Category", await self._send(Route("PUT", f"/v1/categories/{segment(key)}", "never", "json", body=body), options))
 
     async def delete_category(self, key: str, **options: Unpack[RequestOptions]) -> None:
@@ -2331,7 +2330,7 @@ class AsyncOperations(AsyncTransport):
         return cast("types.Location", await self._send(Route("GET", f"/v1/locations/{segment(code)}", "safe", "json"), options))
 
     async def replace_location(self, code: str, body: types.LocationInput, **options: Unpack[RequestOptions]) -> types.Location:
-        """Create or replace a location (`PUT /v1/locations/{code}`).
+        """Create or update a location (`PUT /v1/locations/{code}`).
 
         A new priority applies to later reservations. Existing ones keep their allocations."""
         return cast("types.Location", await self._send(Route("PUT", f"/v1/locations/{segment(code)}", "never", "json", body=body), options))
@@ -2862,11 +2861,10 @@ class AsyncOperations(AsyncTransport):
         return cast("types.ScheduleList", await self._send(Route("GET", "/v1/schedules", "safe", "json"), options))
 
     async def put_schedule(self, name: str, body: types.ScheduleDefinition, **options: Unpack[RequestOptions]) -> types.Schedule:
-        """Create or replace a schedule (`PUT /v1/schedules/{name}`).
+        """Create or update a schedule (`PUT /v1/schedules/{name}`).
 
         Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same
-        scopes as for `POST /v1/jobs`. Repeating the request is safe. If the schedule has `time_zone`, `job.unique` or `job.policy`,
-        its replacement must have that field too. To reset them, send `UTC`, `null` and `{}` respectively."""
+        scopes as for `POST /v1/jobs`. Repeating the request is safe. Omitted fields keep their values, and so do those of `job`."""
         return cast("types.Schedule", await self._send(Route("PUT", f"/v1/schedules/{segment(name)}", "never", "json", body=body), options))
 
     async def delete_schedule(self, name: str, **options: Unpack[RequestOptions]) -> None:

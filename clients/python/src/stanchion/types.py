@@ -349,11 +349,9 @@ CauseKind: TypeAlias = Literal[
     "stalled-consumer",
     "client-errors",
     "errors",
-    "retry-storm",
-    "slow-code",
-    "service-down",
-    "metric-shift",
-    "skipped-code",
+    "slowdown",
+    "failed-calls",
+    "related-change",
     "repeated-calls",
     "slow-dependency",
     "pool-exhaustion",
@@ -362,15 +360,12 @@ CauseKind: TypeAlias = Literal[
     "lock-pile-up",
     "cold-cache",
     "network-delay",
-    "slow-instance",
     "io-saturation",
     "cpu-load",
     "garbage-collection",
     "memory-pressure",
     "log-storm",
-    "shared-slowdown",
     "poison-jobs",
-    "deployment",
     "traffic-surge",
     "expensive-feature",
     "greedy-client",
@@ -378,7 +373,7 @@ CauseKind: TypeAlias = Literal[
     "database-down",
 ]
 """
-Kind of a cause.
+Kind of a finding. Those from `traffic-drop` to `repeated-calls` only say what was observed. The others name a measured cause.
 """
 
 
@@ -620,7 +615,7 @@ class Component(TypedDict):
 
 ConfidenceLevel: TypeAlias = Literal["high", "medium", "low"]
 """
-Confidence level, expressed as a word.
+How direct the evidence for a finding is.
 """
 
 
@@ -1223,8 +1218,8 @@ class GuardResult(TypedDict):
     """
     stored: bool
     """
-    Whether the change is stored in the database. If not, send it to each server yourself. This server stores it once the database is
-    available.
+    Whether the change is stored in the database, including its synchronous standby. If not, send it to each server yourself. This
+    server stores it once the database is available.
     """
     confirmed_by: list[str]
     """
@@ -1383,6 +1378,41 @@ class ImportedStock(TypedDict):
     """
 
 
+class IncidentCause(TypedDict):
+    """
+    A possible cause.
+    """
+
+    kind: CauseKind
+    """
+    Kind.
+    """
+    title: str
+    """
+    Human-readable name, such as `Slow statement`.
+    """
+    service: str
+    """
+    Service.
+    """
+    subject: str
+    """
+    Statement, queue, client or other object; may be empty.
+    """
+    confidence_level: ConfidenceLevel
+    """
+    How direct the evidence is.
+    """
+    evidence: list[Evidence]
+    """
+    Observations that support the cause, the most specific first.
+    """
+    advice: str
+    """
+    What to do next.
+    """
+
+
 class IncidentChart(TypedDict):
     """
     A time series for the report.
@@ -1450,6 +1480,30 @@ IncidentStatus: TypeAlias = Literal["open", "mitigated", "recovered", "unverifie
 """
 State of an incident.
 """
+
+
+class IncidentSummary(TypedDict):
+    """
+    An incident without its evidence.
+    """
+
+    id: str
+    """
+    Id.
+    """
+    status: IncidentStatus
+    """
+    State.
+    """
+    title: str
+    """
+    Summary in one line.
+    """
+    onset: str
+    """
+    Start of the shift.
+    """
+    cause: NotRequired[IncidentCause | None]
 
 
 InitialTokens: TypeAlias = Literal["auto", "full", "empty"]
@@ -1671,7 +1725,7 @@ Format of the messages of a source.
 """
 
 
-MitigationEnd: TypeAlias = Literal["expired", "no-effect", "operator"]
+MitigationEnd: TypeAlias = Literal["expired", "no-effect", "harmful", "operator"]
 """
 Reason for the end of an automatic mitigation.
 """
@@ -2251,6 +2305,25 @@ Binary content of a rendition.
 """
 
 
+class RequestCount(TypedDict):
+    """
+    The requests of a group that have a property. The counts are estimates if traces were sampled.
+    """
+
+    matching: int
+    """
+    Number of requests with the property.
+    """
+    total: int
+    """
+    Number of all requests in the group.
+    """
+    median: NotRequired[str | None]
+    """
+    For a quantity, the median of each matching request's largest value, such as `55 ms`; otherwise `null`.
+    """
+
+
 class ReservationInput(TypedDict):
     """
     A new reservation.
@@ -2666,12 +2739,6 @@ class StockSettings(TypedDict):
     """
     Whether some SKUs may still have the previous threshold. It is ignored in requests.
     """
-
-
-Strength: TypeAlias = Literal["confirmed", "excluded", "located", "unclear", "absent", "correlated", "weak"]
-"""
-Strength of the evidence for a finding. Its confidence is the share of findings with this strength that were correct in the benchmark.
-"""
 
 
 SuggestionKind: TypeAlias = Literal["shed", "limit", "disable", "pause", "degrade"]
@@ -3733,6 +3800,29 @@ class CreatedKey(Key):
     """
 
 
+class Difference(TypedDict):
+    """
+    A property in three groups of requests to the same endpoints.
+    """
+
+    property: str
+    """
+    An attribute without secrets, a number of spans or a time, with its service.
+    """
+    affected: RequestCount
+    """
+    Requests since the onset that have the symptom.
+    """
+    others: RequestCount
+    """
+    The other requests since the onset.
+    """
+    before: RequestCount
+    """
+    Requests before the onset.
+    """
+
+
 class Drill(TypedDict):
     """
     State of the drill.
@@ -4028,61 +4118,6 @@ class ImportSummary(TypedDict):
     images: NotRequired[ImportedImages | None]
 
 
-class IncidentCause(TypedDict):
-    """
-    A possible cause.
-    """
-
-    kind: CauseKind
-    """
-    Kind.
-    """
-    title: str
-    """
-    Human-readable name, such as `Slow statement`.
-    """
-    service: str
-    """
-    Service.
-    """
-    subject: str
-    """
-    Statement, queue, client or other object; may be empty.
-    """
-    confidence: float
-    """
-    Probability from 0 to 1 that both the service and the kind are right, as measured for `strength`.
-    """
-    confidence_level: ConfidenceLevel
-    """
-    `confidence` as a word.
-    """
-    strength: Strength
-    """
-    Strength of the evidence for the kind of cause.
-    """
-    service_confidence: float
-    """
-    Probability from 0 to 1 that the service is right, as measured for `service_strength`.
-    """
-    service_confidence_level: ConfidenceLevel
-    """
-    `service_confidence` as a word.
-    """
-    service_strength: Strength
-    """
-    Strength of the evidence for the service.
-    """
-    evidence: list[Evidence]
-    """
-    Observations that support the cause, the most specific first.
-    """
-    advice: str
-    """
-    What to do next.
-    """
-
-
 class IncidentEvent(TypedDict):
     """
     Entry of the timeline.
@@ -4111,28 +4146,27 @@ class IncidentEvent(TypedDict):
     """
 
 
-class IncidentSummary(TypedDict):
+class IncidentPage(TypedDict):
     """
-    An incident without its evidence.
+    A page of incidents.
     """
 
-    id: str
+    items: list[IncidentSummary]
     """
-    Id.
+    Incidents, newest first.
     """
-    status: IncidentStatus
+    next_cursor: NotRequired[str | None]
     """
-    State.
+    `cursor` for the next page; `null` on the last page.
     """
-    title: str
+    complete: bool
     """
-    Summary in one line.
+    `false` if the database is unavailable. The page then contains only recent incidents of this server.
     """
-    onset: str
+    burn_rates: list[BurnRate]
     """
-    Start of the shift.
+    Three burn rates for each service whose telemetry this server has. Its own service is first.
     """
-    cause: NotRequired[IncidentCause | None]
 
 
 class Job(TypedDict):
@@ -5583,6 +5617,14 @@ class Incident(TypedDict):
     """
     Up to five groups of failures since the onset. The most common new one is first.
     """
+    differences: list[Difference]
+    """
+    Up to 15 properties that set the affected requests apart; empty if the traces show no symptom.
+    """
+    coincidences: list[str]
+    """
+    Up to 12 operations, attributes and log lines that changed at the onset. They can be causes, effects or unrelated.
+    """
     limitations: list[str]
     """
     Missing signals and other problems with the telemetry.
@@ -5609,29 +5651,6 @@ class Incident(TypedDict):
     Latency, goodput and metrics of the cause.
     """
     exemplar: NotRequired[Exemplar | None]
-
-
-class IncidentPage(TypedDict):
-    """
-    A page of incidents.
-    """
-
-    items: list[IncidentSummary]
-    """
-    Incidents, newest first.
-    """
-    next_cursor: NotRequired[str | None]
-    """
-    `cursor` for the next page; `null` on the last page.
-    """
-    complete: bool
-    """
-    `false` if the database is unavailable. The page then contains only recent incidents of this server.
-    """
-    burn_rates: list[BurnRate]
-    """
-    Three burn rates for each service whose telemetry this server has. Its own service is first.
-    """
 
 
 class Offer(TypedDict):

@@ -159,9 +159,9 @@ export class Operations extends Transport {
   }
 
   /**
-   * Create or replace a category (`PUT /v1/categories/{key}`).
+   * Create or update a category (`PUT /v1/categories/{key}`).
    *
-   * Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing.
+   * Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing.
    */
   replaceCategory(key: string, body: schema.CategoryInput, options?: RequestOptions): Promise<schema.Category> {
     return this.send({ method: "PUT", path: `/v1/categories/${segment(key)}`, retry: "never", returns: "json", body }, options);
@@ -632,7 +632,7 @@ export class Operations extends Transport {
   }
 
   /**
-   * Create or replace a location (`PUT /v1/locations/{code}`).
+   * Create or update a location (`PUT /v1/locations/{code}`).
    *
    * A new priority applies to later reservations. Existing ones keep their allocations.
    */
@@ -1050,11 +1050,10 @@ export class Operations extends Transport {
   }
 
   /**
-   * Create or replace a schedule (`PUT /v1/schedules/{name}`).
+   * Create or update a schedule (`PUT /v1/schedules/{name}`).
    *
    * Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same scopes as
-   * for `POST /v1/jobs`. Repeating the request is safe. If the schedule has `time_zone`, `job.unique` or `job.policy`, its replacement
-   * must have that field too. To reset them, send `UTC`, `null` and `{}` respectively.
+   * for `POST /v1/jobs`. Repeating the request is safe. Omitted fields keep their values, and so do those of `job`.
    */
   putSchedule(name: string, body: schema.ScheduleDefinition, options?: RequestOptions): Promise<schema.Schedule> {
     return this.send({ method: "PUT", path: `/v1/schedules/${segment(name)}`, retry: "never", returns: "json", body }, options);

@@ -240,8 +240,8 @@ export interface paths {
          */
         get: operations["get_category"];
         /**
-         * Create or replace a category
-         * @description Missing fields get their defaults. `Men/Tops` gets the parent `Men`, which is created if it is missing.
+         * Create or update a category
+         * @description Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing.
          */
         put: operations["replace_category"];
         post?: never;
@@ -945,7 +945,7 @@ export interface paths {
         /** Get a location */
         get: operations["get_location"];
         /**
-         * Create or replace a location
+         * Create or update a location
          * @description A new priority applies to later reservations. Existing ones keep their allocations.
          */
         put: operations["replace_location"];
@@ -1398,10 +1398,9 @@ export interface paths {
         };
         get?: never;
         /**
-         * Create or replace a schedule
+         * Create or update a schedule
          * @description Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same scopes as for
-         *     `POST /v1/jobs`. Repeating the request is safe. If the schedule has `time_zone`, `job.unique` or `job.policy`, its replacement must have
-         *     that field too. To reset them, send `UTC`, `null` and `{}` respectively.
+         *     `POST /v1/jobs`. Repeating the request is safe. Omitted fields keep their values, and so do those of `job`.
          */
         put: operations["put_schedule"];
         post?: never;
@@ -2340,10 +2339,10 @@ export interface components {
             items: components["schemas"]["Category"][];
         };
         /**
-         * @description Kind of a cause.
+         * @description Kind of a finding. Those from `traffic-drop` to `repeated-calls` only say what was observed. The others name a measured cause.
          * @enum {string}
          */
-        CauseKind: "queueing" | "traffic-drop" | "stalled-consumer" | "client-errors" | "errors" | "retry-storm" | "slow-code" | "service-down" | "metric-shift" | "skipped-code" | "repeated-calls" | "slow-dependency" | "pool-exhaustion" | "slow-statement" | "queue-backlog" | "lock-pile-up" | "cold-cache" | "network-delay" | "slow-instance" | "io-saturation" | "cpu-load" | "garbage-collection" | "memory-pressure" | "log-storm" | "shared-slowdown" | "poison-jobs" | "deployment" | "traffic-surge" | "expensive-feature" | "greedy-client" | "hot-sku" | "database-down";
+        CauseKind: "queueing" | "traffic-drop" | "stalled-consumer" | "client-errors" | "errors" | "slowdown" | "failed-calls" | "related-change" | "repeated-calls" | "slow-dependency" | "pool-exhaustion" | "slow-statement" | "queue-backlog" | "lock-pile-up" | "cold-cache" | "network-delay" | "io-saturation" | "cpu-load" | "garbage-collection" | "memory-pressure" | "log-storm" | "poison-jobs" | "traffic-surge" | "expensive-feature" | "greedy-client" | "hot-sku" | "database-down";
         /**
          * @description Kind of a change.
          * @enum {string}
@@ -2617,7 +2616,7 @@ export interface components {
             quantity: number;
         };
         /**
-         * @description Confidence level, expressed as a word.
+         * @description How direct the evidence for a finding is.
          * @enum {string}
          */
         ConfidenceLevel: "high" | "medium" | "low";
@@ -2796,6 +2795,17 @@ export interface components {
             healthy: boolean;
             /** @description Error of the last check; empty if it is healthy. */
             detail: string;
+        };
+        /** @description A property in three groups of requests to the same endpoints. */
+        Difference: {
+            /** @description An attribute without secrets, a number of spans or a time, with its service. */
+            property: string;
+            /** @description Requests since the onset that have the symptom. */
+            affected: components["schemas"]["RequestCount"];
+            /** @description The other requests since the onset. */
+            others: components["schemas"]["RequestCount"];
+            /** @description Requests before the onset. */
+            before: components["schemas"]["RequestCount"];
         };
         /** @description State of the drill. */
         Drill: {
@@ -3155,8 +3165,8 @@ export interface components {
              */
             affected_requests?: number | null;
             /**
-             * @description Whether the change is stored in the database. If not, send it to each server yourself. This server stores it once the database is
-             *     available.
+             * @description Whether the change is stored in the database, including its synchronous standby. If not, send it to each server yourself. This
+             *     server stores it once the database is available.
              */
             stored: boolean;
             /** @description Servers on which the change is in effect. Empty for a dry run. */
@@ -3432,6 +3442,10 @@ export interface components {
             services: string[];
             /** @description Up to five groups of failures since the onset. The most common new one is first. */
             failures: components["schemas"]["FailureGroup"][];
+            /** @description Up to 15 properties that set the affected requests apart; empty if the traces show no symptom. */
+            differences: components["schemas"]["Difference"][];
+            /** @description Up to 12 operations, attributes and log lines that changed at the onset. They can be causes, effects or unrelated. */
+            coincidences: string[];
             /** @description Missing signals and other problems with the telemetry. */
             limitations: string[];
             /** @description Results of the runbook. */
@@ -3457,24 +3471,8 @@ export interface components {
             service: string;
             /** @description Statement, queue, client or other object; may be empty. */
             subject: string;
-            /**
-             * Format: double
-             * @description Probability from 0 to 1 that both the service and the kind are right, as measured for `strength`.
-             */
-            confidence: number;
-            /** @description `confidence` as a word. */
+            /** @description How direct the evidence is. */
             confidence_level: components["schemas"]["ConfidenceLevel"];
-            /** @description Strength of the evidence for the kind of cause. */
-            strength: components["schemas"]["Strength"];
-            /**
-             * Format: double
-             * @description Probability from 0 to 1 that the service is right, as measured for `service_strength`.
-             */
-            service_confidence: number;
-            /** @description `service_confidence` as a word. */
-            service_confidence_level: components["schemas"]["ConfidenceLevel"];
-            /** @description Strength of the evidence for the service. */
-            service_strength: components["schemas"]["Strength"];
             /** @description Observations that support the cause, the most specific first. */
             evidence: components["schemas"]["Evidence"][];
             /** @description What to do next. */
@@ -4127,7 +4125,7 @@ export interface components {
          * @description Reason for the end of an automatic mitigation.
          * @enum {string}
          */
-        MitigationEnd: "expired" | "no-effect" | "operator";
+        MitigationEnd: "expired" | "no-effect" | "harmful" | "operator";
         /**
          * @description A mitigation. It has either `switch` and `enabled`, or `scope` and `requests_per_second`.
          * @example {
@@ -4940,6 +4938,21 @@ export interface components {
          * @description Binary content of a rendition.
          */
         RenditionFile: string;
+        /** @description The requests of a group that have a property. The counts are estimates if traces were sampled. */
+        RequestCount: {
+            /**
+             * Format: int64
+             * @description Number of requests with the property.
+             */
+            matching: number;
+            /**
+             * Format: int64
+             * @description Number of all requests in the group.
+             */
+            total: number;
+            /** @description For a quantity, the median of each matching request's largest value, such as `55 ms`; otherwise `null`. */
+            median?: string | null;
+        };
         /** @description A reservation of units. */
         Reservation: {
             /**
@@ -5532,11 +5545,6 @@ export interface components {
             /** @description The secret that signs the requests. It is shown only once, so it is `null` if the subscription keeps its secret. */
             secret?: string | null;
         };
-        /**
-         * @description Strength of the evidence for a finding. Its confidence is the share of findings with this strength that were correct in the benchmark.
-         * @enum {string}
-         */
-        Strength: "confirmed" | "excluded" | "located" | "unclear" | "absent" | "correlated" | "weak";
         /** @description A subscription. */
         Subscription: {
             /** @description Name in the configuration, or in the path of the request that created it. */
@@ -6442,6 +6450,7 @@ export type DecisionView = components['schemas']['DecisionView'];
 export type DeliveryAttempt = components['schemas']['DeliveryAttempt'];
 export type DeliveryAttemptList = components['schemas']['DeliveryAttemptList'];
 export type DependencyState = components['schemas']['DependencyState'];
+export type Difference = components['schemas']['Difference'];
 export type Drill = components['schemas']['Drill'];
 export type DrillFault = components['schemas']['DrillFault'];
 export type DrillInput = components['schemas']['DrillInput'];
@@ -6572,6 +6581,7 @@ export type RelatedProducts = components['schemas']['RelatedProducts'];
 export type Release = components['schemas']['Release'];
 export type Rendition = components['schemas']['Rendition'];
 export type RenditionFile = components['schemas']['RenditionFile'];
+export type RequestCount = components['schemas']['RequestCount'];
 export type Reservation = components['schemas']['Reservation'];
 export type ReservationInput = components['schemas']['ReservationInput'];
 export type ReservationPage = components['schemas']['ReservationPage'];
@@ -6612,7 +6622,6 @@ export type StockPage = components['schemas']['StockPage'];
 export type StockPatch = components['schemas']['StockPatch'];
 export type StockSettings = components['schemas']['StockSettings'];
 export type StoredSubscription = components['schemas']['StoredSubscription'];
-export type Strength = components['schemas']['Strength'];
 export type Subscription = components['schemas']['Subscription'];
 export type SubscriptionList = components['schemas']['SubscriptionList'];
 export type Suggestion = components['schemas']['Suggestion'];
@@ -7718,7 +7727,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Replaced category */
+            /** @description Updated category */
             200: {
                 headers: {
                     [name: string]: unknown;
@@ -12855,7 +12864,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description Replaced location */
+            /** @description Updated location */
             200: {
                 headers: {
                     [name: string]: unknown;
