@@ -91,7 +91,7 @@ fn spans_keep_sql_peers_and_plain_attributes_but_no_secrets() {
     let call = span(&[
         ("http.url", "http://me:x@bank:81/?x"),
         ("app.authToken", "x"),
-        ("contact", "x@y.z"),
+        ("note", "x@y.z"),
         ("tenant", "acme"),
     ]);
     assert_eq!(&*call.operation.name, "get bank");
