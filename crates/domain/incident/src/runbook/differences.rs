@@ -29,8 +29,8 @@ const MAX_NUMBER: f64 = 1e9;
 const LEAD: Micros = 6 * SECOND;
 /// Smallest change of a count that has not risen from zero.
 const MIN_COUNT: f64 = 20.0;
-/// Smallest number of kept traces with an attribute that is listed as a change at the onset.
-const MIN_TRACES: usize = 3;
+/// Smallest change of a count of spans, in standard errors. Among hundreds of client addresses, some always double by chance.
+const MIN_DEVIATION: f64 = 4.0;
 /// Largest number of operations, of attributes and of log lines that are listed as changes at the onset.
 const MAX_COINCIDENCES: usize = 4;
 
@@ -281,9 +281,9 @@ pub(super) fn coincidences(context: &Context<'_>, table: &[Difference]) -> Vec<S
     let split = incident.start - LEAD;
     let length = (incident.end - split).min(split.saturating_sub(baseline.start));
     let periods = [split - length..split, split..split + length];
-    let mut spans: BTreeMap<Property<'_>, ([f64; 2], usize)> = BTreeMap::new();
+    let mut spans: BTreeMap<Property<'_>, ([f64; 2], f64)> = BTreeMap::new();
     for trace in context.traces.iter().flatten() {
-        let mut seen = BTreeSet::new();
+        let mut in_trace: BTreeMap<_, f64> = BTreeMap::new();
         for span in &trace.spans {
             if let Some(side) = periods.iter().position(|side| side.contains(&span.start)) {
                 let weight = trace.weight * f64::from(span.weight);
@@ -293,21 +293,28 @@ pub(super) fn coincidences(context: &Context<'_>, table: &[Difference]) -> Vec<S
                     .filter(|(tag, _)| !matches!(tag, Tag::Message | Tag::Status));
                 let tags = tags.map(|tag| Property::Attribute(tag, &span.operation.service));
                 for property in tags.chain([Property::Span(&span.operation)]) {
-                    let (counts, traces) = spans.entry(property).or_default();
+                    let (counts, _) = spans.entry(property).or_default();
                     counts[side] += weight;
-                    *traces += usize::from(seen.insert(property));
+                    *in_trace.entry(property).or_default() += weight;
                 }
             }
+        }
+        // The spans of a trace are not independent, and a sampled trace stands for many requests.
+        for (property, weight) in in_trace {
+            let (_, variance) = spans.entry(property).or_default();
+            *variance += weight * weight;
         }
     }
     let mut operations = Vec::new();
     let mut attributes = Vec::new();
-    for (property, ([old, new], traces)) in spans {
+    for (property, ([old, new], variance)) in spans {
+        let is_clear = (new - old).abs() >= MIN_DEVIATION * variance.sqrt();
         match property {
-            Property::Span(_) => operations.push((property.name(), [old, new])),
-            // Each id is new once, and one trace can stand for many requests.
-            _ if traces < MIN_TRACES => {}
-            _ if new >= old + MIN_COUNT => attributes.push((property.name(), [old, new])),
+            // A job can matter although it runs only once.
+            Property::Span(_) if is_clear || old == 0.0 => {
+                operations.push((property.name(), [old, new]));
+            }
+            _ if is_clear && new > old => attributes.push((property.name(), [old, new])),
             _ => {}
         }
     }
@@ -328,7 +335,7 @@ pub(super) fn coincidences(context: &Context<'_>, table: &[Difference]) -> Vec<S
         for (name, [old, new]) in counts.into_iter().take(MAX_COINCIDENCES) {
             let [old, new] = [old, new].map(|count| count.round() as u64);
             found.push(format!(
-                "{name}: {old} times in the {seconds} s before {at}, {new} in the {seconds} s after."
+                "{name}: {old} in the {seconds} s before {at}, {new} in the {seconds} s after."
             ));
         }
     }

@@ -112,9 +112,12 @@ fn a_person_gets_one_row_without_a_name() {
 }
 
 #[test]
-fn the_id_of_a_single_trace_is_no_change_at_the_onset() {
+fn an_attribute_needs_many_traces_to_be_a_change_at_the_onset() {
     let incident = partial_fault(|trace, _| {
-        if number(trace) == 295 {
+        if (275..295).contains(&number(trace)) {
+            trace.spans[2].1["attributes"] = json!([attribute("mode", "draining")]);
+        }
+        if (295..300).contains(&number(trace)) {
             for _ in 0..25 {
                 let span = trace.span("backup", ("dump", CLIENT), 0, (0.0, 5.0));
                 span["attributes"] = json!([attribute("run.id", "r7")]);
@@ -123,6 +126,7 @@ fn the_id_of_a_single_trace_is_no_change_at_the_onset() {
     });
     let text = incident.coincidences.join("\n");
     assert_contains(&text, "Span dump in backup");
+    assert_contains(&text, "mode = draining in api");
     assert_lacks(&text, "run.id");
 }
 
@@ -201,7 +205,7 @@ fn a_job_and_a_log_line_that_begin_at_the_onset_are_listed() {
     let [job, line] = &incident.coincidences[..] else {
         panic!("{:?}", incident.coincidences);
     };
-    assert_contains(job, "Span dump in backup: 0 times");
+    assert_contains(job, "Span dump in backup: 0 in the");
     assert_contains(line, "settings reloaded");
 }
 
