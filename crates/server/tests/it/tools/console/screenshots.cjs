@@ -68,10 +68,6 @@ async function takeAll(user) {
   await page.evaluate(() => scrollTo(0, 0));
   await capture(page, "console-product.png", { width: 1360, height: 1400 });
   await user.answers("accept", () => user.link("Overview").click());
-
-  await page.setExtraHTTPHeaders({ authorization: `Bearer ${user.key}` });
-  await page.goto(`${user.base}/v1${report.slice(1)}/report?format=html`);
-  await capture(page, "incident-report.png", { width: 1020, height: 1000 });
 }
 
 async function main() {
