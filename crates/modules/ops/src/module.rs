@@ -23,8 +23,7 @@ impl Module for Ops {
         let host = &self.host;
         let config = &self.config;
         self.auth.follow_in(&host.background);
-        host.background
-            .run("prune", host.store.clone(), upkeep::prune);
+        upkeep::start_cleanup(host);
         upkeep::observe_process(host, &config.metrics, config.directories.clone());
         collector::start(self)
     }

@@ -28,19 +28,15 @@ pub fn observe_process(host: &Host, metrics: &PrometheusHandle, directories: Vec
     }
 }
 
-pub(crate) async fn prune(store: Store) {
-    let mut ticks = tokio::time::interval(PRUNE_INTERVAL);
-    loop {
-        ticks.tick().await;
-        match store.prune_feed().await {
-            Ok(rows) => tracing::debug!(rows, "deleted old changes"),
-            Err(error) => tracing::warn!(%error, "cannot delete old changes"),
-        }
-        match store.prune_idempotency_keys().await {
-            Ok(rows) => tracing::debug!(rows, "deleted old idempotency keys"),
-            Err(error) => tracing::warn!(%error, "cannot delete old idempotency keys"),
-        }
-    }
+/// Starts the tasks that delete old changes and idempotency keys.
+pub(crate) fn start_cleanup(host: &Host) {
+    let Host {
+        background, store, ..
+    } = host;
+    let changes = |store: Store| async move { store.prune_feed().await };
+    background.clean_up("feed-prune", PRUNE_INTERVAL, store.clone(), changes);
+    let keys = |store: Store| async move { store.prune_idempotency_keys().await };
+    background.clean_up("idempotency-prune", PRUNE_INTERVAL, store.clone(), keys);
 }
 
 /// Updates the metrics of the connection pool or of SQLite's log, and runs the maintenance of the metrics recorder.

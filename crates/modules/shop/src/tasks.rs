@@ -3,7 +3,6 @@
 pub(crate) mod cache;
 mod popularity;
 mod prices;
-mod retention;
 mod stock;
 mod unreadable;
 
@@ -22,6 +21,10 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(15);
 /// Longest interval at which failed images are marked and unused objects are deleted. With a short grace period, the interval is a tenth
 /// of that period, so that objects do not outlive it by much.
 const MAX_IMAGE_SWEEP_INTERVAL: Duration = Duration::from_secs(2);
+/// Interval at which each server removes the products that were deleted more than 30 days ago.
+const PRUNE_INTERVAL: Duration = Duration::from_hours(1);
+/// Largest number of products that one transaction removes.
+const PRUNE_BATCH: u32 = 100;
 
 /// Starts the tasks that only servers run. They also run while the switch `read-only` is enabled, so that reservations still expire and
 /// sales still end.
@@ -37,13 +40,13 @@ pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: 
         products.catalog().clone(),
         prices::follow_sales,
     );
-    background.run(
+    background.clean_up(
         "product-prune",
+        PRUNE_INTERVAL,
         products.catalog().clone(),
-        retention::prune,
+        |catalog| async move { catalog.prune_deleted(PRUNE_BATCH).await },
     );
-    background.run("stock-sweep", stock.clone(), stock::sweep);
-    background.run("stock-prune", stock.clone(), stock::prune);
+    stock::start_cleanup(background, stock);
     background.run("stock-unshipped", stock.clone(), stock::measure_unshipped);
     background.run("stock-threshold", products.clone(), stock::apply_threshold);
     if let Some(days) = settings.stock.retention_days {

@@ -4,6 +4,7 @@ mod alerts;
 mod audits;
 mod backup;
 mod check;
+mod cleanup;
 mod commands;
 mod config;
 mod connections;

@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use stanchion_guard::Switch;
 use stanchion_stock::{DefaultThreshold, Removed, Retention, Stock};
+use stanchion_web::Background;
 
 use crate::Products;
 
 /// Interval at which expired reservations are released.
 const SWEEP_INTERVAL: Duration = Duration::from_millis(500);
-/// Maximum number of expired reservations that one transaction releases.
-const SWEEP_BATCH: u32 = 500;
+/// Maximum number of expired reservations that one transaction releases. Carts with one of their SKUs wait for it.
+const SWEEP_BATCH: u32 = 200;
 /// Interval at which stored responses of old requests are deleted.
 const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
 /// Interval at which the retention is applied. Each run looks at the oldest movement of every SKU.
@@ -20,37 +21,12 @@ const THRESHOLD_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval at which the age of the oldest unshipped order is measured.
 const UNSHIPPED_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Releases expired reservations, forever. Several servers can do so at the same time.
-pub(crate) async fn sweep(stock: Stock) {
-    let mut ticks = tokio::time::interval(SWEEP_INTERVAL);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    loop {
-        ticks.tick().await;
-        loop {
-            match stock.expire_due(SWEEP_BATCH).await {
-                Ok(0) => break,
-                Ok(released) => tracing::debug!(released, "released expired reservations"),
-                Err(error) => {
-                    tracing::warn!(%error, "cannot release expired reservations");
-                    break;
-                }
-            }
-        }
-    }
-}
-
-/// Deletes the stored responses of old requests with an idempotency key, forever.
-pub(crate) async fn prune(stock: Stock) {
-    let mut ticks = tokio::time::interval(PRUNE_INTERVAL);
-    loop {
-        ticks.tick().await;
-        match stock.prune_requests().await {
-            Ok(rows) => tracing::debug!(rows, "deleted stored responses of old stock requests"),
-            Err(error) => {
-                tracing::warn!(%error, "cannot delete stored responses of old stock requests");
-            }
-        }
-    }
+/// Starts the tasks that release expired reservations and delete old idempotency keys. Several servers can do so at the same time.
+pub(crate) fn start_cleanup(background: &Background, stock: &Stock) {
+    let sweep = |stock: Stock| async move { stock.expire_due(SWEEP_BATCH).await };
+    background.clean_up("stock-sweep", SWEEP_INTERVAL, stock.clone(), sweep);
+    let prune = |stock: Stock| async move { stock.prune_requests().await };
+    background.clean_up("stock-prune", PRUNE_INTERVAL, stock.clone(), prune);
 }
 
 /// Reports the age of the oldest unshipped order as a metric, forever.
