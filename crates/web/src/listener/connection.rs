@@ -10,6 +10,8 @@ use axum::extract::ConnectInfo;
 use axum::http::header::{CONNECTION, TRANSFER_ENCODING};
 use axum::http::{HeaderValue, Request, Version};
 use axum::response::IntoResponse as _;
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
@@ -146,14 +148,21 @@ async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         move |_: &[u8]| activity.received()
     }));
     let mut connection = pin!(settings.protocol.serve_connection(stream, service));
+    let end = async {
+        tokio::select! {
+            () = activity.overdue(settings.timeouts) => {
+                counter!("stanchion_http_connections_idled_total").increment(1);
+            }
+            () = leave(activity, &ending.draining, max_age) => {}
+            () = ending.stop.cancelled() => {}
+        }
+    };
+    // The set polls its future only when that has been woken. Otherwise each request would lock the tokens that all connections share.
+    let mut end: FuturesUnordered<_> = std::iter::once(end).collect();
     tokio::select! {
         // Errors of a connection are caused by the client, or were reported in a response.
         _ = connection.as_mut() => return,
-        () = activity.overdue(settings.timeouts) => {
-            counter!("stanchion_http_connections_idled_total").increment(1);
-        }
-        () = leave(activity, &ending.draining, max_age) => {}
-        () = ending.stop.cancelled() => {}
+        _ = end.next() => {}
     }
     connection.as_mut().graceful_shutdown();
     // Open requests can finish.
