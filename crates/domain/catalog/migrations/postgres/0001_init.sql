@@ -108,6 +108,8 @@ CREATE TABLE stanchion_catalog.variants (
 );
 
 CREATE UNIQUE INDEX variants_by_sku ON stanchion_catalog.variants (sku);
+-- Each sale looks its SKUs up here while their stock is locked. In most shops this index has a single page.
+CREATE INDEX variants_untracked ON stanchion_catalog.variants (sku) WHERE NOT track_stock;
 -- The stock list searches and sorts all variants, which must read neither their descriptions nor those of their products.
 CREATE INDEX variants_by_sku_for_stock ON stanchion_catalog.variants (sku) INCLUDE (product_id, barcode, track_stock, enabled);
 CREATE INDEX products_by_id_for_stock ON stanchion_catalog.products (id) INCLUDE (status, name_key);

@@ -31,7 +31,7 @@ pub(crate) enum Stored {
 
 impl Stored {
     pub(super) fn text(outcome: &Outcome) -> Result<String, StoreError> {
-        let stored = match outcome.clone() {
+        let stored = match outcome {
             Outcome::Reserved(made) => Self::Reserved {
                 id: made.id,
                 ttl_us: made
@@ -40,9 +40,9 @@ impl Stored {
                     .abs_diff(made.created_at.as_micros()),
                 lines: made.lines.iter().map(StoredLine::from).collect(),
             },
-            Outcome::Updated(reservation) => Self::Updated(reservation),
-            Outcome::Changed(row) => Self::Changed(row),
-            Outcome::Refused(refusal) => Self::Refused(refusal),
+            Outcome::Updated(reservation) => Self::Updated(reservation.clone()),
+            Outcome::Changed(row) => Self::Changed(row.clone()),
+            Outcome::Refused(refusal) => Self::Refused(refusal.clone()),
             other => {
                 return Err(corrupt(format!(
                     "an outcome that is never stored: {other:?}"
