@@ -151,8 +151,25 @@ pub(super) fn call(name: &str, attributes: &[KeyValue]) -> Name {
     let is_number = |part: &str| part.parse::<u32>().is_ok();
     match text(attributes, "peer.service") {
         None if host.contains(':') || host.split(['.', '-']).any(is_number) => name,
-        service => format!("{name} {}", service.unwrap_or(host)).into(),
+        None => format!("{name} {}", without_instance(host)).into(),
+        Some(service) => format!("{name} {service}").into(),
     }
+}
+
+/// Replaces the part of a host name that tells replicas apart, so that `db1.shop` becomes `db*.shop`, and `pricing-a` becomes `pricing-*`.
+fn without_instance(host: &str) -> String {
+    let (label, domain) = host.split_at(host.find('.').unwrap_or(host.len()));
+    let stem = match label.rsplit_once('-') {
+        Some((stem, end)) if end.len() == 1 || ["blue", "green"].contains(&end) => {
+            &label[..=stem.len()]
+        }
+        _ => label.trim_end_matches(|c: char| c.is_ascii_digit()),
+    };
+    // A name such as `s3` has no instance.
+    if stem == label || stem.len() < 2 {
+        return host.to_owned();
+    }
+    format!("{stem}*{domain}")
 }
 
 /// Returns the text of a SQL statement without literals. Other commands keep only their name, because their arguments have no quotes.
@@ -211,6 +228,25 @@ fn without_literals(sql: &str, system: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_replicas_of_a_dependency_are_one_operation() {
+        for (hosts, operation) in [
+            (["pricing-a:80", "pricing-b:81"], "GET pricing-*"),
+            (["tax-blue.shop", "tax-green.shop"], "GET tax-*.shop"),
+            (["db1.shop", "db12.shop"], "GET db*.shop"),
+            (["pricing-0", "192.0.2.1:80"], "GET"),
+            (["tax-api:80", "tax-api:81"], "GET tax-api"),
+            (["s3.example", "s3.example:443"], "GET s3.example"),
+        ] {
+            for host in hosts {
+                let address =
+                    serde_json::json!({"key": "server.address", "value": {"stringValue": host}});
+                let address = serde_json::from_str(&address.to_string()).unwrap();
+                assert_eq!(&*call("GET", &[address]), operation);
+            }
+        }
+    }
 
     #[test]
     fn statements_lose_their_literals_and_comments() {
