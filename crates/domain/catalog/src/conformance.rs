@@ -56,6 +56,7 @@ macro_rules! conformance_cases {
             writes::a_rollback_undoes_all_writes_of_a_shared_transaction,
             writes::a_rejected_write_fails_its_whole_batch,
             writes::a_stale_write_is_skipped_and_the_rest_of_its_batch_is_stored,
+            writes::the_second_write_of_a_product_in_a_batch_leaves_no_trace,
             writes::every_write_appears_once_in_the_feed,
             writes::a_feed_entry_names_the_pages_that_have_changed,
             slugs::products_with_the_same_name_get_different_slugs,

@@ -200,6 +200,7 @@ async fn check_on_postgres(database: &Database, mut cases: Vec<Case>) {
         (&reads::PRODUCTS_POSTGRES, vec![], "variants_by_product"),
         (&reads::LOCK, vec![], "products"),
         (&writer::postgres::LOCK, vec![], "products"),
+        (&writer::postgres::LOCK, vec!["skip"], "variants_pkey"),
         (&writer::postgres::REVISE, vec![], "products"),
         (&writer::postgres::REMOVE_VARIANTS, vec![], "variants_pkey"),
     ]);

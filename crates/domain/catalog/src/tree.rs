@@ -305,8 +305,8 @@ pub fn slugify(text: &str) -> String {
 }
 
 /// Lists the keys of the categories that writes may add to their products, each once.
-pub(crate) fn category_keys(writes: &[Write]) -> Vec<&str> {
-    let changing = writes.iter().filter(|write| write.changes_fields);
+pub(crate) fn category_keys<'a>(writes: impl IntoIterator<Item = &'a Write>) -> Vec<&'a str> {
+    let changing = writes.into_iter().filter(|write| write.changes_fields);
     let keys = changing.flat_map(|write| &write.fields.categories);
     let unique_keys: BTreeSet<_> = keys.map(String::as_str).collect();
     unique_keys.into_iter().collect()

@@ -11,7 +11,7 @@ mod claims;
 pub(crate) mod postgres;
 pub(crate) mod sqlite;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,6 +19,7 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Change, Kind};
 use stanchion_store::{Backend, StoreError, Tx};
 
+use self::postgres::{IfLocked, Writer};
 use crate::model::currency;
 use crate::{Catalog, CatalogError, Revision, Saved, Status, Write};
 
@@ -27,8 +28,8 @@ const ANALYZE: &str = "ANALYZE stanchion_catalog.products, stanchion_catalog.var
 const TICK: Duration = Duration::from_micros(1);
 
 impl Catalog {
-    /// Stores writes of different products, in `tx` if it is given. Returns `None` for each product that has changed since its write was
-    /// prepared, and skips it. If the shop has no currency, the first one that a new product states sets it.
+    /// Stores writes, in `tx` if it is given. Returns `None` for each write whose product has changed since it was prepared, even by an
+    /// earlier one of `writes`, and skips it. If the shop has no currency, the first one that a new product states sets it.
     ///
     /// It changes no stock, so a write that [reaches the stock](Write::reaches_stock) needs a transaction that does. Several writes give up
     /// soon at a locked row, because other writers wait for the locks that they already have.
@@ -48,6 +49,25 @@ impl Catalog {
         match self.store.backend() {
             Backend::Sqlite(file) => sqlite::write(&self.store, file, tx, writes).await,
             Backend::Postgres(server) => postgres::write(&self.store, server, tx, &writes).await,
+        }
+    }
+
+    /// Like [`Catalog::write`], for the writes of unrelated callers, who should not wait for each other. It also skips a write if another
+    /// transaction has locked its product or a variant that it changes.
+    ///
+    /// # Errors
+    /// Those of [`Catalog::write`]. At any other lock, such as that of an uncommitted SKU, `tx` soon fails with [`StoreError::Busy`].
+    pub async fn write_unless_locked(
+        &self,
+        tx: &mut Tx,
+        writes: Arc<[Write]>,
+    ) -> Result<Vec<Option<Saved>>, CatalogError> {
+        match self.store.backend() {
+            Backend::Sqlite(file) => sqlite::write(&self.store, file, Some(tx), writes).await,
+            Backend::Postgres(server) => {
+                let writer = Writer::new(&self.store, server, tx);
+                writer.write(&writes, IfLocked::Skip).await
+            }
         }
     }
 
@@ -119,9 +139,10 @@ fn accept<'a>(
     now: Timestamp,
 ) -> Result<Vec<Accepted<'a>>, CatalogError> {
     let mut accepted = Vec::with_capacity(writes.len());
+    let mut changed = HashSet::with_capacity(writes.len());
     for (index, write) in writes.iter().enumerate() {
         let previous = stored.get(&write.id).copied().unwrap_or_default();
-        if previous.version + 1 != write.version {
+        if previous.version + 1 != write.version || !changed.insert(write.id) {
             continue;
         }
         if write.is_new() {

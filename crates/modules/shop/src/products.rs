@@ -1,10 +1,10 @@
 //! Writes of products, and the rules that all writes to the catalog share.
 
 mod categories;
-mod creations;
 mod deletions;
 pub(crate) mod import;
 pub(crate) mod save;
+mod shared_writes;
 pub(crate) mod shop_files;
 
 use std::sync::Arc;
@@ -33,9 +33,9 @@ use crate::error::ShopError;
 use crate::routes::ProductRef;
 use crate::settings::ShopSettings;
 use crate::status_cache::StatusCache;
-use creations::{Creation, Creations, Respond};
 pub use deletions::WriteOff;
 use save::Counts;
+use shared_writes::{Respond, SharedWrites};
 
 /// Largest number of attempts at a transaction.
 pub(crate) const ATTEMPTS: u32 = 5;
@@ -51,7 +51,7 @@ pub struct Products(Arc<Inner>);
 struct Inner {
     host: Host,
     catalog: Catalog,
-    creations: Creations,
+    writes: SharedWrites,
     importer: Importer,
     cache: CatalogCache,
     stock: Stock,
@@ -91,7 +91,7 @@ impl Products {
             stock,
         );
         Ok(Self(Arc::new(Inner {
-            creations: Creations::new(host, &catalog),
+            writes: SharedWrites::new(host, &catalog),
             importer: Importer::new(store, catalog.clone(), host.ids.clone()),
             cache: CatalogCache::new(
                 host,
@@ -163,8 +163,7 @@ impl Products {
         let create = async {
             if counts.is_empty() && !write.reaches_stock() {
                 let once = Some((key.clone(), Arc::clone(&respond)));
-                let write = write.clone();
-                let created = self.0.creations.create(Creation { write, once }).await?;
+                let created = self.0.writes.write(&write, once).await?;
                 if let Some((_, Some(response))) = created {
                     return Ok(KeyedResponse::First(response));
                 }
@@ -201,14 +200,11 @@ impl Products {
 
     async fn create_prepared(&self, write: Write, counts: Counts) -> Result<Product, ShopError> {
         let create = async {
-            if counts.is_empty() && !write.reaches_stock() {
-                let creation = Creation {
-                    write: write.clone(),
-                    once: None,
-                };
-                if let Some((product, _)) = self.0.creations.create(creation).await? {
-                    return Ok(product);
-                }
+            if counts.is_empty()
+                && !write.reaches_stock()
+                && let Some((saved, _)) = self.0.writes.write(&write, None).await?
+            {
+                return Ok(write.applied_to(None, saved));
             }
             let writes = Arc::from([write]);
             retried(|| async {

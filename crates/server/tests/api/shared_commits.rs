@@ -1,9 +1,10 @@
-//! Concurrent requests create their products in one transaction, and still get their own results.
+//! Concurrent requests create and edit their products in one transaction, and still get their own results.
 
 use std::collections::HashSet;
 
 use futures_util::future::join_all;
-use reqwest::{RequestBuilder, StatusCode};
+use reqwest::{Method, RequestBuilder, StatusCode};
+use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
 use stanchion_testkit::{Postgres, eventually};
 use stanchion_web::auth::Scope;
@@ -13,6 +14,7 @@ use crate::world::{Fetch as _, Options, Pending as _, SOON, World, id_of, merged
 on_both_databases! {
     a_refused_product_does_not_fail_the_others
     concurrent_retries_create_one_product
+    concurrent_prices_of_one_variant_get_their_own_versions
 }
 
 fn create(world: &World, writer: &str, sku: &str, idempotency_key: &str) -> RequestBuilder {
@@ -20,6 +22,23 @@ fn create(world: &World, writer: &str, sku: &str, idempotency_key: &str) -> Requ
         .post_as(writer, "/v1/products")
         .json(&product(sku, "active"));
     request.header("idempotency-key", idempotency_key)
+}
+
+fn reprice(world: &World, writer: &str, product: &Value, price: i64) -> RequestBuilder {
+    let path = format!("/v1/variants/{}", id_of(&product["variants"][0]));
+    let request = world.overwrite(Method::PATCH, &path).bearer_auth(writer);
+    request.json(&json!({"regular_price": price}))
+}
+
+async fn concurrent_prices_of_one_variant_get_their_own_versions(world: World) {
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let (lamp, _) = world.product(&writer, "LAMP", "active").await;
+    let change = |price| reprice(&world, &writer, &lamp, price).read_json();
+    let mut versions = HashSet::new();
+    for variant in join_all((1..=8).map(change)).await {
+        versions.insert(variant["version"].as_i64().unwrap());
+    }
+    assert_eq!(versions, (2..=9).collect::<HashSet<i64>>());
 }
 
 async fn a_refused_product_does_not_fail_the_others(world: World) {
@@ -30,7 +49,7 @@ async fn a_refused_product_does_not_fail_the_others(world: World) {
         .await;
     let in_new_category = merged(
         product("OLD", "active"),
-        &serde_json::json!({"categories": ["refused"]}),
+        &json!({"categories": ["refused"]}),
     );
     let taken_sku = world
         .post_as(&writer, "/v1/products")
@@ -104,4 +123,32 @@ async fn new_products_share_commits_and_do_not_wait_for_a_locked_sku() {
     assert!(!locked.is_finished());
     other.close().await.unwrap();
     assert_eq!(locked.await.unwrap(), StatusCode::CREATED);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn new_prices_share_commits_and_do_not_wait_for_a_locked_variant() {
+    let database = Postgres::shared().await.empty_database().await;
+    let world = World::over(database.url(), Options::default()).await;
+    let writer = world.key(&[Scope::CatalogWrite]).await;
+    let mut products = Vec::new();
+    for n in 0..32 {
+        products.push(world.product(&writer, &format!("A-{n}"), "active").await.0);
+    }
+    let mut other = PgConnection::connect(database.url()).await.unwrap();
+    let lock = "BEGIN; SELECT FROM stanchion_catalog.variants WHERE sku = 'A-0' FOR UPDATE";
+    sqlx::raw_sql(lock).execute(&mut other).await.unwrap();
+
+    let change = |product: &Value| tokio::spawn(reprice(&world, &writer, product, 7).status());
+    let mut changes: Vec<_> = products.iter().map(change).collect();
+    let locked = changes.remove(0);
+    for changed in changes {
+        assert_eq!(changed.await.unwrap(), StatusCode::OK);
+    }
+    let commits =
+        "SELECT count(DISTINCT xmin::text) < count(*) FROM stanchion_catalog.former_prices";
+    assert_eq!(database.psql(commits).await.trim(), "t");
+    assert!(!locked.is_finished());
+    other.close().await.unwrap();
+    assert_eq!(locked.await.unwrap(), StatusCode::OK);
 }

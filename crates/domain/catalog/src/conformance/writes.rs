@@ -250,6 +250,23 @@ pub(super) async fn a_stale_write_is_skipped_and_the_rest_of_its_batch_is_stored
     assert!(owners.expect("a result").is_empty());
 }
 
+pub(super) async fn the_second_write_of_a_product_in_a_batch_leaves_no_trace(subject: Subject) {
+    let lamp = subject.add("LAMP", "Lamp").await;
+    let writes = [
+        subject.prepare(&lamp, json!({"regular_price": 1})),
+        subject.prepare(&lamp, json!({"categories": ["new"]})),
+    ];
+    let mut tail = subject.tail().await;
+    let saved = subject.catalog.write(None, Arc::from(writes.clone())).await;
+    let [Some(saved), None] = &saved.expect("written")[..] else {
+        panic!("the first write makes the second one stale");
+    };
+    let lamp = writes[0].applied_to(Some(lamp), saved.clone());
+    assert_eq!(subject.read(lamp.id).await, Some(lamp));
+    assert_eq!(subject.catalog.categories().await.expect("a list").len(), 1);
+    assert_eq!(changes(&mut tail).await.len(), 1);
+}
+
 pub(super) async fn every_write_appears_once_in_the_feed(subject: Subject) {
     let mut tail = subject.tail().await;
     let batch = vec![

@@ -1,4 +1,4 @@
--- Takes the locks of a batch in one round trip. It returns a row for each stored product, or a single one without a product.
+-- Takes the locks of a batch in one round trip. It returns a row for each locked product, or a single one without a product.
 SELECT clock_timestamp() AS read_at, shop.currency, shop.known_categories, p.id, p.version, p.updated_at
 FROM (
     SELECT
@@ -14,6 +14,12 @@ FROM (
     OFFSET 0
 ) AS shop
 LEFT JOIN (
+    SELECT id, version, updated_at FROM stanchion_catalog.products WHERE id = ANY ((SELECT $1::uuid[])::uuid[])
+        -- A change of the stock can hold a variant without its product. Since neither lock waits, their order does not matter.
+        AND id <> ALL (ARRAY( --? skip
+            SELECT product_id FROM unnest((SELECT $5::uuid[]), (SELECT $6::uuid[])) AS changed (id, product_id) --? skip
+            WHERE NOT EXISTS (SELECT FROM stanchion_catalog.variants WHERE id = changed.id FOR NO KEY UPDATE SKIP LOCKED))) --? skip
     -- The order prevents deadlocks between two batches.
-    SELECT id, version, updated_at FROM stanchion_catalog.products WHERE id = ANY ((SELECT $1::uuid[])::uuid[]) ORDER BY id FOR NO KEY UPDATE
+    ORDER BY id FOR NO KEY UPDATE
+    SKIP LOCKED --? skip
 ) AS p ON true

@@ -14,7 +14,7 @@ use super::{Accepted, accept, first_currency, lost_race, results};
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
 use crate::row::{Column, PRODUCT_COLUMNS, VARIANT_COLUMNS, read_revision};
-use crate::sql::{Sql, json};
+use crate::sql::{Dialect, Sql, json};
 use crate::tree::category_keys;
 use crate::{CatalogError, Revision, Saved, VariantWrite, Write, categories, prices, sort_key};
 
@@ -46,26 +46,14 @@ pub(super) async fn write(
     writes: &[Write],
 ) -> Result<Vec<Option<Saved>>, CatalogError> {
     if let Some(tx) = tx {
-        return Writer {
-            store,
-            postgres,
-            tx,
-        }
-        .write(writes)
-        .await;
+        let writer = Writer::new(store, postgres, tx);
+        return writer.write(writes, IfLocked::Wait).await;
     }
     let mut attempt = 1;
     loop {
         let mut own = store.begin().await?;
-        let tx = &mut own;
-        let written = Writer {
-            store,
-            postgres,
-            tx,
-        }
-        .write(writes)
-        .await;
-        match written {
+        let writer = Writer::new(store, postgres, &mut own);
+        match writer.write(writes, IfLocked::Wait).await {
             Ok(saved) => {
                 own.commit().await?;
                 return Ok(saved);
@@ -81,7 +69,14 @@ pub(super) async fn write(
     }
 }
 
-struct Writer<'a> {
+/// What happens to a write whose rows another transaction has locked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum IfLocked {
+    Wait,
+    Skip,
+}
+
+pub(super) struct Writer<'a> {
     store: &'a Store,
     postgres: &'a Postgres,
     tx: &'a mut Tx,
@@ -96,20 +91,32 @@ struct Locked {
     products: HashMap<Uuid, Revision>,
 }
 
-impl Writer<'_> {
-    async fn write(mut self, writes: &[Write]) -> Result<Vec<Option<Saved>>, CatalogError> {
-        if writes.len() > 1 {
+impl<'a> Writer<'a> {
+    pub(super) fn new(store: &'a Store, postgres: &'a Postgres, tx: &'a mut Tx) -> Self {
+        Self {
+            store,
+            postgres,
+            tx,
+        }
+    }
+
+    pub(super) async fn write(
+        mut self,
+        writes: &[Write],
+        if_locked: IfLocked,
+    ) -> Result<Vec<Option<Saved>>, CatalogError> {
+        if writes.len() > 1 || if_locked == IfLocked::Skip {
             self.tx.shorten_lock_timeout().await?;
         }
         let keys = category_keys(writes);
-        let mut locked = self.lock(writes, &keys).await?;
+        let mut locked = self.lock(writes, &keys, if_locked).await?;
         if let (None, Some(first)) = (&locked.currency, first_currency(writes)) {
             let set = prices::FIRST_CURRENCY
                 .query(self.store)
                 .bind(first.to_owned());
             set.run_in(self.tx, |_| Ok(())).await?;
             // Another transaction may have been faster.
-            locked = self.lock(writes, &keys).await?;
+            locked = self.lock(writes, &keys, if_locked).await?;
         }
         let currency = locked.currency.as_deref();
         let mut batch = accept(writes, &locked.products, currency, locked.now)?;
@@ -117,6 +124,8 @@ impl Writer<'_> {
             return Ok(results(writes.len(), batch));
         }
         if usize::try_from(locked.known_categories) != Ok(keys.len()) {
+            // A skipped write must not leave its categories behind.
+            let keys = category_keys(batch.iter().map(|new| new.write));
             categories::add(self.store, self.tx, &keys).await?;
         }
         let mut claims = Claims::default();
@@ -132,16 +141,29 @@ impl Writer<'_> {
         Ok(results(writes.len(), batch))
     }
 
-    async fn lock(&mut self, writes: &[Write], categories: &[&str]) -> Result<Locked, StoreError> {
+    async fn lock(
+        &mut self,
+        writes: &[Write],
+        categories: &[&str],
+        if_locked: IfLocked,
+    ) -> Result<Locked, StoreError> {
         let slug = match writes {
             [single] => derived_slug(single),
             _ => None,
         };
-        let lock = sqlx::query(LOCK.postgres())
+        let features: &[&str] = match if_locked {
+            IfLocked::Wait => &[],
+            IfLocked::Skip => &["skip"],
+        };
+        let mut lock = sqlx::query(LOCK.text(Dialect::Postgres, features))
             .bind(of_each(writes, |write| write.id))
             .bind(writes.iter().any(Write::is_new))
             .bind(categories)
             .bind(slug);
+        if if_locked == IfLocked::Skip {
+            let (variants, products) = changed_variants(writes);
+            lock = lock.bind(variants).bind(products);
+        }
         let mut locked = Locked::default();
         for row in self.run("product_lock", lock).await? {
             let row = Row::Postgres(&row);
@@ -171,6 +193,15 @@ impl Writer<'_> {
         let rows = query.fetch_all(self.tx.postgres()?);
         Ok(self.postgres.timed(name, rows).await?)
     }
+}
+
+/// Returns the ids of the stored variants that change, and the id of the product of each.
+fn changed_variants(writes: &[Write]) -> (Vec<Uuid>, Vec<Uuid>) {
+    let ids = writes.iter().flat_map(|write| {
+        let stored = write.variants.iter().filter(|new| new.before.is_some());
+        stored.map(|variant| (variant.id, write.id))
+    });
+    ids.unzip()
 }
 
 /// Returns the statements that write a batch, in order and with their names for metrics.

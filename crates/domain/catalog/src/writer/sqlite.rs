@@ -122,7 +122,8 @@ fn write_all(
     }
     let mut batch = accept(writes, &stored, currency.as_deref(), now)?;
     if !batch.is_empty() {
-        categories::add_on_sqlite(connection, now, &category_keys(writes))?;
+        let keys = category_keys(batch.iter().map(|new| new.write));
+        categories::add_on_sqlite(connection, now, &keys)?;
     }
     let look_up = |lookup: Option<Lookup>| match lookup {
         Some(parameters) => owners::FIND.rows(connection, parameters, Owner::read),

@@ -109,3 +109,38 @@ async fn a_change_gets_its_turn_while_others_lock_the_sku_all_the_time() {
         assert_eq!(edited.unwrap().variants[0].price.amount, amount);
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_shared_batch_skips_locked_products_and_variants() {
+    let (subject, _database) = databases::postgres().await;
+    let catalog = &subject.catalog;
+    let mut writes = Vec::new();
+    for sku in ["PRODUCT", "VARIANT", "FREE"] {
+        let product = subject.create(lamp(sku)).await;
+        let mut input = product.to_input();
+        input.variants[0].fields.regular_price = 7;
+        writes.extend(catalog.prepare(Some(&product), input).unwrap());
+    }
+    writes.extend(catalog.prepare(None, lamp("NEW")).unwrap());
+    let mut other = subject.store.begin().await.unwrap();
+    catalog
+        .lock_product(&mut other, writes[0].id)
+        .await
+        .unwrap();
+    catalog
+        .lock_skus(&mut other, &["VARIANT"], true)
+        .await
+        .unwrap();
+
+    let mut tx = subject.store.begin().await.unwrap();
+    let saved = catalog.write_unless_locked(&mut tx, writes.clone().into());
+    let saved = saved.await.unwrap();
+    assert_matches!(&saved[..], [None, None, Some(_), Some(_)]);
+    tx.commit().await.unwrap();
+    for (write, expected) in writes.iter().zip([(1, 5), (1, 5), (2, 7), (1, 5)]) {
+        let product = catalog.product(write.id).await.unwrap().unwrap();
+        let price = product.variants[0].price.amount;
+        assert_eq!((product.revision.version, price), expected);
+    }
+}

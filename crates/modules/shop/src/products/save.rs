@@ -1,7 +1,7 @@
 //! Writes a product together with its effects on the stock, all or nothing.
 //!
-//! Most edits concern only the catalog. They read the product without a lock, and write it if it is still the same. All others, and an
-//! edit that has lost that race, lock the product and plan their change again.
+//! Most edits concern only the catalog. They read the product without a lock, and write it in a shared transaction if it is still the same.
+//! All others, and an edit that has lost that race, lock the product and plan their change again.
 //!
 //! A bundle is recorded twice: as `components` of its variant, which clients edit, and in its stock row, which sales lock. An edit of a kit
 //! locks the kit and then its tent, whereas a new SKU for the tent locks the tent and then the kit. So changes of bundles and of SKUs first
@@ -67,8 +67,7 @@ impl Products {
         match &first.write {
             None if first.counts.is_empty() => return Ok((read, Vec::new())),
             Some(writes) if first.counts.is_empty() && !writes[0].reaches_stock() => {
-                let mut saved = catalog.write(None, Arc::clone(writes)).await?;
-                if let Some(saved) = saved.pop().flatten() {
+                if let Some((saved, _)) = self.0.writes.write(&writes[0], None).await? {
                     self.forget_statuses(&read.variants);
                     return Ok((writes[0].applied_to(Some(read), saved), Vec::new()));
                 }
@@ -300,7 +299,7 @@ impl Products {
 }
 
 /// The error for a write that was skipped although nobody else could change its product.
-pub(super) fn stale() -> StoreError {
+fn stale() -> StoreError {
     StoreError::Conflict("the product has changed".into())
 }
 
