@@ -1,6 +1,6 @@
 //! The category tree in the database. Its rules are in [`Tree`]. Writes of products add their missing categories.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use rusqlite::Connection;
 use serde::{Deserialize as _, Serialize};
@@ -82,24 +82,14 @@ impl Catalog {
     }
 
     /// Lists the ancestors of a category, from the top level down to the category itself. The category is looked up by key, then by present
-    /// slug, then by old slug. The list is empty if there is no such category.
+    /// slug, then by old slug. The list is empty if there is no such category. Concurrent calls share a query.
     pub async fn category_path(
         &self,
         key_or_slug: &str,
     ) -> Result<Vec<CategoryLink>, CatalogError> {
-        // PostgreSQL rejects this character, so no category has it.
-        if key_or_slug.contains('\0') {
-            return Ok(Vec::new());
-        }
-        let link = |row: &Row<'_>| {
-            Ok(CategoryLink {
-                key: row.lossy_text("key")?,
-                name: row.lossy_text("name")?,
-                slug: row.lossy_text("slug")?,
-            })
-        };
-        let query = PATH.query(&self.store).bind(key_or_slug.to_owned());
-        Ok(query.read(&self.store, link).await?)
+        let wanted = vec![key_or_slug.to_owned()];
+        let mut paths = self.reads.category_paths.read(wanted).await?;
+        Ok(paths.pop().unwrap_or_default())
     }
 
     /// Lists the keys of the categories of public products, in any order and without their ancestors.
@@ -258,4 +248,29 @@ fn changed_rows(tree: &Tree) -> String {
         old_slugs: &category.old_slugs,
     });
     json(&rows.collect::<Vec<_>>())
+}
+
+/// Runs the query of [`Catalog::category_path`].
+pub(crate) async fn paths(
+    store: Store,
+    wanted: Vec<String>,
+) -> Result<Vec<Vec<CategoryLink>>, StoreError> {
+    let read_link = |row: &Row<'_>| {
+        let link = CategoryLink {
+            key: row.lossy_text("key")?,
+            name: row.lossy_text("name")?,
+            slug: row.lossy_text("slug")?,
+        };
+        Ok((row.get::<String>("wanted")?, link))
+    };
+    let mut unique = wanted.clone();
+    unique.sort_unstable();
+    unique.dedup();
+    let query = PATH.query(&store).bind(texts(&unique));
+    let mut paths: HashMap<String, Vec<CategoryLink>> = HashMap::new();
+    for (key_or_slug, link) in query.read(&store, read_link).await? {
+        paths.entry(key_or_slug).or_default().push(link);
+    }
+    let path = |key_or_slug| paths.get(key_or_slug).cloned().unwrap_or_default();
+    Ok(wanted.iter().map(path).collect())
 }

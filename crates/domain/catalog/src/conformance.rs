@@ -80,6 +80,7 @@ macro_rules! conformance_cases {
             prices::the_first_stated_currency_is_that_of_the_shop,
             prices::concurrent_writers_agree_on_one_currency,
             reads::concurrent_reads_get_their_own_products,
+            reads::concurrent_lookups_get_their_own_results,
             reads::statuses_are_read_by_sku,
             reads::a_read_after_a_write_returns_the_new_version,
             reads::a_read_never_mixes_two_versions,

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use stanchion_kernel::Uuid;
 use stanchion_store::query::Row;
-use stanchion_store::{StoreError, Tx};
+use stanchion_store::{Store, StoreError, Tx};
 
 use crate::sql::{Sql, texts};
 use crate::{Catalog, CatalogError};
@@ -61,12 +61,12 @@ impl Catalog {
         &self,
         slugs: &[&str],
     ) -> Result<HashMap<String, Uuid>, CatalogError> {
-        Ok(self.owners(slugs, &[]).await?.slugs)
+        Ok(find(&self.store, slugs, &[]).await?.slugs)
     }
 
     /// Finds the id of the product that has a variant with each of these SKUs.
     pub async fn ids_of_skus(&self, skus: &[&str]) -> Result<HashMap<String, Uuid>, CatalogError> {
-        Ok(self.owners(&[], skus).await?.skus)
+        Ok(find(&self.store, &[], skus).await?.skus)
     }
 
     /// Like [`Catalog::ids_of_skus`], in a transaction.
@@ -84,17 +84,28 @@ impl Catalog {
         Ok(owners.skus)
     }
 
-    /// Finds the product that has this slug, or else the last one that had it.
+    /// Finds the product that has this slug, or else the last one that had it. Concurrent calls share a query.
     pub async fn resolve_slug(&self, slug: &str) -> Result<Option<Uuid>, CatalogError> {
-        Ok(self.owners(&[slug], &[]).await?.resolve(slug))
+        let mut ids = self.reads.slug_owners.read(vec![slug.to_owned()]).await?;
+        Ok(ids.pop().flatten())
     }
+}
 
-    async fn owners(&self, slugs: &[&str], skus: &[&str]) -> Result<Owners, CatalogError> {
-        let mut owners = Owners::default();
-        if !slugs.is_empty() || !skus.is_empty() {
-            let find = FIND.query(&self.store).bind(texts(slugs)).bind(texts(skus));
-            owners.add(find.read(&self.store, Owner::read).await?);
-        }
-        Ok(owners)
+/// Runs the query of [`Catalog::resolve_slug`].
+pub(crate) async fn resolve_slugs(
+    store: Store,
+    slugs: Vec<String>,
+) -> Result<Vec<Option<Uuid>>, StoreError> {
+    let slugs: Vec<&str> = slugs.iter().map(String::as_str).collect();
+    let owners = find(&store, &slugs, &[]).await?;
+    Ok(slugs.iter().map(|slug| owners.resolve(slug)).collect())
+}
+
+async fn find(store: &Store, slugs: &[&str], skus: &[&str]) -> Result<Owners, StoreError> {
+    let mut owners = Owners::default();
+    if !slugs.is_empty() || !skus.is_empty() {
+        let find = FIND.query(store).bind(texts(slugs)).bind(texts(skus));
+        owners.add(find.read(store, Owner::read).await?);
     }
+    Ok(owners)
 }

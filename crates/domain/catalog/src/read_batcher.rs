@@ -1,4 +1,4 @@
-//! Reads by id and by SKU, for which concurrent callers share a query.
+//! Reads by a key, for which concurrent callers share a query.
 
 use std::collections::HashMap;
 
@@ -6,26 +6,43 @@ use metrics::histogram;
 use stanchion_kernel::Uuid;
 use stanchion_store::{SharedReads, Store, StoreError};
 
-use crate::model::{Product, Status};
-use crate::{reads, variants};
+use crate::model::{CategoryLink, Product, Status};
+use crate::{categories, owners, reads, variants};
 
 #[derive(Debug)]
 pub(crate) struct ReadBatcher {
     pub(crate) products: SharedReads<Uuid, Option<Product>, StoreError>,
     pub(crate) statuses: SharedReads<String, Option<Status>, StoreError>,
+    pub(crate) slug_owners: SharedReads<String, Option<Uuid>, StoreError>,
+    pub(crate) variant_owners: SharedReads<Uuid, Option<Uuid>, StoreError>,
+    pub(crate) category_paths: SharedReads<String, Vec<CategoryLink>, StoreError>,
 }
 
 impl ReadBatcher {
     pub(crate) fn new(store: &Store) -> Self {
-        let for_products = store.clone();
-        let for_statuses = store.clone();
-        let by_id = move |ids| products(for_products.clone(), ids);
-        let by_sku = move |skus| variants::statuses(for_statuses.clone(), skus);
         Self {
-            products: SharedReads::new("product_get", by_id, |error| Some(error)),
-            statuses: SharedReads::new("product_statuses", by_sku, |error| Some(error)),
+            products: share(store, "product_get", products),
+            statuses: share(store, "product_statuses", variants::statuses),
+            slug_owners: share(store, "product_owners", owners::resolve_slugs),
+            variant_owners: share(store, "variant_product", variants::product_ids),
+            category_paths: share(store, "category_path", categories::paths),
         }
     }
+}
+
+fn share<K, V, F>(
+    store: &Store,
+    name: &'static str,
+    read: fn(Store, Vec<K>) -> F,
+) -> SharedReads<K, V, StoreError>
+where
+    K: Clone + Send + 'static,
+    V: Send + 'static,
+    F: Future<Output = Result<Vec<V>, StoreError>> + Send + 'static,
+{
+    let store = store.clone();
+    let read = move |keys| read(store.clone(), keys);
+    SharedReads::new(name, read, |error| Some(error))
 }
 
 /// Returns a product for each id.

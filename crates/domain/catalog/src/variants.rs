@@ -8,8 +8,8 @@ use stanchion_store::query::{Query, Row};
 use stanchion_store::{Backend, Reserved, Store, StoreError, Tx};
 
 use crate::query::{check_count, check_limit, fingerprint, normalized};
-use crate::row::{read_found_variant, read_id, read_status};
-use crate::sql::{Sql, texts};
+use crate::row::{read_found_variant, read_status};
+use crate::sql::{Sql, json, texts};
 use crate::{Catalog, CatalogError, FoundVariant, MAX_PAGE_BYTES, Page, Status, VariantQuery};
 
 /// Query for the SKUs of variants that do not track their stock, as a subquery on SQLite.
@@ -25,7 +25,7 @@ pub(crate) static STATUSES: Sql =
     Sql::new("product_statuses", include_str!("variants/statuses.sql"));
 pub(crate) static PRODUCT_ID: Sql = Sql::new(
     "variant_product",
-    "SELECT product_id AS id FROM stanchion_catalog.variants WHERE id = $1",
+    "SELECT id, product_id FROM stanchion_catalog.variants WHERE id {in ids $1}",
 );
 /// Finds the SKU at which the search for a page of public variants ends, so that a catalog of drafts is not read all at once.
 pub(crate) static SEARCH_END: Sql = Sql::new(
@@ -75,10 +75,10 @@ impl Catalog {
         Ok(self.find_variants(find).await?.pop())
     }
 
-    /// Finds the id of a variant's product.
+    /// Finds the id of a variant's product. Concurrent calls share a query.
     pub async fn product_of_variant(&self, id: Uuid) -> Result<Option<Uuid>, CatalogError> {
-        let find = PRODUCT_ID.query(&self.store).bind(id);
-        Ok(find.read(&self.store, read_id).await?.pop())
+        let mut ids = self.reads.variant_owners.read(vec![id]).await?;
+        Ok(ids.pop().flatten())
     }
 
     /// Reads the variant with each SKU, in the order of `skus`, even if it is [unreadable](FoundVariant::is_unreadable).
@@ -191,6 +191,17 @@ impl Catalog {
         }
         Ok(found)
     }
+}
+
+/// Runs the query of [`Catalog::product_of_variant`].
+pub(crate) async fn product_ids(
+    store: Store,
+    variants: Vec<Uuid>,
+) -> Result<Vec<Option<Uuid>>, StoreError> {
+    let pair = |row: &Row<'_>| Ok((row.get("id")?, row.get("product_id")?));
+    let find = PRODUCT_ID.query(&store).bind(json(&variants));
+    let found: HashMap<Uuid, Uuid> = find.read(&store, pair).await?.into_iter().collect();
+    Ok(variants.iter().map(|id| found.get(id).copied()).collect())
 }
 
 /// Runs the query of [`Catalog::statuses`], on the connection that is reserved for sales.

@@ -21,6 +21,7 @@ use stanchion_web::auth::Caller;
 use stanchion_web::conditional::body_hash;
 use stanchion_web::{CompressOnce, Guard, Host, Problem};
 
+use crate::availability::SharedSupply;
 use crate::error::ShopError;
 use crate::page::{ProductPage, Reader};
 use crate::problems::{from_catalog, to_problem};
@@ -153,7 +154,7 @@ type Lists = Cache<ListKey, Arc<CachedList>, Problem>;
 pub struct CatalogCache {
     store: Store,
     catalog: Catalog,
-    stock: Stock,
+    supply: SharedSupply,
     guard: Guard,
     invalidator: Invalidator,
     products: Products,
@@ -228,8 +229,8 @@ impl CatalogCache {
             slugs,
             lists,
             store: store.clone(),
+            supply: SharedSupply::new(catalog.clone(), stock),
             catalog,
-            stock,
             guard: host.guard.clone(),
             invalidator,
             auditor: Arc::new(Auditor::new()),

@@ -4,11 +4,11 @@ use serde::Serialize;
 use stanchion_catalog::{
     Audience, Catalog, CatalogError, CategoryLink, Product, ProductDetails, Variant, VariantView,
 };
-use stanchion_stock::{Stock, StockRow, Units};
+use stanchion_stock::{StockRow, Units};
 use stanchion_web::auth::{Caller, Scope};
 use utoipa::ToSchema;
 
-use crate::availability::{Availability, Supply};
+use crate::availability::{Availability, SharedSupply, Supply};
 
 /// Decides what a page contains. Only the shopper's page may be cached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,11 +79,11 @@ impl ProductPage {
     /// Reads the stock and the categories of a product. The caller must check that the reader may see the product at all.
     pub(crate) async fn read(
         catalog: &Catalog,
-        stock: &Stock,
+        supply: &SharedSupply,
         product: &Product,
         reader: Reader,
     ) -> Result<Self, CatalogError> {
-        let supply = Supply::read(catalog, stock, skus(product)).await?;
+        let supply = supply.read(skus(product)).await?;
         let breadcrumbs = match product.fields.main_category() {
             Some(main) => catalog.category_path(main).await?,
             None => Vec::new(),

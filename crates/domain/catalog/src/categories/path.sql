@@ -1,15 +1,20 @@
--- The bound of the depth also ends a cycle that someone has written to the database.
-WITH RECURSIVE path (key, name, slug, parent, depth) AS (
-    SELECT key, name, slug, parent, 1 FROM stanchion_catalog.categories
-    WHERE key = coalesce(
-        (SELECT key FROM stanchion_catalog.categories WHERE key = $1),
-        (SELECT key FROM stanchion_catalog.categories WHERE slug = $1 LIMIT 1),
+-- Lists the ancestors of the categories with the keys or slugs $1. The bound of the depth also ends a cycle that someone has written to
+-- the database. Each step is a subquery, because PostgreSQL could read all categories for a join.
+WITH RECURSIVE path (wanted, key, depth) AS (
+    SELECT wanted.value, coalesce(
+        (SELECT key FROM stanchion_catalog.categories WHERE key = wanted.value),
+        (SELECT key FROM stanchion_catalog.categories WHERE slug = wanted.value LIMIT 1),
         (SELECT c.key FROM stanchion_catalog.categories AS c,
          json_array_elements_text(c.old_slugs::json) AS earlier (value) --? postgres
          json_each(c.old_slugs) AS earlier --? !postgres
-         WHERE c.old_slugs IS NOT NULL AND earlier.value = $1 LIMIT 1))
+         WHERE c.old_slugs IS NOT NULL AND earlier.value = wanted.value LIMIT 1)), 1
+    FROM json_array_elements_text($1::text::json) AS wanted (value) --? postgres
+    FROM json_each($1) AS wanted --? !postgres
     UNION ALL
-    SELECT c.key, c.name, c.slug, c.parent, path.depth + 1
-    FROM path JOIN stanchion_catalog.categories AS c ON c.key = path.parent WHERE path.depth < 8
+    SELECT wanted, (SELECT parent FROM stanchion_catalog.categories WHERE key = path.key), depth + 1
+    FROM path WHERE key IS NOT NULL AND depth < 8
 )
-SELECT key, name, slug FROM path ORDER BY depth DESC
+SELECT path.wanted, c.key, c.name, c.slug FROM path
+CROSS JOIN LATERAL (SELECT key, name, slug FROM stanchion_catalog.categories WHERE key = path.key OFFSET 0) AS c --? postgres
+CROSS JOIN stanchion_catalog.categories AS c ON c.key = path.key --? !postgres
+ORDER BY path.depth DESC

@@ -1,4 +1,4 @@
-use futures_util::future::{join, join_all};
+use futures_util::future::{join, join_all, try_join_all};
 use serde_json::json;
 use stanchion_kernel::Uuid;
 
@@ -29,6 +29,36 @@ pub(super) async fn concurrent_reads_get_their_own_products(subject: Subject) {
             assert_eq!(found, (!id.is_nil()).then_some(id));
         }
     }
+}
+
+pub(super) async fn concurrent_lookups_get_their_own_results(subject: Subject) {
+    let catalog = &subject.catalog;
+    let nested = json!({"categories": ["Home/Light"]});
+    let lamp = subject.create(product_with("LAMP", "Lamp", nested)).await;
+    let tent = subject.add("TENT", "Tent").await;
+    let expected = [Some(tent.id), None, Some(lamp.id), Some(tent.id)];
+
+    let slugs = ["tent", "\0", "lamp", "tent"];
+    let found = try_join_all(slugs.map(|slug| catalog.resolve_slug(slug))).await;
+    assert_eq!(found.expect("ids"), expected);
+
+    let variants = [
+        tent.variants[0].id,
+        Uuid::nil(),
+        lamp.variants[0].id,
+        tent.variants[0].id,
+    ];
+    let found = try_join_all(variants.map(|id| catalog.product_of_variant(id))).await;
+    assert_eq!(found.expect("ids"), expected);
+
+    let names = |key_or_slug: &'static str| async move {
+        let path = catalog.category_path(key_or_slug).await.expect("a path");
+        let names: Vec<_> = path.into_iter().map(|link| link.name).collect();
+        names.join(", ")
+    };
+    let wanted = ["things", "\0", "Home/Light", "none", "home", "things"];
+    let expected = ["things", "", "Home, Light", "", "Home", "things"];
+    assert_eq!(join_all(wanted.map(names)).await, expected);
 }
 
 pub(super) async fn a_read_after_a_write_returns_the_new_version(subject: Subject) {

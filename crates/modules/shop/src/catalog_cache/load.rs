@@ -119,12 +119,12 @@ impl CatalogCache {
         reader: Reader,
     ) -> impl Future<Output = LoadedProduct> + Send + use<> {
         let catalog = self.catalog.clone();
-        let stock = self.stock.clone();
+        let supply = self.supply.clone();
         async move {
             let Some(product) = catalog.product(id).await.map_err(to_problem)? else {
                 return Ok(None);
             };
-            let page = ProductPage::read(&catalog, &stock, &product, reader).await;
+            let page = ProductPage::read(&catalog, &supply, &product, reader).await;
             let cached = page.and_then(|page| CachedProduct::new(product, &page));
             Ok(Some(Arc::new(cached.map_err(to_problem)?)))
         }
