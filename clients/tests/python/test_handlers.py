@@ -4,6 +4,7 @@ import asyncio
 import math
 import os
 import sys
+import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 
@@ -17,9 +18,9 @@ from waiting import eventually
 
 @pytest.fixture
 def run_job(direct):
-    def run_job(handler, client=direct):
+    def run_job(handler, client=direct, **policy):
         queue = f"q{uuid.uuid4().hex}"
-        id = direct.enqueue_job({"queue": queue, "kind": "work", "policy": {"max_attempts": 1}})["id"]
+        id = direct.enqueue_job({"queue": queue, "kind": "work", "policy": {"max_attempts": 1, **policy}})["id"]
         worker = Worker(client, queue=queue, handlers={"work": handler}, concurrency=1, lease_seconds=600)
         with ThreadPoolExecutor() as threads:
             running = threads.submit(worker.run)
@@ -50,6 +51,24 @@ def test_a_timeout_in_an_async_handler_keeps_its_stack(run_job):
 
 def test_progress_that_is_not_finite_does_not_fail_the_job(run_job):
     assert run_job(lambda job: [job.progress(percent) for percent in (math.nan, math.inf)])["state"] == "completed"
+
+
+def test_a_hanging_heartbeat_does_not_delay_the_timeout(run_job):
+    def handler(job):
+        job.progress(1)
+        try:
+            job.sleep(600)
+        finally:
+            stopped.set()
+
+    def hang(request):
+        if request.url.path.endswith("/heartbeat") and not stopped.wait(60):
+            gave_up.set()
+
+    stopped, gave_up = threading.Event(), threading.Event()
+    with Stanchion(os.environ["BASE"], api_key=os.environ["KEY"], http=lambda: httpx.Client(event_hooks={"request": [hang]})) as client:
+        assert run_job(handler, client, timeout_seconds=2)["last_reason"] == "timeout"
+    assert not gave_up.is_set()
 
 
 def test_heartbeats_continue_while_handlers_use_all_connections(run_job, direct):

@@ -1,8 +1,8 @@
 """Runs the jobs of one queue.
 
-A job keeps its slot until its handler has ended and the server has its report. Each job has one thread for its handler, and one that sends
-heartbeats and watches the timeout, so a handler that blocks can neither lose the lease nor hang unnoticed. A claim is never aborted,
-because its response may already carry jobs, which would then count as crashed. Claims wait only briefly instead.
+A job keeps its slot until its handler has ended and the server has its report. Its handler, its heartbeats and its timeout each have a
+thread, so none of them can delay the others by blocking. A claim is never aborted, because its response may already carry jobs, which would
+then count as crashed. Claims wait only briefly instead.
 """
 
 import asyncio
@@ -269,6 +269,7 @@ class Worker:
             for job in jobs:
                 with self._changed:
                     self._running.add(job)
+                _in_thread(self._renew, job)
                 _in_thread(self._watch, job)
                 _in_thread(self._perform, job)
             # A server that is shutting down does not wait.
@@ -342,7 +343,6 @@ class Worker:
             return None, error
 
     def _watch(self, job: RunningJob) -> None:
-        self._renew(job)
         if job._ended.wait(job._deadline - time.monotonic()):
             return
         stack = job._stack()
