@@ -26,6 +26,7 @@ from starlette.datastructures import Headers
 from starlette.middleware import Middleware
 from starlette.responses import Response
 from starlette.routing import Route
+from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
 import stanchion as api
 from stanchion import AsyncStanchion, Stanchion, etag_of, headers_of
@@ -344,6 +345,34 @@ def test_files_streams_text_and_redirects_work(connect, faults, stocked):
     assert client.delete_product(id, if_match="*") is None
 
 
+@pytest.mark.parametrize("ending", ["read", "close", "cut", "drop"])
+def test_a_download_keeps_its_slot_until_it_ends(connect, faults, stocked, ending):
+    def finish(download, method):
+        return client.runner.run(getattr(download, f"a{method}")()) if isinstance(client, Blocking) else getattr(download, method)()
+
+    stocked()
+    client = connect(faults("export", *["cut" if ending == "cut" else "pass"] * 2).url, max_connections=1, max_retries=0)
+    # The second round would notice a slot that was given back twice.
+    for _ in range(2):
+        download = client.export_catalog()
+        connection = download.extensions["network_stream"].get_extra_info("socket")
+        assert "max_connections" in str(failure(api.NetworkError, client.get_health, timeout=httpx.Timeout(60, pool=0.05)))
+        if ending == "drop":
+            del download
+        elif ending == "cut":
+            failure(httpx.TransportError, finish, download, "read")
+        else:
+            finish(download, ending)
+        client.get_health()
+        assert ending == "read" or connection.fileno() == -1
+
+
+def test_a_download_can_be_read_by_a_hook(stocked):
+    _, sku = stocked()
+    with Stanchion(BASE, api_key=KEY, http=lambda: httpx.Client(event_hooks={"response": [httpx.Response.read]})) as client:
+        assert sku.encode() in client.export_catalog().read()
+
+
 def test_a_webhook_of_the_server_is_verified_and_a_forged_one_is_not(direct, stocked):
     name, received = unique(), queue.Queue()
 
@@ -374,12 +403,24 @@ def test_an_event_type_of_a_newer_server_is_accepted():
 
 
 def test_the_client_address_is_the_one_that_the_first_proxy_has_seen():
-    rewritten_by_uvicorn = {"peer": "203.0.113.9", "forwarded": ["203.0.113.9"], "proxies": 0}
-    for case in [*json.loads((Path(__file__).parents[1] / "addresses.json").read_text()), rewritten_by_uvicorn]:
+    for case in json.loads((Path(__file__).parents[1] / "addresses.json").read_text()):
         headers = [(b"x-forwarded-for", value.encode()) for value in case["forwarded"]]
         scope = {"client": (case["peer"], 4711) if "peer" in case else None, "headers": headers}
         assert client_address(scope, proxies=case["proxies"], ipv6_prefix=case.get("prefix", 64)) == case.get("key"), case
     failure(ValueError, client_address, scope, proxies=-1)
+
+
+def test_an_address_that_the_server_took_from_a_header_is_no_bucket_key():
+    async def app(scope, receive, send):
+        assert scope["client"][0] != "192.0.2.1"
+        assert client_address(scope, proxies=0) is None, scope
+
+    ports = ["", ":80", ":080", ":+8_0", ": 80", ":-1", ":80\x1f", ":x", ":80, 10.0.0.1:81"]
+    for forwarded in [host + port for host in ("203.0.113.9", "[2001:db8::1]", "2001:db8::1") for port in ports]:
+        scope = {"type": "http", "client": ("192.0.2.1", 4711), "headers": [(b"x-forwarded-for", forwarded.encode())]}
+        asyncio.run(ProxyHeadersMiddleware(app, trusted_hosts="*")(scope, None, None))
+    headers = [(b"x-forwarded-for", b"203.0.113.9"), (b"x-forwarded-port", b"443")]
+    assert client_address({"client": ["203.0.113.9", 443], "headers": headers}, proxies=0) is None
 
 
 def test_the_middleware_limits_an_asgi_application(connect, direct, faults):

@@ -13,8 +13,8 @@ import functools
 import os
 import ssl
 import threading
-from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import asynccontextmanager, contextmanager
+from collections.abc import Callable
+from contextlib import AsyncExitStack, ExitStack
 from typing import Generic, TypeVar
 
 import httpx
@@ -22,7 +22,7 @@ import httpx
 MAX_CONNECTIONS = 100
 # The slots are the bound, so httpx needs none.
 LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=20)
-BUSY = "all connections are busy; see the option `max_connections`"
+BUSY = "all connections are busy; close unfinished downloads, or raise `max_connections`"
 
 
 @functools.cache
@@ -36,14 +36,13 @@ class Pool:
         self.http = create_http() if create_http else httpx.Client(limits=LIMITS, verify=_tls_context(os.getpid()))
         self._slots = threading.Semaphore(size)
 
-    @contextmanager
-    def slot(self, request: httpx.Request) -> Iterator[None]:
+    def take_slot(self, request: httpx.Request) -> ExitStack:
+        """Wait for a slot, and return a stack that gives it back."""
         if not self._slots.acquire(timeout=request.extensions["timeout"]["pool"]):
             raise httpx.PoolTimeout(BUSY)
-        try:
-            yield
-        finally:
-            self._slots.release()
+        cleanup = ExitStack()
+        cleanup.callback(self._slots.release)
+        return cleanup
 
 
 class AsyncPool:
@@ -51,17 +50,15 @@ class AsyncPool:
         self.http = create_http() if create_http else httpx.AsyncClient(limits=LIMITS, verify=_tls_context(os.getpid()))
         self._slots = asyncio.Semaphore(size)
 
-    @asynccontextmanager
-    async def slot(self, request: httpx.Request) -> AsyncIterator[None]:
+    async def take_slot(self, request: httpx.Request) -> AsyncExitStack:
         try:
             async with asyncio.timeout(request.extensions["timeout"]["pool"]):
                 await self._slots.acquire()
         except TimeoutError:
             raise httpx.PoolTimeout(BUSY) from None
-        try:
-            yield
-        finally:
-            self._slots.release()
+        cleanup = AsyncExitStack()
+        cleanup.callback(self._slots.release)
+        return cleanup
 
 
 def check_pool_options(http: object, max_connections: int) -> None:

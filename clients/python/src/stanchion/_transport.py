@@ -19,6 +19,7 @@ from urllib.parse import quote
 
 import httpx
 
+from ._downloads import AsyncBody, Body, with_body
 from ._errors import NetworkError, ProblemError, UnknownOutcomeError, is_temporary, problem_error
 from ._pools import MAX_CONNECTIONS, AsyncPool, Pool, Pools, check_pool_options
 
@@ -214,7 +215,8 @@ class Call:
         self._is_unknown = False
 
     def is_download(self, response: httpx.Response) -> bool:
-        return self._route.returns == "stream" and response.is_success
+        # A hook of the application's httpx client may already have read it.
+        return self._route.returns == "stream" and response.is_success and not response.is_closed
 
     def result(self, response: httpx.Response) -> Any:
         """Return the content of a response that has been read, or raise its error."""
@@ -225,6 +227,8 @@ class Call:
             if response.headers.get("content-type", "").startswith("application/problem+json"):
                 problem.update(_json_object(response))
             raise problem_error({**problem, "status": response.status_code}, response.headers)
+        if self._route.returns == "stream":
+            return response
         if response.status_code == 204:
             return None
         if self._route.returns == "text":
@@ -314,14 +318,12 @@ class Transport:
         call = Call(pool.http, self._settings, route, options)
         while True:
             try:
-                with pool.slot(call.request):
+                with pool.take_slot(call.request) as cleanup:
                     response = pool.http.send(call.request, stream=True, follow_redirects=call.is_read)
+                    cleanup.callback(response.close)
                     if call.is_download(response):
-                        return response
-                    try:
-                        response.read()
-                    finally:
-                        response.close()
+                        return with_body(response, Body(response, cleanup.pop_all()))
+                    response.read()
                 return call.result(response)
             except FAILURES as error:
                 pause = call.pause_after(error)
@@ -363,14 +365,12 @@ class AsyncTransport:
         call = Call(pool.http, self._settings, route, options)
         while True:
             try:
-                async with pool.slot(call.request):
+                async with await pool.take_slot(call.request) as cleanup:
                     response = await pool.http.send(call.request, stream=True, follow_redirects=call.is_read)
+                    cleanup.push_async_callback(response.aclose)
                     if call.is_download(response):
-                        return response
-                    try:
-                        await response.aread()
-                    finally:
-                        await response.aclose()
+                        return with_body(response, AsyncBody(response, cleanup.pop_all()))
+                    await response.aread()
                 return call.result(response)
             except FAILURES as error:
                 pause = call.pause_after(error)

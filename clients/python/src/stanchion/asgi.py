@@ -8,6 +8,7 @@ import os
 import re
 from collections import Counter
 from collections.abc import Awaitable, Callable, MutableMapping
+from contextlib import suppress
 from typing import Any
 
 import httpx
@@ -137,14 +138,28 @@ def client_address(scope: Scope, *, proxies: int, ipv6_prefix: int = 64) -> str 
 
 
 def _sender(scope: Scope, proxies: int) -> str:
-    forwarded = b",".join(value for name, value in scope["headers"] if name.lower() == b"x-forwarded-for").decode("latin-1")
+    forwarded = _header(scope, b"x-forwarded-for")
     if proxies == 0:
-        peer: str = scope["client"][0] if scope.get("client") else ""
-        # A server such as uvicorn may have replaced the peer with an address from the header.
-        return "" if peer in forwarded else peer
+        peer, port = scope.get("client") or ("", 0)
+        # A server such as uvicorn may have replaced the peer with an address from the header. It then replaces the port too.
+        return "" if peer in forwarded and port in _forwarded_ports(scope) else peer
     # Each proxy appends the address that it sees. Whatever comes before these entries is from the visitor.
     entries = forwarded.split(",")
     return entries[-proxies].strip() if proxies <= len(entries) else ""
+
+
+def _forwarded_ports(scope: Scope) -> set[int]:
+    """Return each port that a server could take from the headers. It uses 0 if they have none."""
+    ports = {0}
+    for entry in _header(scope, b"x-forwarded-for", b"x-forwarded-port").split(","):
+        # Servers parse it with `int` too, which accepts spellings such as `+8_0`.
+        with suppress(ValueError):
+            ports.add(int(entry.strip().rpartition(":")[2]))
+    return ports
+
+
+def _header(scope: Scope, *names: bytes) -> str:
+    return b",".join(value for name, value in scope["headers"] if name.lower() in names).decode("latin-1")
 
 
 def _without_root_path(scope: Scope) -> Scope:
