@@ -107,8 +107,7 @@ def test_a_worker_that_must_not_exit_reports_a_stuck_slot_and_uses_it_again(queu
     queue.job(late, state="dead")
 
 
-# Unlike some versions of dash, bash replaces itself with the script's command, which then gets the signals that npm passes on.
-@pytest.mark.parametrize("command", ["uv run --no-project --offline --no-cache python mailer.py", "npm run --script-shell bash worker"])
+@pytest.mark.parametrize("command", ["uv run --no-project --offline --no-cache python mailer.py", "npm run worker"])
 def test_one_ctrl_c_under_a_launcher_lets_the_job_finish(queue, faults, tmp_path, command):
     proxy = faults("/heartbeat$", lease=3)
     start(queue, command, url=proxy.url)
@@ -120,6 +119,16 @@ def test_one_ctrl_c_under_a_launcher_lets_the_job_finish(queue, faults, tmp_path
     queue.process.send_signal(signal.SIGCONT)
     heartbeats = len(proxy.seen())
     eventually(lambda: queue.process.poll() is not None or len(proxy.seen()) >= heartbeats + 2)
+    (tmp_path / "go").touch()
+    assert queue.process.wait(120) == 0
+    queue.job(id, state="completed", attempt=1)
+
+
+def test_sigterm_to_npm_reaches_the_worker(queue, tmp_path):
+    start(queue, "npm run worker")
+    id = queue.begin("wait", file=str(tmp_path / "go"))
+    queue.process.terminate()
+    eventually(lambda: queue.process.poll() is not None or "health: stopping" in queue.log.read_text())
     (tmp_path / "go").touch()
     assert queue.process.wait(120) == 0
     queue.job(id, state="completed", attempt=1)
