@@ -1,4 +1,5 @@
 import Link from "next/link";
+import { redirect } from "next/navigation";
 import type { ComponentProps } from "react";
 import type { Facet } from "stanchion-client";
 import { search } from "@/lib/catalog";
@@ -11,6 +12,8 @@ export async function Listing({ filters, category }: { filters: Filters; categor
   const { query, page } = filters;
   const results = await search({ ...query, category: category ? [category] : [] });
   const pages = Math.min(Math.ceil(results.total / PAGE_SIZE), MAX_PAGE);
+  // The list may have shrunk since the link was made.
+  if (pages > 0 && page > pages) redirect(filters.with("page", [`${pages}`]));
   return (
     <div className="listing">
       <nav className="filters" aria-label="Filters">

@@ -28,6 +28,10 @@ export class Filters {
     }
   }
 
+  get url() {
+    return this.params.size > 0 ? `${this.path}?${this.params}` : this.path;
+  }
+
   get page() {
     const page = Math.trunc(Number(this.params.get("page"))) || 1;
     return Math.min(Math.max(page, 1), MAX_PAGE);

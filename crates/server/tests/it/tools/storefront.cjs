@@ -205,6 +205,12 @@ async function renameAndArchive(shopper) {
   assert.equal(shopper.page.url(), `${shopUrl}/categories/cooking`);
 }
 
+async function followOldLinks() {
+  const destination = async (url) => (await fetch(shopUrl + url)).url.replace(shopUrl, "");
+  const links = ["/categories/kitchen?sort=price&color=Blue", "/search?sort=price&page=9"];
+  assert.deepEqual(await Promise.all(links.map(destination)), ["/categories/cooking?sort=price&color=Blue", "/search?sort=price&page=1"]);
+}
+
 async function competeForLastUnit(first) {
   const shoppers = [first, await Shopper.arrive()];
   await admin.adjustStock("TEAPOT-1", { delta: 1 });
@@ -322,6 +328,7 @@ async function main() {
     browse,
     changePrice,
     renameAndArchive,
+    followOldLinks,
     competeForLastUnit,
     submitTwiceWithoutJavaScript,
     reportPaymentsLate,

@@ -18,7 +18,8 @@ export default async function CategoryPage({ params, searchParams }: Props) {
   // Next.js decodes the parameters for `generateMetadata`, but not for the page.
   const slug = decodeURIComponent((await params).slug);
   const category = await getCategory(slug);
-  if (category.slug !== slug) permanentRedirect(categoryPath(category.slug));
+  const filters = new Filters(categoryPath(category.slug), await searchParams);
+  if (category.slug !== slug) permanentRedirect(filters.url);
   const children = await getMenu(category.key);
   return (
     <>
@@ -32,7 +33,7 @@ export default async function CategoryPage({ params, searchParams }: Props) {
           </Link>
         ))}
       </nav>
-      <Listing filters={new Filters(categoryPath(slug), await searchParams)} category={category.key} />
+      <Listing filters={filters} category={category.key} />
     </>
   );
 }
