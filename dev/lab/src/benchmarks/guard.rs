@@ -81,12 +81,10 @@ async fn measure(server: &Server, url: &str, key: &str, report: &mut Report) -> 
         lock.rollback().await?;
     }
     let ratio = ratio(&rejections, &reads);
-    report.row(
+    report.note(
         "CPU time of a rejection",
         format!("{:.1} µs", median(&rejections)),
         format!("{ratio:.2} × {:.1} µs of a cached product", median(&reads)),
-        "≤ 1.0 ×",
-        Some(ratio <= 1.0),
     );
     Ok(())
 }

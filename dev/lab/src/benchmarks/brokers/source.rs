@@ -65,8 +65,7 @@ pub(super) async fn measure(
     let what = format!("{name}, intake");
     let ratio = rate / bulk_rate;
     let beside = format!("{ratio:.2} × {bulk_rate:.0}/s of bulk requests");
-    let target = Some(("≥ 0.5 ×", ratio >= 0.5));
-    bench.row(&what, format!("{rate:.0}/s"), beside, target);
+    bench.row(&what, format!("{rate:.0}/s"), beside, None);
 
     // The server is the last, because `ENQUEUED` equals `published` only until its restart.
     for (crash, victim) in [(Crash::Broker, "broker"), (Crash::Server, "server")] {

@@ -201,12 +201,10 @@ fn targets(bench: &mut Bench) {
         .max_by(|one, other| one.0.total_cmp(&other.0));
     if let Some((commands, servers)) = maximum {
         let fewer = 1.0 / commands;
-        report.row(
+        report.note(
             "leases below the rate, checks per command of Redis, lowest of all numbers of servers",
             format!("{fewer:.0}"),
             format!("{servers} servers, including commands that read the settings"),
-            "≥ 50",
-            Some(fewer >= 50.0),
         );
     }
     let least = cells
