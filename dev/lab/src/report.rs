@@ -4,6 +4,9 @@ use std::path::Path;
 use anyhow::Context as _;
 use stanchion_kernel::AtomicFile;
 
+const TABLE_HEAD: &str =
+    "| measurement | result | comparison in the same run | target | met |\n|---|---|---|---|---|\n";
+
 /// Results of a benchmark.
 #[derive(Default)]
 pub(crate) struct Report {
@@ -73,9 +76,10 @@ impl Report {
         !self.rows.is_empty()
     }
 
-    fn markdown(&self) -> String {
+    fn markdown(&self, introduction: &str) -> String {
         let mut text = format!("# {}\n\nMeasured on {}.\n\n", self.title, self.machine);
-        text += "| measurement | result | comparison in the same run | target | met |\n|---|---|---|---|---|\n";
+        text += introduction;
+        text += TABLE_HEAD;
         for row in &self.rows {
             let met = match row.met {
                 Some(true) => "yes",
@@ -91,15 +95,24 @@ impl Report {
         text + &self.sections
     }
 
-    /// Prints the report, and writes `NAME.md` to `directory`, with the command line of this run.
+    /// Prints the report, and writes `NAME.md` to `directory`, with the command line of this run. If the file exists, the
+    /// handwritten text above its table is kept.
     pub(crate) fn write(&self, directory: &Path, name: &str) -> anyhow::Result<()> {
-        eprintln!("{}", self.markdown());
+        eprintln!("{}", self.markdown(""));
         std::fs::create_dir_all(directory)?;
         let command = command_line(std::env::args().skip(1));
-        let markdown = format!("{}\nCreated by `{command}`.\n", self.markdown());
-        AtomicFile::write(&directory.join(name).with_extension("md"), markdown)
+        let path = directory.join(name).with_extension("md");
+        let previous = std::fs::read_to_string(&path).unwrap_or_default();
+        let markdown = self.markdown(introduction(&previous).unwrap_or_default());
+        AtomicFile::write(&path, format!("{markdown}\nCreated by `{command}`.\n"))
             .with_context(|| format!("cannot write to {}", directory.display()))
     }
+}
+
+/// Returns the text between a report's first two paragraphs (its title and the machine) and its table.
+fn introduction(report: &str) -> Option<&str> {
+    let (head, _) = report.split_once(TABLE_HEAD)?;
+    head.splitn(3, "\n\n").nth(2)
 }
 
 /// Returns the command that repeats a run, without the paths of this machine.
@@ -118,6 +131,19 @@ fn command_line(mut arguments: impl Iterator<Item = String>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_new_run_keeps_the_handwritten_introduction() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("carts.md");
+        let kept = format!("\n\n## By hand\n\nSome text.\n\n{TABLE_HEAD}");
+        std::fs::write(&path, format!("# Stale\n\nStale machine.{kept}| Stale |\n")).unwrap();
+        Report::new("Carts")
+            .write(directory.path(), "carts")
+            .unwrap();
+        let text = std::fs::read_to_string(path).unwrap();
+        assert!(text.contains(&kept) && !text.contains("Stale"), "{text}");
+    }
 
     #[test]
     fn the_command_of_a_report_has_no_local_paths() {
