@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 
 use crate::connection::{Connection, request};
 use crate::products::{generate, items};
@@ -12,9 +12,17 @@ use crate::server::{Binary, Server, get_body};
 use crate::tool;
 
 const WARM_UP: usize = 50;
-/// Numbers of measured requests. Reads are so cheap that fewer would disappear in the work of an idle server.
-const READS: usize = 5_000;
-const WRITES: usize = 500;
+const REQUESTS: usize = 500;
+/// Callgrind's options for a cached read, which never leaves its connection's task. Counting only there leaves out all timers.
+const READS: [&str; 2] = [
+    "--toggle-collect=stanchion_web::listener::connection::serve::{{closure}}",
+    "--collect-atstart=no",
+];
+/// A write also runs in other tasks and threads, so everything counts except the most expensive timer, which renders the metrics.
+const WRITES: [&str; 2] = [
+    "--toggle-collect=*PrometheusHandle::render",
+    "--collect-atstart=yes",
+];
 const METHOD: &str = include_str!("instructions/method.md");
 
 /// Options of the benchmark.
@@ -26,7 +34,7 @@ pub(crate) struct Options {
 }
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
-    let binary = Binary::build()?;
+    let mut binary = Binary::build()?;
     let directory = tempfile::tempdir()?;
     let products = directory.path().join("products.ndjson");
     generate(&products, 1_000)?;
@@ -35,27 +43,32 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let key = binary
         .create_key(&url, "catalog:read,catalog:write,stock:write")
         .await?;
-    let dumps = directory.path().join("callgrind");
-    let output = format!("--callgrind-out-file={}", dumps.display());
-    // Work on a timer grows with the duration of the run, so a slow machine would count more of it for each request. Most of it is in
-    // the rendering of the metrics for the incident detection, and in the commits of the search index.
-    let valgrind = [
-        "valgrind",
-        "--tool=callgrind",
-        "--toggle-collect=*PrometheusHandle::render",
-        "--collect-atstart=yes",
-        &output,
-    ];
-    let binary = binary.under(valgrind.map(str::to_owned).into());
-    let no_search = [("STANCHION_SEARCH__ENABLED", "false")];
-    let server = binary.serve_with(&url, &[], &no_search).await?;
-    measure(&server, &key, &dumps)
-        .await?
-        .write(&options.out, "instructions")
+    let mut report = Report::new("Instructions per request");
+    for (methods, collect) in [(&["GET"][..], READS), (&["POST", "PATCH"], WRITES)] {
+        let dumps = directory.path().join(methods[0]);
+        let output = format!("--callgrind-out-file={}", dumps.display());
+        let valgrind = ["valgrind", "--tool=callgrind", &output]
+            .into_iter()
+            .chain(collect);
+        binary = binary.under(valgrind.map(str::to_owned).collect());
+        // The search index commits on a timer.
+        let no_search = [("STANCHION_SEARCH__ENABLED", "false")];
+        let server = binary.serve_with(&url, &[], &no_search).await?;
+        measure(&server, &key, methods, &dumps, &mut report).await?;
+        server.end().await;
+    }
+    report.section("What is measured", METHOD);
+    report.write(&options.out, "instructions")
 }
 
-/// Callgrind numbers its dumps, and appends the number to the name `dumps`.
-async fn measure(server: &Server, key: &str, dumps: &Path) -> anyhow::Result<Report> {
+/// Measures the requests with these methods. Callgrind numbers its dumps, and appends the number to the name `dumps`.
+async fn measure(
+    server: &Server,
+    key: &str,
+    methods: &[&str],
+    dumps: &Path,
+    report: &mut Report,
+) -> anyhow::Result<()> {
     let page = items(&get_body(server.address(), "/v1/products?limit=3").await?)?;
     let field = |at: usize, name| page[at]["variant"][name].as_str().unwrap_or_default();
     let mut lines = Vec::new();
@@ -89,11 +102,12 @@ async fn measure(server: &Server, key: &str, dumps: &Path) -> anyhow::Result<Rep
         ("create a product", "POST", "/v1/products", new),
     ];
 
-    let mut report = Report::new("Instructions per request");
+    let requests = requests
+        .into_iter()
+        .filter(|(_, method, ..)| methods.contains(method));
     let mut connection = Connection::open(server.address()).await?;
     for (dump, (title, method, path, body)) in (1..).zip(requests) {
-        let count = if method == "GET" { READS } else { WRITES };
-        for n in 0..WARM_UP + count {
+        for n in 0..WARM_UP + REQUESTS {
             if n == WARM_UP {
                 control(server, "--zero")?;
             }
@@ -101,11 +115,15 @@ async fn measure(server: &Server, key: &str, dumps: &Path) -> anyhow::Result<Rep
             connection.send(&request(method, path, key, &body)).await?;
         }
         control(server, "--dump")?;
-        let thousands = total(&dumps.with_extension(dump.to_string()))? / count / 1_000;
+        let thousands = total(&dumps.with_extension(dump.to_string()))? / REQUESTS / 1_000;
+        ensure!(
+            thousands > 0,
+            "nothing was counted; check that the binary has the symbol in {}",
+            READS[0]
+        );
         report.note(title, format!("{thousands} thousand"), String::new());
     }
-    report.section("What is measured", METHOD);
-    Ok(report)
+    Ok(())
 }
 
 fn control(server: &Server, action: &str) -> anyhow::Result<()> {
