@@ -41,10 +41,8 @@ const COMMAND: Duration = Duration::from_mins(15);
 impl Binary {
     /// Builds the binary as for a release, with all features. `LAB_SERVER_BINARY` names a binary to use instead.
     pub(crate) fn build() -> anyhow::Result<Self> {
-        let path = match std::env::var_os("LAB_SERVER_BINARY") {
-            Some(path) => std::fs::canonicalize(path).context("cannot find LAB_SERVER_BINARY")?,
-            None => Self::compile()?,
-        };
+        let arguments = ["--package", "stanchion", "--features", "full"];
+        let path = executable("LAB_SERVER_BINARY", "stanchion", &arguments)?;
         let images = Arc::new(TempDir::new()?);
         Ok(Self {
             path,
@@ -56,39 +54,6 @@ impl Binary {
     /// Lets another command run the binary from now on.
     pub(crate) fn under(self, wrapper: Vec<String>) -> Self {
         Self { wrapper, ..self }
-    }
-
-    fn compile() -> anyhow::Result<PathBuf> {
-        let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-        let mut build = Command::new(cargo);
-        // Build scripts depend on these variables of our own package and would run again each time.
-        for (name, _) in std::env::vars_os() {
-            let text = name.to_string_lossy();
-            if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
-                build.env_remove(&name);
-            }
-        }
-        let built = build
-            .args([
-                "build",
-                "--profile",
-                "dist",
-                "--package",
-                "stanchion",
-                "--message-format=json",
-            ])
-            .args(["--features", "full"])
-            .stderr(std::process::Stdio::inherit())
-            .output()?;
-        ensure!(built.status.success(), "cannot build the server");
-        let text = String::from_utf8(built.stdout)?;
-        let path = text.lines().rev().find_map(|line| {
-            let message: serde_json::Value = serde_json::from_str(line).ok()?;
-            (message["target"]["name"] == "stanchion")
-                .then(|| message["executable"].as_str().map(PathBuf::from))
-                .flatten()
-        });
-        path.context("the output of cargo contains no executable")
     }
 
     /// Creates a command that uses `database` and temporary directories for its images and its search index. All other settings that
@@ -223,6 +188,48 @@ impl Server {
         let (_, body) = response.split_once("\r\n\r\n").context("no body")?;
         Ok(body.to_owned())
     }
+}
+
+/// Returns the path in the environment variable `variable`. Without one, it builds the binary `name` with the profile `dist` and
+/// further arguments for cargo.
+pub(crate) fn executable(
+    variable: &str,
+    name: &str,
+    arguments: &[&str],
+) -> anyhow::Result<PathBuf> {
+    if let Some(path) = std::env::var_os(variable) {
+        return std::fs::canonicalize(path).with_context(|| format!("cannot find {variable}"));
+    }
+    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
+    let mut build = Command::new(cargo);
+    // Build scripts depend on these variables of our own package and would run again each time.
+    for (inherited, _) in std::env::vars_os() {
+        let text = inherited.to_string_lossy();
+        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+            build.env_remove(&inherited);
+        }
+    }
+    let built = build
+        .args([
+            "build",
+            "--profile",
+            "dist",
+            "--bin",
+            name,
+            "--message-format=json",
+        ])
+        .args(arguments)
+        .stderr(std::process::Stdio::inherit())
+        .output()?;
+    ensure!(built.status.success(), "cannot build {name}");
+    let text = String::from_utf8(built.stdout)?;
+    let path = text.lines().rev().find_map(|line| {
+        let message: serde_json::Value = serde_json::from_str(line).ok()?;
+        (message["target"]["name"] == name)
+            .then(|| message["executable"].as_str().map(PathBuf::from))
+            .flatten()
+    });
+    path.context("the output of cargo contains no executable")
 }
 
 /// Waits until the server responds to a request for `path` with status 200.

@@ -36,7 +36,7 @@ pub(crate) struct Options {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Part {
-    /// Cached reads over HTTP beside nginx
+    /// Product pages over HTTP: cached beside nginx and a bare hyper server, and uncached
     Rates,
     /// Loads and stale reads beside the usual implementations, in simulated time
     Rule,
