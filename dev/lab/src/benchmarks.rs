@@ -9,4 +9,5 @@ pub(crate) mod jobs;
 pub(crate) mod limiter;
 pub(crate) mod peers;
 pub(crate) mod shop;
+pub(crate) mod soak;
 pub(crate) mod stock;

@@ -41,12 +41,15 @@ pub(crate) fn of_family(pid: u32) -> f64 {
 }
 
 /// Waits until the machine is nearly idle, for at most a minute. Otherwise the work that one measurement leaves behind, such as a vacuum or
-/// a merge of the search index, would slow down the next one.
+/// a merge of the search index, would slow down the next one. `LAB_NO_WAIT` skips the wait.
 #[expect(
     clippy::disallowed_methods,
     reason = "the load is measured over an interval"
 )]
 pub(crate) fn settle() {
+    if std::env::var_os("LAB_NO_WAIT").is_some() {
+        return;
+    }
     for _ in 0..SETTLE_CHECKS {
         let before = busy_ticks();
         std::thread::sleep(SETTLE_INTERVAL);

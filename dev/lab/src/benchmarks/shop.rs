@@ -1,7 +1,10 @@
 //! The everyday work of a shop on a large catalog: single journeys beside plain SQL, and all of them together.
 
-mod day;
+pub(super) mod day;
+mod expiry;
 mod journeys;
+mod network;
+mod relay;
 
 use std::fmt::Write as _;
 use std::path::PathBuf;
@@ -9,9 +12,11 @@ use std::path::PathBuf;
 use anyhow::ensure;
 use serde::Deserialize;
 use stanchion_testkit::Postgres;
+use tempfile::TempDir;
 
+use self::day::Day;
 use crate::connection::request;
-use crate::database::Database;
+use crate::database::{Database, Empty};
 use crate::load::timed;
 use crate::products::Data;
 use crate::report::Report;
@@ -21,9 +26,9 @@ use crate::server::{Binary, Server};
 const ON_SALE: usize = 20_000;
 const SEARCH_CLIENTS: u32 = 4;
 
-/// Options of the benchmark.
+/// Options that the soak test has too.
 #[derive(clap::Args)]
-pub(crate) struct Options {
+pub(super) struct Workload {
     /// Number of demo variants in the catalog.
     #[arg(long, default_value_t = 100_000)]
     variants: usize,
@@ -33,8 +38,18 @@ pub(crate) struct Options {
     /// Duration of each load in seconds.
     #[arg(long, default_value_t = 5)]
     seconds: u32,
-    /// Measures only the parts whose names contain one of these strings: `postgresql` or `sqlite`, a slash, and `search`, `day` or
-    /// `journeys`.
+}
+
+/// Options of the benchmark.
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    #[command(flatten)]
+    workload: Workload,
+    /// Number of holds that expire at once.
+    #[arg(long, default_value_t = 100_000)]
+    holds: u32,
+    /// Measures only the parts whose names contain one of these strings. A name is `postgresql` or `sqlite`, a slash, and `search`, `day`,
+    /// `network/{day,cart}`, `journeys/{cart,order,checkout,reprice,create}`, `expiry` or `locations`.
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
     /// Directory for the results.
@@ -45,16 +60,62 @@ pub(crate) struct Options {
     name: String,
 }
 
-/// A server with a catalog and stock.
-struct Shop<'a> {
-    server: Server,
-    database: Database,
-    data: &'a Data,
+#[derive(Clone, Copy)]
+enum Part {
+    Search,
+    Day,
+    NetworkDay,
+    NetworkCart,
+    Journey(&'static journeys::Journey),
+    Expiry,
+    Locations,
+}
+
+impl Part {
+    /// Lists the parts in their order. Searches come before the catalog grows, and the locations last because they slow down carts.
+    fn all(database: Database) -> Vec<Self> {
+        let mut parts = vec![Self::Search, Self::Day];
+        if database == Database::Postgresql {
+            parts.extend([Self::NetworkDay, Self::NetworkCart]);
+        }
+        parts.extend(journeys::ALL.iter().map(Self::Journey));
+        parts.extend([Self::Expiry, Self::Locations]);
+        parts
+    }
+
+    fn name(self, database: Database) -> String {
+        let name = match self {
+            Self::Search => "search",
+            Self::Day => "day",
+            Self::NetworkDay => "network/day",
+            Self::NetworkCart => "network/cart",
+            Self::Journey(journey) => &format!("journeys/{}", journey.function),
+            Self::Expiry => "expiry",
+            Self::Locations => "locations",
+        };
+        format!("{}/{name}", database.title().to_lowercase())
+    }
+}
+
+/// What the shops on both databases share.
+pub(super) struct Bench {
+    binary: Binary,
+    postgres: Postgres,
+    data: Data,
+    directory: TempDir,
+    seconds: u32,
+}
+
+/// Servers with a catalog and stock. There is one server, except in the measurements across a network.
+pub(super) struct Shop<'a> {
+    bench: &'a Bench,
+    servers: Vec<Server>,
+    pub database: Database,
+    pub storage: Empty,
     /// API keys of the shop's backend and of its storefront.
     writer: String,
     reader: String,
     on_sale: Vec<Variant>,
-    seconds: u32,
 }
 
 #[derive(Deserialize)]
@@ -70,67 +131,136 @@ struct Product {
 }
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
-    let binary = Binary::build()?;
-    let directory = tempfile::tempdir()?;
-    let postgres = Postgres::start_durable().await;
-    let data = Data::new(
-        options.catalog.as_deref(),
-        directory.path(),
-        options.variants,
-    )?;
-    let variants = data.variants()?;
-    let mut report = Report::new(&format!("Everyday work with {variants} variants"));
+    let bench = Bench::new(&options.workload).await?;
+    let variants = bench.data.variants()?;
+    let report = &mut Report::new(&format!("Everyday work with {variants} variants"));
     for database in Database::ALL {
-        let title = database.title();
-        let wants = |part| {
-            let name = format!("{}/{part}", title.to_lowercase());
+        let mut parts = Part::all(database);
+        parts.retain(|part| {
+            let name = part.name(database);
             options.only.is_empty() || options.only.iter().any(|only| name.contains(only))
-        };
-        if !["search", "day", "journeys"].into_iter().any(wants) {
+        });
+        if parts.is_empty() {
             continue;
         }
-        let empty = database.empty(&postgres, directory.path()).await?;
-        let (imported, ()) = timed(binary.import(&empty.url, &data.catalog)).await?;
+        let shop = &mut bench.open(database, report).await?;
+        if parts.iter().any(|part| matches!(part, Part::Journey(_))) {
+            journeys::create_plain_tables(shop).await;
+        }
+        for part in parts {
+            match part {
+                Part::Search => shop.search(report)?,
+                Part::Day => {
+                    Day::new(shop)?
+                        .highest_rate(database.title(), report)
+                        .await?;
+                }
+                Part::NetworkDay => network::day(shop, report).await?,
+                Part::NetworkCart => network::carts(shop, report).await?,
+                Part::Journey(journey) => journeys::measure(shop, journey, report).await?,
+                Part::Expiry => expiry::measure(shop, options.holds, report).await?,
+                Part::Locations => journeys::across_locations(shop, report).await?,
+            }
+        }
+    }
+    ensure!(report.has_rows(), "--only matches no part; see --help");
+    report.section("What is measured", include_str!("shop/method.md"));
+    report.write(&options.out, &options.name)
+}
+
+impl Bench {
+    pub(super) async fn new(workload: &Workload) -> anyhow::Result<Self> {
+        let directory = tempfile::tempdir()?;
+        Ok(Self {
+            binary: Binary::build()?,
+            postgres: Postgres::start_durable().await,
+            data: Data::new(
+                workload.catalog.as_deref(),
+                directory.path(),
+                workload.variants,
+            )?,
+            directory,
+            seconds: workload.seconds,
+        })
+    }
+
+    /// Imports the catalog into a new database, starts a server and adds stock.
+    pub(super) async fn open(
+        &self,
+        database: Database,
+        report: &mut Report,
+    ) -> anyhow::Result<Shop<'_>> {
+        let title = database.title();
+        let storage = database
+            .empty(&self.postgres, self.directory.path())
+            .await?;
+        let url = storage.url.clone();
+        let (imported, ()) = timed(self.binary.import(&url, &self.data.catalog)).await?;
         report.note(
             &format!("{title}: import"),
             format!("{imported:.1} s"),
             String::new(),
         );
-        if let Some(database) = &empty.database {
+        if let Some(database) = &storage.database {
             // Otherwise this work would fall into the first measurements.
             database.psql("VACUUM ANALYZE").await;
             database.psql("CHECKPOINT").await;
         }
-        let (indexed, server) = timed(binary.serve(&empty.url, &[])).await?;
+        let mut shop = Shop {
+            bench: self,
+            servers: Vec::new(),
+            database,
+            storage,
+            writer: self
+                .binary
+                .create_key(&url, "catalog:read,catalog:write,stock:write")
+                .await?,
+            reader: self.binary.create_key(&url, "catalog:read").await?,
+            on_sale: Vec::new(),
+        };
+        let (indexed, ()) = timed(shop.add_server(&url)).await?;
         let what = format!("{title}: first start until searches succeed");
         report.note(&what, format!("{indexed:.1} s"), String::new());
-        let mut shop = Shop {
-            server,
-            database,
-            data: &data,
-            writer: binary
-                .create_key(&empty.url, "catalog:read,catalog:write,stock:write")
-                .await?,
-            reader: binary.create_key(&empty.url, "catalog:read").await?,
-            on_sale: Vec::new(),
-            seconds: options.seconds,
-        };
         shop.add_stock().await?;
-        if wants("search") {
-            shop.search(&mut report)?;
+        if let Some(database) = &shop.storage.database {
+            database.psql("VACUUM ANALYZE stanchion_stock.stock").await;
         }
-        if wants("day") {
-            day::measure(&shop, &mut report).await?;
-        }
-        if wants("journeys") {
-            journeys::measure(&shop, empty.database.as_ref(), &mut report).await?;
-        }
+        Ok(shop)
     }
-    report.section("What is measured", include_str!("shop/method.md"));
-    report.write(&options.out, &options.name)
 }
 
 impl Shop<'_> {
+    /// Returns the first server.
+    pub(super) fn server(&self) -> &Server {
+        &self.servers[0]
+    }
+
+    pub(super) fn search_directory(&self, server: usize) -> PathBuf {
+        let name = format!("search-{}-{server}", self.database.title());
+        self.bench.directory.path().join(name)
+    }
+
+    /// Starts a server that reaches the shop's database at `url`.
+    async fn add_server(&mut self, url: &str) -> anyhow::Result<()> {
+        let index = self.search_directory(self.servers.len());
+        let variables = [
+            ("STANCHION_DATABASE__URL", url),
+            ("STANCHION_SEARCH__DIRECTORY", &index.to_string_lossy()),
+        ];
+        let binary = &self.bench.binary;
+        let server = binary
+            .serve_with(&self.storage.url, &[], &variables)
+            .await?;
+        self.servers.push(server);
+        Ok(())
+    }
+
+    async fn stop_servers(&mut self) {
+        for server in self.servers.drain(..) {
+            server.end().await;
+        }
+    }
+
     /// Gives the first variants more units than a benchmark can sell.
     async fn add_stock(&mut self) -> anyhow::Result<()> {
         #[derive(Deserialize)]
@@ -142,7 +272,7 @@ impl Shop<'_> {
         while let Some(cursor) = after.filter(|_| self.on_sale.len() < ON_SALE) {
             let path = format!("/v1/variants?limit=200{cursor}");
             let page: Page =
-                serde_json::from_str(&self.server.call("GET", &path, &self.reader, "").await?)?;
+                serde_json::from_str(&self.server().call("GET", &path, &self.reader, "").await?)?;
             self.on_sale.extend(page.items);
             after = page.next_cursor.map(|cursor| format!("&cursor={cursor}"));
         }
@@ -156,16 +286,17 @@ impl Shop<'_> {
     async fn count(&self, lines: &str) -> anyhow::Result<()> {
         let post = String::from_utf8(request("POST", "/v1/stock-counts", &self.writer, lines))?;
         let post = post.replacen("application/json", "application/x-ndjson", 1);
-        let summary = self.server.send(post.into_bytes()).await?;
+        let summary = self.server().send(post.into_bytes()).await?;
         ensure!(summary.contains(r#""failed":0}}"#), "{summary}");
         Ok(())
     }
 
     fn search(&self, report: &mut Report) -> anyhow::Result<()> {
-        let url = self.server.base.clone() + &self.data.search_path();
+        let url = self.server().base.clone() + &self.bench.data.search_path();
         let search = || {
-            self.data
-                .search(&url, &self.reader, SEARCH_CLIENTS, self.seconds)
+            self.bench
+                .data
+                .search(&url, &self.reader, SEARCH_CLIENTS, self.bench.seconds)
         };
         // The first load fills the caches.
         search()?;

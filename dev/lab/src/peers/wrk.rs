@@ -2,6 +2,7 @@ use std::process::Command;
 
 use anyhow::{Context as _, ensure};
 
+use crate::load::number;
 use crate::tool;
 
 /// Result of wrk.
@@ -13,6 +14,12 @@ pub(crate) struct Load {
     pub p99_ms: f64,
     /// Number of failed connections and of responses with a status other than 2xx or 3xx.
     pub errors: u64,
+}
+
+impl Load {
+    pub(crate) fn successes_per_second(&self) -> f64 {
+        self.requests_per_second * (1.0 - number(self.errors) / self.requests.max(1.0))
+    }
 }
 
 /// Options of a load.
@@ -29,7 +36,14 @@ pub(crate) struct Plan<'a> {
 /// Script that prints the result as JSON, so that the tables of wrk need not be parsed.
 const DONE: &str = include_str!("done.lua");
 
+/// Waits until the machine is idle, and runs a load.
 pub(crate) fn run(plan: &Plan<'_>) -> anyhow::Result<Load> {
+    crate::cpu::settle();
+    run_now(plan)
+}
+
+/// Runs a load beside whatever else the machine is doing.
+pub(crate) fn run_now(plan: &Plan<'_>) -> anyhow::Result<Load> {
     let directory = tempfile::tempdir()?;
 
     let authorization = plan.key.map_or_else(String::new, |key| {
@@ -41,7 +55,6 @@ pub(crate) fn run(plan: &Plan<'_>) -> anyhow::Result<Load> {
     wrk.args(["--threads", "1", "--timeout", "10s", "--latency"])
         .args(["--connections", &plan.connections.to_string()])
         .args(["--duration", &format!("{}s", plan.seconds)]);
-    crate::cpu::settle();
     let text = tool::text(wrk.arg("--script").arg(script).arg(plan.url), "wrk")?;
     let line = text.lines().find_map(|line| line.strip_prefix("lab "));
     let line = line.with_context(|| format!("unexpected output of wrk: {text}"))?;

@@ -6,7 +6,7 @@ use plotters::style::RGBColor;
 
 use super::matrix::{Cells, Load, Measured};
 use super::ways::Way;
-use crate::figure::{self, Line, Panel};
+use crate::figure::{self, Line, Panel, Scale};
 
 const SIZE: (u32, u32) = (1500, 450);
 const MAX_SERVERS: f64 = 9.0;
@@ -63,7 +63,7 @@ pub(super) fn draw(cells: &Cells, path: &Path) -> anyhow::Result<()> {
             lines: COLORS.map(line).into(),
         }
     });
-    figure::draw(path, SIZE, (1, PANELS.len()), &panels)
+    figure::draw(path, SIZE, (1, PANELS.len()), Scale::Logarithmic, &panels)
 }
 
 #[cfg(test)]

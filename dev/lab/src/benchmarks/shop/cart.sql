@@ -11,4 +11,5 @@ WITH taken AS (
 ), moved AS (
     INSERT INTO plain.movements SELECT sku, version, 1, id, now() FROM taken, made
 )
-INSERT INTO plain.requests SELECT gen_random_uuid(), id::text, now() + interval '1 day' FROM made;
+INSERT INTO plain.requests SELECT gen_random_uuid(), id::text, now() + interval '1 day' FROM made
+RETURNING outcome AS id \gset

@@ -1,6 +1,5 @@
 //! A mixed day: shoppers arrive at a fixed rate, whether or not the server keeps up (open loop).
 
-use std::fmt::Write as _;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
@@ -36,92 +35,124 @@ const MIX: [(Action, &str, usize); 5] = [
     (Action::Edit, "edit", 2),
 ];
 
-struct Day<'a> {
+pub(crate) struct Day<'a> {
     shop: &'a Shop<'a>,
     searches: Vec<String>,
     actions: Vec<Action>,
     random: Entropy,
 }
 
-pub(super) async fn measure(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<()> {
-    let queries = std::fs::read_to_string(&shop.data.queries)?;
-    let path = shop.data.search_path();
-    let search = |text: &str| {
-        let escaped = text.bytes().map(|byte| format!("%{byte:02X}"));
-        format!("{path}&q={}", escaped.collect::<String>())
-    };
-    let day = Day {
-        shop,
-        searches: queries.lines().map(search).collect(),
-        actions: MIX
-            .iter()
-            .flat_map(|(action, _, share)| vec![*action; *share])
-            .collect(),
-        random: Entropy::system(),
-    };
-    day.run(FIRST_RATE).await?;
-    let mut rate = FIRST_RATE;
-    let mut failures = 0;
-    let mut best = (0, String::new());
-    while failures < 2 {
-        match day.run(rate).await {
-            Ok((true, p99)) => {
-                best = (rate, p99);
-                rate += rate / 4;
-                failures = 0;
-            }
-            failed => {
-                eprintln!("{rate}/s: {failed:?}");
-                failures += 1;
-            }
-        }
-    }
-    report.note(
-        &format!(
-            "{}: shop day, highest rate with each p99 below 100 ms",
-            shop.database.title()
-        ),
-        format!("{} actions/s", best.0),
-        best.1,
-    );
-    Ok(())
+/// The result of running the day at one rate.
+#[derive(Debug)]
+pub(crate) struct Outcome {
+    /// Each action's name and its p99 in milliseconds.
+    p99: [(&'static str, f64); MIX.len()],
+    pub failures: u32,
 }
 
-impl Day<'_> {
-    /// Returns whether every action is fast enough at this rate, and the p99 of each.
-    async fn run(&self, rate: u32) -> anyhow::Result<(bool, String)> {
-        let connections = (0..CONNECTIONS).map(|_| Connection::open(self.shop.server.address()));
-        let connections = try_join_all(connections).await?;
+impl Outcome {
+    pub(crate) fn slowest_p99_ms(&self) -> f64 {
+        self.p99.iter().map(|(_, ms)| *ms).fold(0.0, f64::max)
+    }
+}
+
+impl<'a> Day<'a> {
+    pub(crate) fn new(shop: &'a Shop<'a>) -> anyhow::Result<Self> {
+        let queries = std::fs::read_to_string(&shop.bench.data.queries)?;
+        let path = shop.bench.data.search_path();
+        let search = |text: &str| {
+            let escaped = text.bytes().map(|byte| format!("%{byte:02X}"));
+            format!("{path}&q={}", escaped.collect::<String>())
+        };
+        Ok(Self {
+            shop,
+            searches: queries.lines().map(search).collect(),
+            actions: MIX
+                .iter()
+                .flat_map(|(action, _, share)| vec![*action; *share])
+                .collect(),
+            random: Entropy::system(),
+        })
+    }
+
+    /// Finds and reports the highest rate at which every action is fast enough; `None` if even the first rate is too high.
+    pub(crate) async fn highest_rate(
+        &self,
+        title: &str,
+        report: &mut Report,
+    ) -> anyhow::Result<Option<u32>> {
+        let seconds = self.shop.bench.seconds;
+        self.run(FIRST_RATE, seconds).await?;
+        let mut rate = FIRST_RATE;
+        let mut misses = 0;
+        let mut best = None;
+        let mut beside = String::new();
+        while misses < 2 {
+            let outcome = self.run(rate, seconds).await?;
+            let is_fast = outcome.failures == 0 && outcome.slowest_p99_ms() < MAX_P99_MS;
+            if is_fast || best.is_none() {
+                let p99 = outcome.p99.map(|(name, ms)| format!("{name} {ms:.0}"));
+                beside = format!("p99 in ms: {}", p99.join(", "));
+            }
+            if is_fast {
+                best = Some(rate);
+                rate += rate / 4;
+                misses = 0;
+            } else {
+                eprintln!("{rate}/s: {outcome:?}");
+                misses += 1;
+            }
+        }
+        let measured = match best {
+            Some(rate) => format!("{rate} actions/s"),
+            None => format!("below {FIRST_RATE} actions/s"),
+        };
+        let what = format!("{title}: shop day, highest rate with each p99 below 100 ms");
+        report.note(&what, measured, beside);
+        Ok(best)
+    }
+
+    /// Sends actions at a fixed rate, spread evenly over the shop's servers.
+    pub(crate) async fn run(&self, rate: u32, seconds: u32) -> anyhow::Result<Outcome> {
+        let addresses = self.shop.servers.iter().map(|server| server.address());
+        let addresses = addresses.cycle().take(CONNECTIONS);
+        let connections = try_join_all(addresses.clone().map(Connection::open)).await?;
         let clock = Clock::system();
         let start = clock.monotonic();
         let next = AtomicU32::new(0);
-        let shopper = async |mut connection: Connection| {
+        let failures = AtomicU32::new(0);
+        let shopper = async |(address, mut connection): (&str, Connection)| {
             let mut times = Vec::new();
             loop {
                 let number = next.fetch_add(1, Ordering::Relaxed);
-                if number >= rate * self.shop.seconds {
+                if number >= rate * seconds {
                     return anyhow::Ok(times);
                 }
                 let due = start + Duration::from_secs(number.into()) / rate;
                 let action = *self.pick(&self.actions);
                 sleep(due.saturating_sub(clock.monotonic())).await;
-                self.act(&mut connection, action).await?;
+                if let Err(error) = self.act(&mut connection, action).await {
+                    if failures.fetch_add(1, Ordering::Relaxed) == 0 {
+                        eprintln!("first failure at {rate}/s: {error}");
+                    }
+                    connection = Connection::open(address).await?;
+                }
                 times.push((action, clock.monotonic().saturating_sub(due)));
             }
         };
-        let times = try_join_all(connections.into_iter().map(shopper))
+        let times = try_join_all(addresses.zip(connections).map(shopper))
             .await?
             .concat();
-        let mut is_fast = true;
-        let mut text = "p99 in ms:".to_owned();
-        for (action, name, _) in MIX {
+        let p99 = MIX.map(|(action, name, _)| {
             let mut latencies = Latencies::new();
             let own = times.iter().filter(|(other, _)| *other == action);
             own.for_each(|(_, took)| latencies.record(*took));
-            is_fast &= latencies.ms(0.99) < MAX_P99_MS;
-            write!(text, " {name} {:.0},", latencies.ms(0.99))?;
-        }
-        Ok((is_fast, text.trim_end_matches(',').to_owned()))
+            (name, latencies.ms(0.99))
+        });
+        Ok(Outcome {
+            p99,
+            failures: failures.into_inner(),
+        })
     }
 
     async fn act(&self, connection: &mut Connection, action: Action) -> anyhow::Result<()> {

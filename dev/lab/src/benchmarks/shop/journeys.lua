@@ -43,6 +43,20 @@ function checkout()
    end
 end
 
+function order()
+   local next_step, paths = { held = "/confirm", confirmed = "/fulfill" }, {}
+   response = function(_, _, body)
+      local state = body:match('"state":"(%a+)"')
+      if state == "fulfilled" then return end
+      local step = assert(next_step[state], body)
+      table.insert(paths, "/v1/reservations/" .. body:match('"id":"(.-)"') .. step)
+   end
+   request = function()
+      if #paths > 0 then return with_key("POST", table.remove(paths), "") end
+      return with_key("POST", "/v1/reservations", lines())
+   end
+end
+
 function reprice()
    wrk.headers["If-Match"] = "*"
    request = function()

@@ -2,116 +2,147 @@
 
 use std::fmt::Write as _;
 
-use stanchion_testkit::Database;
-
 use super::{Shop, Variant};
 use crate::peers::pgbench;
 use crate::peers::wrk::{self, Load, Plan};
 use crate::report::Report;
 use crate::summary::{Summary, median, ratio};
 
-const CONNECTIONS: u32 = 64;
+pub(super) const CONNECTIONS: u32 = 64;
 const SQL_CLIENTS: u32 = 16;
-const ROUNDS: usize = 3;
+pub(super) const ROUNDS: usize = 3;
 /// Locations besides `default`.
 const LOCATIONS: [&str; 3] = ["berlin", "paris", "rome"];
 
-struct Journey {
+pub(super) struct Journey {
     title: &'static str,
     /// Name of its function in `journeys.lua`.
-    function: &'static str,
+    pub function: &'static str,
     /// Number of its requests.
     requests: f64,
-    /// Script for pgbench with the same durable effects, and the share of its rate that we want to reach.
-    plain_sql: Option<(&'static str, f64)>,
+    /// What it is compared with on PostgreSQL, and the share of that rate that we want to reach.
+    target: Option<(Baseline, f64)>,
 }
 
-const JOURNEYS: [Journey; 4] = [
+#[derive(Clone, Copy)]
+enum Baseline {
+    /// A script for pgbench with the same durable effects.
+    PlainSql(&'static str),
+    CreateProduct,
+}
+
+const CART_SQL: &str = include_str!("cart.sql");
+const ORDER_SQL: &str = concat!(include_str!("cart.sql"), include_str!("order.sql"));
+const PRODUCT_SQL: &str = include_str!("product.sql");
+
+pub(super) const ALL: [Journey; 5] = [
     Journey {
         title: "a cart of 3 SKUs",
         function: "cart",
         requests: 1.0,
-        plain_sql: Some((include_str!("cart.sql"), 1.0)),
+        target: Some((Baseline::PlainSql(CART_SQL), 1.0)),
+    },
+    Journey {
+        title: "a whole order: reserve, confirm, fulfill",
+        function: "order",
+        requests: 3.0,
+        target: Some((Baseline::PlainSql(ORDER_SQL), 1.0)),
     },
     Journey {
         title: "a checkout: reserve, change, confirm",
         function: "checkout",
         requests: 3.0,
-        plain_sql: None,
+        target: None,
     },
     Journey {
         title: "change a price",
         function: "reprice",
         requests: 1.0,
-        plain_sql: None,
+        target: Some((Baseline::CreateProduct, 1.0)),
     },
     Journey {
         title: "create a product",
         function: "create",
         requests: 1.0,
-        plain_sql: Some((include_str!("product.sql"), 0.7)),
+        target: Some((Baseline::PlainSql(PRODUCT_SQL), 0.7)),
     },
 ];
 
-pub(super) async fn measure(
-    shop: &Shop<'_>,
-    postgres: Option<&Database>,
-    report: &mut Report,
-) -> anyhow::Result<()> {
-    if let Some(postgres) = postgres {
+pub(super) async fn create_plain_tables(shop: &Shop<'_>) {
+    if let Some(postgres) = &shop.storage.database {
         postgres.psql(include_str!("schema.sql")).await;
-        postgres.psql("VACUUM ANALYZE").await;
+        postgres
+            .psql("VACUUM ANALYZE plain.products, plain.variants, plain.stock")
+            .await;
         postgres.psql("CHECKPOINT").await;
     }
-    let title = shop.database.title();
-    let alone = load(shop, "cart", 1, shop.seconds).await?;
-    let latency = format!("p50 {:.2} ms, p99 {:.2} ms", alone.p50_ms, alone.p99_ms);
-    report.note(
-        &format!("{title}: a cart of 3 SKUs, one client"),
-        latency,
-        String::new(),
-    );
-    for journey in JOURNEYS {
-        let plain_sql = postgres.zip(journey.plain_sql);
-        let mut ours = Vec::new();
-        let mut p99 = Vec::new();
-        let mut theirs = Vec::new();
-        load(shop, journey.function, CONNECTIONS, 1).await?;
-        for _ in 0..ROUNDS {
-            let load = load(shop, journey.function, CONNECTIONS, shop.seconds).await?;
-            ours.push(load.requests_per_second / journey.requests);
-            p99.push(load.p99_ms);
-            if let Some((postgres, (script, _))) = plain_sql {
-                theirs.push(pgbench::run(
-                    postgres.url(),
-                    script,
-                    SQL_CLIENTS,
-                    shop.seconds,
-                )?);
-            }
-        }
-        let what = format!("{title}: {}", journey.title);
-        let measured = format!("{}, p99 {:.0} ms", Summary::of(&ours).rate(), median(&p99));
-        match plain_sql {
-            Some((_, (_, target))) => {
-                let ratio = ratio(&ours, &theirs);
-                let beside = format!("{ratio:.2} × {} of plain SQL", Summary::of(&theirs).rate());
-                report.row(
-                    &what,
-                    measured,
-                    beside,
-                    &format!("≥ {target:.1} ×"),
-                    Some(ratio >= target),
-                );
-            }
-            None => report.note(&what, measured, String::new()),
+}
+
+pub(super) async fn measure(
+    shop: &Shop<'_>,
+    journey: &Journey,
+    report: &mut Report,
+) -> anyhow::Result<()> {
+    let what = format!("{}: {}", shop.database.title(), journey.title);
+    let seconds = shop.bench.seconds;
+    if journey.function == "cart" {
+        let alone = load(shop, journey.function, 1, seconds).await?;
+        let latency = format!("p50 {:.2} ms, p99 {:.2} ms", alone.p50_ms, alone.p99_ms);
+        report.note(&format!("{what}, one client"), latency, String::new());
+    }
+    let target = shop.storage.database.as_ref().and(journey.target);
+    let mut ours = Vec::new();
+    let mut p99 = Vec::new();
+    let mut theirs = Vec::new();
+    load(shop, journey.function, CONNECTIONS, 1).await?;
+    for _ in 0..ROUNDS {
+        let load = load(shop, journey.function, CONNECTIONS, seconds).await?;
+        ours.push(load.requests_per_second / journey.requests);
+        p99.push(load.p99_ms);
+        if let Some((baseline, _)) = target {
+            theirs.push(baseline.rate(shop).await?);
         }
     }
-    across_locations(shop, report).await
+    let measured = format!("{}, p99 {:.0} ms", Summary::of(&ours).rate(), median(&p99));
+    if let Some((baseline, share)) = target {
+        let ratio = ratio(&ours, &theirs);
+        let rate = Summary::of(&theirs).rate();
+        let beside = format!("{ratio:.2} × {rate} of {}", baseline.title());
+        report.row(
+            &what,
+            measured,
+            beside,
+            &format!("≥ {share:.1} ×"),
+            Some(ratio >= share),
+        );
+    } else {
+        report.note(&what, measured, String::new());
+    }
+    Ok(())
+}
+
+impl Baseline {
+    fn title(self) -> &'static str {
+        match self {
+            Self::PlainSql(_) => "plain SQL",
+            Self::CreateProduct => "creating a product",
+        }
+    }
+
+    async fn rate(self, shop: &Shop<'_>) -> anyhow::Result<f64> {
+        let seconds = shop.bench.seconds;
+        match self {
+            Self::PlainSql(script) => pgbench::run(&shop.storage.url, script, SQL_CLIENTS, seconds),
+            Self::CreateProduct => {
+                let load = load(shop, "create", CONNECTIONS, seconds).await?;
+                Ok(load.requests_per_second)
+            }
+        }
+    }
 }
 
 /// Spreads every other variant over four locations, and compares its carts with those of the remaining variants.
-async fn across_locations(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<()> {
+pub(super) async fn across_locations(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<()> {
     let (spread, plain): (Vec<_>, Vec<_>) = shop
         .on_sale
         .chunks_exact(2)
@@ -122,7 +153,9 @@ async fn across_locations(shop: &Shop<'_>, report: &mut Report) -> anyhow::Resul
         // A lower number comes first, so that the units of `default` are the last resort.
         let path = format!("/v1/locations/{code}");
         let body = format!(r#"{{"name":"{code}","priority":-1}}"#);
-        shop.server.call("PUT", &path, &shop.writer, &body).await?;
+        shop.server()
+            .call("PUT", &path, &shop.writer, &body)
+            .await?;
     }
     for (index, Variant { sku, .. }) in spread.iter().enumerate() {
         for (at, code) in LOCATIONS.into_iter().enumerate() {
@@ -139,7 +172,7 @@ async fn across_locations(shop: &Shop<'_>, report: &mut Report) -> anyhow::Resul
     let mut usual = Vec::new();
     for _ in 0..ROUNDS {
         for (variants, rates) in [(&spread, &mut ours), (&plain, &mut usual)] {
-            let load = load_with(shop, variants, "cart", CONNECTIONS, shop.seconds).await?;
+            let load = load_with(shop, variants, "cart", CONNECTIONS, shop.bench.seconds).await?;
             rates.push(load.requests_per_second);
         }
     }
@@ -184,6 +217,24 @@ async fn load_with(
     connections: u32,
     seconds: u32,
 ) -> anyhow::Result<Load> {
+    let load = wrk::run_without_errors(&Plan {
+        url: &shop.server().base,
+        key: Some(&shop.writer),
+        connections,
+        seconds,
+        script: &script(variants.iter().copied(), function)?,
+    })?;
+    shop.server()
+        .call("GET", "/v1/search?limit=1", &shop.writer, "")
+        .await?;
+    Ok(load)
+}
+
+/// Writes the script for wrk that repeats a journey with these variants.
+pub(super) fn script<'a>(
+    variants: impl IntoIterator<Item = &'a Variant>,
+    function: &str,
+) -> anyhow::Result<String> {
     let mut script = "local variants = {\n".to_owned();
     for Variant { id, sku, .. } in variants {
         writeln!(script, "{{'{id}', '{sku}'}},")?;
@@ -193,15 +244,5 @@ async fn load_with(
         "}}\n{}\n{function}()\n",
         include_str!("journeys.lua")
     )?;
-    let load = wrk::run_without_errors(&Plan {
-        url: &shop.server.base,
-        key: Some(&shop.writer),
-        connections,
-        seconds,
-        script: &script,
-    })?;
-    shop.server
-        .call("GET", "/v1/search?limit=1", &shop.writer, "")
-        .await?;
-    Ok(load)
+    Ok(script)
 }

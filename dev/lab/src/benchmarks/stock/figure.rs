@@ -7,7 +7,7 @@ use stanchion_stock::Strategy;
 
 use super::cells::{CLIENTS, Cell, Cells, Spread};
 use crate::database::Database;
-use crate::figure::{self, Line, Panel};
+use crate::figure::{self, Line, Panel, Scale};
 
 const SIZE: (u32, u32) = (1500, 900);
 const MAX_CLIENTS: f64 = 80.0;
@@ -40,7 +40,7 @@ pub(super) fn draw(cells: &Cells, path: &Path) -> anyhow::Result<()> {
     });
     let panels: Vec<Panel> = panels.collect();
     let size = (Database::ALL.len(), Spread::ALL.len());
-    figure::draw(path, SIZE, size, &panels)
+    figure::draw(path, SIZE, size, Scale::Logarithmic, &panels)
 }
 
 fn points(cells: &Cells, database: Database, spread: Spread, method: Strategy) -> Vec<(f64, f64)> {

@@ -1,0 +1,155 @@
+//! One, two and three servers whose PostgreSQL is a millisecond away.
+
+use anyhow::{Context as _, ensure};
+
+use super::day::Day;
+use super::journeys::{self, CONNECTIONS, ROUNDS};
+use super::{Shop, relay};
+use crate::cpu;
+use crate::peers::pgbench;
+use crate::peers::wrk::{self, Load, Plan};
+use crate::report::Report;
+use crate::server::Server;
+use crate::summary::{Summary, median, ratio};
+
+const TITLE: &str = "PostgreSQL across a network";
+const FLEETS: [&str; 3] = ["one server", "two servers", "three servers"];
+
+pub(super) async fn day(shop: &mut Shop<'_>, report: &mut Report) -> anyhow::Result<()> {
+    shop.stop_servers().await;
+    let url = distant_url(shop, report)?;
+    for fleet in FLEETS {
+        shop.add_server(&url).await?;
+        cpu::settle();
+        Day::new(shop)?
+            .highest_rate(&format!("{TITLE}, {fleet}"), report)
+            .await?;
+    }
+    reconnect_directly(shop).await
+}
+
+pub(super) async fn carts(shop: &mut Shop<'_>, report: &mut Report) -> anyhow::Result<()> {
+    shop.stop_servers().await;
+    let url = distant_url(shop, report)?;
+    for _ in FLEETS {
+        shop.add_server(&url).await?;
+    }
+    let _warm_up = load_all(shop, &shop.servers, 1)?;
+    let mut results = FLEETS.map(|_| Rounds::default());
+    for _ in 0..ROUNDS {
+        for (last, rounds) in results.iter_mut().enumerate() {
+            rounds.measure(shop, &shop.servers[..=last])?;
+        }
+    }
+    let mut previous: Option<(&str, &Rounds)> = None;
+    for (fleet, rounds) in FLEETS.into_iter().zip(&results) {
+        let what = format!("{TITLE}, {fleet}: a cart of 3 SKUs");
+        if let Some((smaller_fleet, before)) = previous {
+            let ratio = ratio(&rounds.rates, &before.rates);
+            // All processes share the CPUs, so the rate may fall as far as a cart's CPU time rises.
+            let target = (before.cpu_us() / rounds.cpu_us()).min(1.0);
+            report.row(
+                &what,
+                rounds.describe(),
+                format!("{ratio:.2} × {smaller_fleet}"),
+                &format!("≥ {target:.2} ×"),
+                Some(ratio >= target && rounds.errors == 0),
+            );
+        } else {
+            report.note(&what, rounds.describe(), String::new());
+        }
+        previous = Some((fleet, rounds));
+    }
+    reconnect_directly(shop).await
+}
+
+/// Starts a proxy, reports the delay that it really adds, and returns the database's URL through it.
+fn distant_url(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<String> {
+    let direct = &shop.storage.url;
+    let port = shop.bench.postgres.port();
+    let distant = direct.replace(&format!(":{port}/"), &format!(":{}/", relay::start(port)?));
+    ensure!(distant != *direct, "{direct} has no port");
+    let round_trip_ms = |url| pgbench::run(url, "SELECT 1", 1, 1).map(|rate| 1e3 / rate);
+    report.note(
+        &format!("{TITLE}: a round trip"),
+        format!("{:.2} ms", round_trip_ms(&distant)?),
+        format!("{:.2} ms without the proxy", round_trip_ms(direct)?),
+    );
+    Ok(distant)
+}
+
+async fn reconnect_directly(shop: &mut Shop<'_>) -> anyhow::Result<()> {
+    shop.stop_servers().await;
+    let url = shop.storage.url.clone();
+    shop.add_server(&url).await
+}
+
+/// The results of one fleet in each round. CPU times are per cart.
+#[derive(Default)]
+struct Rounds {
+    rates: Vec<f64>,
+    p99_ms: Vec<f64>,
+    servers_us: Vec<f64>,
+    postgres_us: Vec<f64>,
+    errors: u64,
+}
+
+impl Rounds {
+    fn measure(&mut self, shop: &Shop<'_>, servers: &[Server]) -> anyhow::Result<()> {
+        let postgres = shop.bench.postgres.pid().context("PostgreSQL has ended")?;
+        let in_servers = || -> f64 { servers.iter().map(|server| cpu::of(server.pid()).own).sum() };
+        cpu::settle();
+        let servers_before = in_servers();
+        let postgres_before = cpu::of_family(postgres);
+        let loads = load_all(shop, servers, shop.bench.seconds)?;
+        let carts: f64 = loads.iter().map(|load| load.requests).sum();
+        self.servers_us
+            .push((in_servers() - servers_before) * 1e6 / carts);
+        self.postgres_us
+            .push((cpu::of_family(postgres) - postgres_before) * 1e6 / carts);
+        self.rates
+            .push(loads.iter().map(Load::successes_per_second).sum());
+        self.p99_ms
+            .push(loads.iter().map(|load| load.p99_ms).fold(0.0, f64::max));
+        self.errors += loads.iter().map(|load| load.errors).sum::<u64>();
+        Ok(())
+    }
+
+    fn cpu_us(&self) -> f64 {
+        median(&self.servers_us) + median(&self.postgres_us)
+    }
+
+    fn describe(&self) -> String {
+        format!(
+            "{}, p99 {:.0} ms, {} errors; {:.0} µs of CPU time per cart, {:.0} of them in PostgreSQL",
+            Summary::of(&self.rates).rate(),
+            median(&self.p99_ms),
+            self.errors,
+            self.cpu_us(),
+            median(&self.postgres_us),
+        )
+    }
+}
+
+/// Sends carts to all of these servers at once, and divides the connections among them.
+fn load_all(shop: &Shop<'_>, servers: &[Server], seconds: u32) -> anyhow::Result<Vec<Load>> {
+    let script = journeys::script(&shop.on_sale, "cart")?;
+    let connections = CONNECTIONS / u32::try_from(servers.len())?;
+    std::thread::scope(|scope| {
+        let mut clients = Vec::new();
+        for server in servers {
+            let plan = Plan {
+                url: &server.base,
+                key: Some(&shop.writer),
+                connections,
+                seconds,
+                script: &script,
+            };
+            clients.push(scope.spawn(move || wrk::run_now(&plan)));
+        }
+        clients
+            .into_iter()
+            .map(|client| client.join().expect("a load does not panic"))
+            .collect()
+    })
+}
