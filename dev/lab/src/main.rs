@@ -46,7 +46,7 @@ enum Benchmark {
     /// Run a server process for the benchmark `limiter`.
     #[command(hide = true)]
     LimiterWorker(benchmarks::limiter::worker::Options),
-    /// Compare Stanchion with PocketBase, River, graphile-worker, gubernator and Meilisearch.
+    /// Compare Stanchion with Vendure, PocketBase, River, graphile-worker, gubernator and Meilisearch.
     Peers(benchmarks::peers::Options),
     /// Measure the cache, and compare it with the usual implementations.
     Cache(benchmarks::cache::Options),

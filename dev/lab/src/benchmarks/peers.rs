@@ -5,6 +5,7 @@ mod jobs;
 mod limits;
 mod products;
 mod search;
+mod vendure;
 
 use std::path::PathBuf;
 
@@ -23,7 +24,7 @@ pub(crate) struct Options {
     /// Number of variants
     #[arg(long, default_value_t = 10_000)]
     variants: usize,
-    /// Run only the comparisons with these tools: `pocketbase`, `river`, `graphile-worker`, `gubernator` or `meilisearch`
+    /// Run only the comparisons with these tools: `pocketbase`, `river`, `graphile-worker`, `gubernator`, `meilisearch` or `vendure`
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
     /// Directory with `catalog.ndjson` and `queries.txt` for the search; without it, demo products are generated
@@ -93,6 +94,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     products::measure(&mut bench).await?;
     jobs::measure(&mut bench).await?;
     search::measure(&bench, options).await?;
+    vendure::measure(&bench, options).await?;
     let mut report = bench.report;
     if !report.has_rows() {
         return Ok(());

@@ -48,7 +48,9 @@ fn go(directory: &Path, arguments: &[&str]) -> anyhow::Result<()> {
 /// Installs a package of npm into `directory`.
 pub(crate) fn npm(directory: &Path, package: &str) -> anyhow::Result<()> {
     let mut npm = Command::new("npm");
-    npm.args(["install", "--no-audit", "--no-fund", "--silent", "--prefix"]);
+    // No peer needs its install scripts, and one of them compiles C++ for minutes.
+    npm.args(["install", "--ignore-scripts"]);
+    npm.args(["--no-audit", "--no-fund", "--silent", "--prefix"]);
     tool::text(npm.arg(directory).arg(package), "nodejs and npm").map(drop)
 }
 
