@@ -24,7 +24,7 @@ ENVELOPE = {
     "datacontenttype": {"type": "string"},
 }
 # Events that report no change, and have no data. The API does not list the test event, because nobody can subscribe to it.
-NOTICES = ["feed.gap", "subscription.test"]
+NOTICES = ["feed.gap", "webhook.test"]
 
 
 def reference(name: str) -> Json:
@@ -50,7 +50,7 @@ def add_union(schemas: Json, name: str, description: str, members: Json) -> None
 
 
 def add_events(schemas: Json) -> None:
-    change, types = schemas["ChangeView"], schemas["EventType"]["enum"]
+    change, types = schemas["Change"], schemas["EventType"]["enum"]
     details = {"product": pick(change, PRODUCT_FIELDS), "stock": pick(change, STOCK_FIELDS), "incident": INCIDENT_FIELDS}
     resources = dict.fromkeys(name.partition(".")[0] for name in types)
     members = {"NoticeWebhookEvent": record({"type": choice(NOTICES), **ENVELOPE, "data": {"type": "object"}}, {})}
@@ -62,17 +62,17 @@ def add_events(schemas: Json) -> None:
     add_union(schemas, "WebhookEvent", "A CloudEvent that names a change. A newer server can send further types.", members)
 
     schemas["EventPattern"] = choice([*types, *(f"{resource}.*" for resource in resources), "*"])
-    # A subscription has the same type, so that Python accepts its list as an input.
-    for name in ["WebhookInput", "Subscription"]:
+    # A webhook has the same type, so that Python accepts its list as an input.
+    for name in ["WebhookInput", "Webhook"]:
         schemas[name]["properties"]["types"]["items"] = reference("EventPattern")
 
 
 def split_changes(schemas: Json) -> None:
-    change = schemas["ChangeView"]
+    change = schemas["Change"]
     shared = [name for name in change["properties"] if name not in [*change["required"], *PRODUCT_FIELDS, *STOCK_FIELDS]]
     details = {"product": PRODUCT_FIELDS, "stock": STOCK_FIELDS, "shortage": STOCK_FIELDS}
     members = {}
     for topic in schemas["Topic"]["enum"]:
         required = pick(change, change["required"]) | {"topic": choice([topic])}
         members[f"{topic.title()}FeedChange"] = record(required, pick(change, shared + details.get(topic, [])))
-    add_union(schemas, "ChangeView", change["description"], members)
+    add_union(schemas, "Change", change["description"], members)

@@ -28,7 +28,7 @@ EXACT = {"claim_jobs", "get_job", "list_jobs"}
 LINES = {"count_stock": ("CountLine", "CountReport"), "import_catalog": ("ImportLine", "ImportReport")}
 # Responses that a route accepts as its body. Python must name them, because a `TypedDict` with required keys does not match one with
 # optional keys.
-ECHOES = {"replace_product": ["Product", "ProductPage"], "replace_variant": ["Variant"]}
+ECHOES = {"put_product": ["Product", "ProductPage"], "put_variant": ["Variant"]}
 
 Json = dict[str, Any]
 
@@ -86,7 +86,7 @@ class Operation:
         self.body = name_of(content.get("application/json", {}).get("schema", {}))
         assert self.is_file or self.body or not content, f"{self.id}: the body needs a named schema"
         # This schema has no fields.
-        if self.body == "Release":
+        if self.body == "ReleaseInput":
             self.body = ""
         # The document never marks a body with several media types as required.
         self.is_body_optional = len(content) == 1 and not body.get("required")

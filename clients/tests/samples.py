@@ -44,7 +44,7 @@ def create_shop(client):
         client.create_product({**product, "regular_price": 5200, "currency": "EUR", "status": "active"})
         client.adjust_stock(product["sku"], {"delta": 100})
     for limit in ["mails", "api"]:
-        client.update_limit(limit, {"rate": {"tokens": 100, "period_seconds": 60}, "burst": 100})
+        client.put_limit(limit, {"rate": {"tokens": 100, "period_seconds": 60}, "burst": 100})
     # The index follows the database with a delay.
     for word in ["tent", "hodie"]:
         eventually(lambda word=word: client.search_products(q=word, in_stock=True)["total"])

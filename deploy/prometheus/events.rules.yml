@@ -1,4 +1,4 @@
-# Alerts for sources and subscriptions. Each one has a section in the chapter on operations. Every server exports these gauges, so the
+# Alerts for sources and webhooks. Each one has a section in the chapter on operations. Every server exports these gauges, so the
 # rules never add them up. A pause raises only the last alert.
 # Replace `owner` with your team, and the host in `runbook_url` with that of your handbook (`mdbook build docs`).
 groups:
@@ -30,27 +30,27 @@ groups:
           summary: The source {{ $labels.source }} has received invalid messages within 15 minutes
           runbook_url: https://stanchion.example/handbook/operations.html#messages-are-invalid
 
-      - alert: SubscriptionLagging
+      - alert: WebhookLagging
         # Keep the threshold far below `feed.retention_seconds`, after which the waiting events are lost.
-        expr: max by (subscription) (stanchion_subscription_lag_seconds) > 900 unless on (subscription) stanchion_subscription_paused == 1
+        expr: max by (webhook) (stanchion_webhook_lag_seconds) > 900 unless on (webhook) stanchion_webhook_paused == 1
         for: 5m
         labels: {severity: page, owner: backend}
         annotations:
-          summary: Events of the subscription {{ $labels.subscription }} have waited for {{ $value | humanizeDuration }}
-          runbook_url: https://stanchion.example/handbook/operations.html#a-subscription-lags
+          summary: Events of the webhook {{ $labels.webhook }} have waited for {{ $value | humanizeDuration }}
+          runbook_url: https://stanchion.example/handbook/operations.html#a-webhook-lags
 
-      - alert: SubscriptionEventsFailing
-        expr: max by (subscription) (stanchion_subscription_failed_events) > 0 unless on (subscription) stanchion_subscription_paused == 1
+      - alert: WebhookEventsFailing
+        expr: max by (webhook) (stanchion_webhook_failed_events) > 0 unless on (webhook) stanchion_webhook_paused == 1
         for: 1h
         labels: {severity: ticket, owner: backend}
         annotations:
-          summary: The subscription {{ $labels.subscription }} has {{ $value }} failed events
-          runbook_url: https://stanchion.example/handbook/operations.html#a-subscription-has-failed-events
+          summary: The webhook {{ $labels.webhook }} has {{ $value }} failed events
+          runbook_url: https://stanchion.example/handbook/operations.html#a-webhook-has-failed-events
 
-      - alert: SourceOrSubscriptionPaused
-        expr: max by (source) (stanchion_source_paused) == 1 or max by (subscription) (stanchion_subscription_paused) == 1
+      - alert: SourceOrWebhookPaused
+        expr: max by (source) (stanchion_source_paused) == 1 or max by (webhook) (stanchion_webhook_paused) == 1
         for: 1h
         labels: {severity: ticket, owner: backend}
         annotations:
-          summary: The {{ if $labels.source }}source {{ $labels.source }}{{ else }}subscription {{ $labels.subscription }}{{ end }} has been paused for more than an hour
-          runbook_url: https://stanchion.example/handbook/operations.html#a-source-or-subscription-is-paused
+          summary: The {{ if $labels.source }}source {{ $labels.source }}{{ else }}webhook {{ $labels.webhook }}{{ end }} has been paused for more than an hour
+          runbook_url: https://stanchion.example/handbook/operations.html#a-source-or-webhook-is-paused

@@ -12,18 +12,18 @@ tests:
       - {series: 'stanchion_source_connected{instance="b", source="uploads"}', values: '1x77 0 1x11'}
       - {series: 'stanchion_source_lag_seconds{instance="b", source="uploads"}', values: '200x90'}
       - {series: 'stanchion_source_paused{instance="b", source="uploads"}', values: '0x90'}
-      - {series: 'stanchion_subscription_lag_seconds{instance="a", subscription="storefront"}', values: '600x90'}
-      - {series: 'stanchion_subscription_paused{instance="a", subscription="storefront"}', values: '0x90'}
-      - {series: 'stanchion_subscription_lag_seconds{instance="b", subscription="storefront"}', values: '600x90'}
-      - {series: 'stanchion_subscription_paused{instance="b", subscription="storefront"}', values: '0x90'}
+      - {series: 'stanchion_webhook_lag_seconds{instance="a", webhook="storefront"}', values: '600x90'}
+      - {series: 'stanchion_webhook_paused{instance="a", webhook="storefront"}', values: '0x90'}
+      - {series: 'stanchion_webhook_lag_seconds{instance="b", webhook="storefront"}', values: '600x90'}
+      - {series: 'stanchion_webhook_paused{instance="b", webhook="storefront"}', values: '0x90'}
       - {series: 'stanchion_source_messages_total{instance="a", source="uploads", outcome="invalid"}', values: '3x90'}
       - {series: 'stanchion_source_messages_total{instance="a", source="uploads", outcome="enqueued"}', values: '0+60x90'}
     alert_rule_test:
       - {eval_time: 80m, alertname: SourceDisconnected}
       - {eval_time: 80m, alertname: SourceLagging}
       - {eval_time: 80m, alertname: SourceMessagesInvalid}
-      - {eval_time: 80m, alertname: SubscriptionLagging}
-      - {eval_time: 80m, alertname: SourceOrSubscriptionPaused}
+      - {eval_time: 80m, alertname: WebhookLagging}
+      - {eval_time: 80m, alertname: SourceOrWebhookPaused}
 
   - name: one disconnected server raises a ticket and no page, because the other takes the messages
     interval: 1m
@@ -109,22 +109,22 @@ tests:
               runbook_url: https://stanchion.example/handbook/operations.html#messages-are-invalid
       - {eval_time: 40m, alertname: SourceMessagesInvalid}
 
-  - name: a subscription that lags raises one alert, although two servers export it
+  - name: a webhook that lags raises one alert, although two servers export it
     interval: 1m
     input_series:
-      - {series: 'stanchion_subscription_lag_seconds{instance="a", subscription="storefront"}', values: '0+60x30'}
-      - {series: 'stanchion_subscription_paused{instance="a", subscription="storefront"}', values: '0x30'}
-      - {series: 'stanchion_subscription_lag_seconds{instance="b", subscription="storefront"}', values: '0+60x30'}
-      - {series: 'stanchion_subscription_paused{instance="b", subscription="storefront"}', values: '0x30'}
+      - {series: 'stanchion_webhook_lag_seconds{instance="a", webhook="storefront"}', values: '0+60x30'}
+      - {series: 'stanchion_webhook_paused{instance="a", webhook="storefront"}', values: '0x30'}
+      - {series: 'stanchion_webhook_lag_seconds{instance="b", webhook="storefront"}', values: '0+60x30'}
+      - {series: 'stanchion_webhook_paused{instance="b", webhook="storefront"}', values: '0x30'}
     alert_rule_test:
-      - {eval_time: 20m, alertname: SubscriptionLagging}
+      - {eval_time: 20m, alertname: WebhookLagging}
       - eval_time: 21m
-        alertname: SubscriptionLagging
+        alertname: WebhookLagging
         exp_alerts:
-          - exp_labels: {severity: page, owner: backend, subscription: storefront}
+          - exp_labels: {severity: page, owner: backend, webhook: storefront}
             exp_annotations:
-              summary: Events of the subscription storefront have waited for 21m 0s
-              runbook_url: https://stanchion.example/handbook/operations.html#a-subscription-lags
+              summary: Events of the webhook storefront have waited for 21m 0s
+              runbook_url: https://stanchion.example/handbook/operations.html#a-webhook-lags
 
   - name: a pause raises only its own alert, after an hour
     interval: 1m
@@ -135,39 +135,39 @@ tests:
       - {series: 'stanchion_source_connected{instance="b", source="uploads"}', values: '0x70'}
       - {series: 'stanchion_source_lag_seconds{instance="b", source="uploads"}', values: '0+60x70'}
       - {series: 'stanchion_source_paused{instance="b", source="uploads"}', values: '1x70'}
-      - {series: 'stanchion_subscription_lag_seconds{instance="a", subscription="storefront"}', values: '0+60x70'}
-      - {series: 'stanchion_subscription_paused{instance="a", subscription="storefront"}', values: '1x70'}
-      - {series: 'stanchion_subscription_lag_seconds{instance="b", subscription="storefront"}', values: '0+60x70'}
-      - {series: 'stanchion_subscription_paused{instance="b", subscription="storefront"}', values: '1x70'}
+      - {series: 'stanchion_webhook_lag_seconds{instance="a", webhook="storefront"}', values: '0+60x70'}
+      - {series: 'stanchion_webhook_paused{instance="a", webhook="storefront"}', values: '1x70'}
+      - {series: 'stanchion_webhook_lag_seconds{instance="b", webhook="storefront"}', values: '0+60x70'}
+      - {series: 'stanchion_webhook_paused{instance="b", webhook="storefront"}', values: '1x70'}
     alert_rule_test:
-      - {eval_time: 59m, alertname: SourceOrSubscriptionPaused}
+      - {eval_time: 59m, alertname: SourceOrWebhookPaused}
       - {eval_time: 1h, alertname: SourceDisconnected}
       - {eval_time: 1h, alertname: SourceLagging}
-      - {eval_time: 1h, alertname: SubscriptionLagging}
+      - {eval_time: 1h, alertname: WebhookLagging}
       - eval_time: 1h
-        alertname: SourceOrSubscriptionPaused
+        alertname: SourceOrWebhookPaused
         exp_alerts:
           - exp_labels: {severity: ticket, owner: backend, source: uploads}
             exp_annotations:
               summary: The source uploads has been paused for more than an hour
-              runbook_url: https://stanchion.example/handbook/operations.html#a-source-or-subscription-is-paused
-          - exp_labels: {severity: ticket, owner: backend, subscription: storefront}
+              runbook_url: https://stanchion.example/handbook/operations.html#a-source-or-webhook-is-paused
+          - exp_labels: {severity: ticket, owner: backend, webhook: storefront}
             exp_annotations:
-              summary: The subscription storefront has been paused for more than an hour
-              runbook_url: https://stanchion.example/handbook/operations.html#a-source-or-subscription-is-paused
+              summary: The webhook storefront has been paused for more than an hour
+              runbook_url: https://stanchion.example/handbook/operations.html#a-source-or-webhook-is-paused
 
   - name: failed events raise an alert unless a retry delivers them within an hour
     interval: 1m
     input_series:
-      - {series: 'stanchion_subscription_failed_events{instance="a", subscription="erp"}', values: '3x70'}
-      - {series: 'stanchion_subscription_failed_events{instance="b", subscription="erp"}', values: '3x70'}
-      - {series: 'stanchion_subscription_failed_events{instance="a", subscription="storefront"}', values: '1x50 0x20'}
+      - {series: 'stanchion_webhook_failed_events{instance="a", webhook="erp"}', values: '3x70'}
+      - {series: 'stanchion_webhook_failed_events{instance="b", webhook="erp"}', values: '3x70'}
+      - {series: 'stanchion_webhook_failed_events{instance="a", webhook="storefront"}', values: '1x50 0x20'}
     alert_rule_test:
-      - {eval_time: 59m, alertname: SubscriptionEventsFailing}
+      - {eval_time: 59m, alertname: WebhookEventsFailing}
       - eval_time: 1h
-        alertname: SubscriptionEventsFailing
+        alertname: WebhookEventsFailing
         exp_alerts:
-          - exp_labels: {severity: ticket, owner: backend, subscription: erp}
+          - exp_labels: {severity: ticket, owner: backend, webhook: erp}
             exp_annotations:
-              summary: The subscription erp has 3 failed events
-              runbook_url: https://stanchion.example/handbook/operations.html#a-subscription-has-failed-events
+              summary: The webhook erp has 3 failed events
+              runbook_url: https://stanchion.example/handbook/operations.html#a-webhook-has-failed-events

@@ -12,7 +12,7 @@ tests:
       - {series: 'stanchion_jobs_parked{instance="a", queue="mail", priority="4"}', values: '0x60'}
       - {series: 'stanchion_jobs_dead_total{instance="a", queue="mail", reason="error"}', values: '7x60'}
       - {series: 'stanchion_jobs_lease_losses_total{instance="a", queue="mail", seen_by="rescuer"}', values: '3x60'}
-      - {series: 'stanchion_jobs_worker_deaths_total{instance="a", how="died"}', values: '2x60'}
+      - {series: 'stanchion_jobs_worker_deaths_total{instance="a", outcome="died"}', values: '2x60'}
       - {series: 'stanchion_jobs_workers{instance="a", state="wanted"}', values: '2x60'}
       - {series: 'stanchion_jobs_workers{instance="a", state="running"}', values: '1x60'}
     alert_rule_test:
@@ -129,8 +129,8 @@ tests:
   - name: repeated deaths of workers raise an alert, whatever the cause
     interval: 1m
     input_series:
-      - {series: 'stanchion_jobs_worker_deaths_total{instance="a", how="died"}', values: '0+0.25x30'}
-      - {series: 'stanchion_jobs_worker_deaths_total{instance="a", how="killed"}', values: '0+0.25x30'}
+      - {series: 'stanchion_jobs_worker_deaths_total{instance="a", outcome="died"}', values: '0+0.25x30'}
+      - {series: 'stanchion_jobs_worker_deaths_total{instance="a", outcome="killed"}', values: '0+0.25x30'}
     alert_rule_test:
       - eval_time: 20m
         alertname: JobsWorkersDie

@@ -80,7 +80,7 @@ groups:
 
       - alert: CacheOutdated
         # Each server compares one of 1,000 cached reads with the database, and at most one per second.
-        expr: sum by (instance) (increase(stanchion_cache_audits_total{result="stale"}[15m])) > 0
+        expr: sum by (instance) (increase(stanchion_cache_audits_total{outcome="stale"}[15m])) > 0
         labels: {severity: ticket, owner: backend}
         annotations:
           summary: "{{ $labels.instance }} returned outdated products: {{ $value | printf \"%.0f\" }} samples differ from the database within 15 minutes"

@@ -186,8 +186,8 @@ tests:
   - name: a cached product that is older than the database raises an alert
     interval: 1m
     input_series:
-      - {series: 'stanchion_cache_audits_total{instance="a", result="current"}', values: '0+5x40'}
-      - {series: 'stanchion_cache_audits_total{instance="a", result="stale"}', values: '0x10 1x30'}
+      - {series: 'stanchion_cache_audits_total{instance="a", outcome="current"}', values: '0+5x40'}
+      - {series: 'stanchion_cache_audits_total{instance="a", outcome="stale"}', values: '0x10 1x30'}
     alert_rule_test:
       - {eval_time: 9m, alertname: CacheOutdated}
       - eval_time: 20m

@@ -32,7 +32,7 @@ SETTINGS = {
     "STANCHION_GUARD__ADAPTIVE": "false",
     "STANCHION_GUARD__MAX_WAIT_MS": "10000",
     "STANCHION_LIMITER__ENABLED": "false",
-    "STANCHION_LIMITER__REPLY_MS": "2000",
+    "STANCHION_LIMITER__REDIS_TIMEOUT_MS": "2000",
     "STANCHION_STOCK__DEADLINE_MS": "60000",
 }
 MAX_CONNECTIONS = 10
@@ -77,7 +77,7 @@ class Site:
     def start(self, name):
         """Return the URL of an application, which starts on first use and has a limit of its own."""
         if name not in self.urls:
-            self.client.update_limit(name, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 3})
+            self.client.put_limit(name, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 3})
             self.urls[name] = self.listen(name, BASE=self.gateway, KEY=self.key, MAX_CONNECTIONS=str(MAX_CONNECTIONS))
             assert http.get(self.urls[name]).status_code == 404
         return self.urls[name]

@@ -14,10 +14,10 @@ def receive(event: WebhookEvent) -> None:
 
 
 def subscribe(client: Stanchion) -> None:
-    client.put_subscription("erp", {"types": ["*", "product.*", "stock.out"]})
-    client.put_subscription("erp", {"types": client.get_subscription("erp")["types"]})
-    client.put_subscription("erp", {"types": ["stock.outt"]})  # type: ignore[list-item]
-    client.put_subscription("erp", {"types": ["products.*"]})  # type: ignore[list-item]
+    client.put_webhook("erp", {"types": ["*", "product.*", "stock.out"]})
+    client.put_webhook("erp", {"types": client.get_webhook("erp")["types"]})
+    client.put_webhook("erp", {"types": ["stock.outt"]})  # type: ignore[list-item]
+    client.put_webhook("erp", {"types": ["products.*"]})  # type: ignore[list-item]
 
 
 def follow(client: Stanchion) -> None:

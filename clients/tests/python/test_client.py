@@ -170,8 +170,8 @@ def test_results_can_be_sent_back(connect, stocked):
     cart = client.create_reservation(cart_of(first))
     cart = client.modify_reservation(cart["id"], lambda cart: {"lines": [*cart["lines"], {"sku": second, "quantity": 1}]})
     assert len(client.create_reservation({"lines": cart["lines"]})["lines"]) == 2
-    (variant,) = client.replace_product(id, client.get_product(id), if_match="*")["variants"]
-    assert client.replace_variant(variant["id"], client.get_variant(variant["id"]), if_match="*") == variant
+    (variant,) = client.put_product(id, client.get_product(id), if_match="*")["variants"]
+    assert client.put_variant(variant["id"], client.get_variant(variant["id"]), if_match="*") == variant
     assert "must return a patch" in str(failure(TypeError, client.modify_product, id, lambda product: None))
     args = {"amount": Decimal("0.12345678901234567890123")}
     assert client.get_job(client.enqueue_job({"queue": unique(), "kind": "test", "args": args})["id"])["args"] == args
@@ -225,14 +225,14 @@ def test_an_import_an_api_key_and_a_webhook_are_never_sent_twice(connect, faults
     client = connect(proxy.url)
     failure(api.UnknownOutcomeError, client.import_catalog, json.dumps({"sku": sku, "name": "Tent"}))
     failure(api.UnknownOutcomeError, client.create_key, {"name": unique(), "scopes": ["stock:read"]})
-    failure(api.UnknownOutcomeError, client.put_subscription, unique(), {"url": "https://erp.example/", "types": ["job.dead"]})
+    failure(api.UnknownOutcomeError, client.put_webhook, unique(), {"url": "https://erp.example/", "types": ["job.dead"]})
     assert failure(api.ProblemError, client.import_catalog, "").type == "overloaded"
     assert len(proxy.seen()) == 4
 
 
 def test_a_limit_check_is_retried_only_with_the_idempotency_key_of_its_caller(connect, direct, faults):
     check, proxy = {"limit": unique(), "key": "ann"}, faults("", "lose", "lose")
-    direct.update_limit(check["limit"], {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 5})
+    direct.put_limit(check["limit"], {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 5})
     client = connect(proxy.url)
     failure(api.UnknownOutcomeError, client.check_limit, check)
     assert client.check_limit({**check, "postpaid": True}, idempotency_key="cost-1")["remaining"] == 3
@@ -381,10 +381,10 @@ def test_a_webhook_of_the_server_is_verified_and_a_forged_one_is_not(direct, sto
         return Response()
 
     with serve(Starlette(routes=[Route("/", receive, methods=["POST"])])) as url:
-        secret = direct.put_subscription(name, {"url": url, "types": ["product.created"]})["secret"]
+        secret = direct.put_webhook(name, {"url": url, "types": ["product.created"]})["secret"]
         id, _ = stocked()
         body, headers = eventually(lambda: received.get(timeout=120), lambda request: id.encode() in request[0])
-        direct.delete_subscription(name)
+        direct.delete_webhook(name)
     event = verify_webhook(secret, body, headers)
     assert (event["type"], event["subject"], event["data"]["version"]) == ("product.created", id, 1)
     assert event.keys() == ProductWebhookEvent.__annotations__.keys()
@@ -425,7 +425,7 @@ def test_an_address_that_the_server_took_from_a_header_is_no_bucket_key():
 
 def test_the_middleware_limits_an_asgi_application(connect, direct, faults):
     limit = unique()
-    direct.update_limit(limit, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 1})
+    direct.put_limit(limit, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 1})
 
     def limited(path, url, **options):
         options = {"limit": limit, "key": lambda scope: Headers(scope=scope).get("x-user"), "timeout": 60, **options}
@@ -468,7 +468,7 @@ def test_the_middleware_sees_paths_without_the_root_path():
 
 def test_a_flood_does_not_make_the_middleware_fail_open(direct):
     limit = unique()
-    direct.update_limit(limit, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 1})
+    direct.put_limit(limit, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 1})
 
     async def main():
         stuck = asyncio.Queue()

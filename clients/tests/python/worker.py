@@ -103,9 +103,9 @@ handlers: dict[str, Handler] = {
 
 def replace_unchanged(id: str) -> None:
     """Only for mypy, which must accept these responses as bodies."""
-    product = client.replace_product(id, client.get_product(id), if_match="*")
-    client.replace_product(id, product, if_match="*")
-    client.replace_variant(id, client.get_variant(id), if_match="*")
+    product = client.put_product(id, client.get_product(id), if_match="*")
+    client.put_product(id, product, if_match="*")
+    client.put_variant(id, client.get_variant(id), if_match="*")
 
 
 client = Stanchion(url, api_key=key)

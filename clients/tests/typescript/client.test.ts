@@ -143,8 +143,8 @@ test("results can be sent back", async () => {
   const { id } = await direct.createReservation({ lines: first.lines });
   const { lines } = await direct.modifyReservation(id, (cart) => ({ lines: [...cart.lines, { sku: second.sku, quantity: 1 }] }));
   assert.equal((await direct.createReservation({ lines })).lines.length, 2);
-  await direct.replaceProduct(first.id, await direct.getProduct(first.id), { ifMatch: "*" });
-  await direct.replaceVariant(first.variantId, await direct.getVariant(first.variantId), { ifMatch: "*" });
+  await direct.putProduct(first.id, await direct.getProduct(first.id), { ifMatch: "*" });
+  await direct.putVariant(first.variantId, await direct.getVariant(first.variantId), { ifMatch: "*" });
   assert.match((await failure(TypeError, direct.modifyProduct(first.id, (() => {}) as never))).message, /must return a patch/);
 });
 
@@ -192,14 +192,14 @@ test("an import, an API key and a webhook are never sent twice", async () => {
   const { client, seen } = await faulty("", "cut", "lose", "gateway", "503");
   await failure(api.UnknownOutcomeError, client.importCatalog(JSON.stringify({ sku, name: "Tent" })));
   await failure(api.UnknownOutcomeError, client.createKey({ name: unique(), scopes: ["stock:read"] }));
-  await failure(api.UnknownOutcomeError, client.putSubscription(unique(), { url: "https://erp.example/", types: ["job.dead"] }));
+  await failure(api.UnknownOutcomeError, client.putWebhook(unique(), { url: "https://erp.example/", types: ["job.dead"] }));
   assert.equal((await failure(api.ProblemError, client.importCatalog(""))).type, "overloaded");
   assert.equal((await seen()).length, 4);
 });
 
 test("a limit check is retried only with the idempotency key of its caller", async () => {
   const check = { limit: unique(), key: "ann" };
-  await direct.updateLimit(check.limit, { rate: { tokens: 1, period_seconds: 3600 }, burst: 5 });
+  await direct.putLimit(check.limit, { rate: { tokens: 1, period_seconds: 3600 }, burst: 5 });
   const { client, seen } = await faulty("", "lose", "lose");
   await failure(api.UnknownOutcomeError, client.checkLimit(check));
   assert.equal((await client.checkLimit({ ...check, postpaid: true }, { idempotencyKey: "cost-1" })).remaining, 3);
@@ -311,12 +311,12 @@ test("a webhook of the server is verified, and a forged one is not", async (cont
   const received: express.Request[] = [];
   app.post("/", express.raw({ type: "*/*" }), (request, response) => (received.push(request), response.end()));
   const name = unique();
-  const secret = (await direct.putSubscription(name, { url: await serve(context, app), types: ["product.created"] })).secret!;
+  const secret = (await direct.putWebhook(name, { url: await serve(context, app), types: ["product.created"] })).secret!;
   const { id } = await stocked();
   const isOurs = (request: express.Request) => request.body.includes(id);
   await eventually(async () => received.some(isOurs));
   const { body, headers } = received.find(isOurs)!;
-  await direct.deleteSubscription(name);
+  await direct.deleteWebhook(name);
   const event: WebhookEvent = verifyWebhook(secret, body, headers);
   assert.deepEqual([event.type, event.subject, event.data.version], ["product.created", id, 1]);
   assert.deepEqual(verifyWebhook(secret, body.toString(), new Headers(headers as Record<string, string>)), event);
@@ -365,7 +365,7 @@ test("the client address is the one that the first proxy has seen", () => {
 
 test("the middleware limits an Express application", async (context) => {
   const limit = unique();
-  await direct.updateLimit(limit, { rate: { tokens: 1, period_seconds: 3600 }, burst: 1 });
+  await direct.putLimit(limit, { rate: { tokens: 1, period_seconds: 3600 }, burst: 1 });
   const options = { limit, key: (request: express.Request) => request.get("x-user"), timeoutMs: 60_000, logger: { warn() {} } };
   const app = express().set("env", "test");
   app.use("/limited", rateLimit(direct, { ...options, failOpen: true }));
@@ -395,7 +395,7 @@ test("the middleware limits an Express application", async (context) => {
 
 test("a flood does not make the middleware fail open", async (context) => {
   const limit = unique();
-  await direct.updateLimit(limit, { rate: { tokens: 1, period_seconds: 3600 }, burst: 1 });
+  await direct.putLimit(limit, { rate: { tokens: 1, period_seconds: 3600 }, burst: 1 });
   // The checks of one visitor wait in this process until the test fails them.
   const stuck: (() => void)[] = [];
   const queued: typeof fetch = (url, request) =>

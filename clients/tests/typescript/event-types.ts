@@ -1,6 +1,6 @@
 // Only the compiler reads this file. It fails if an expected error is missing.
 
-import type { ChangeView, Stanchion } from "stanchion-client";
+import type { Change, Stanchion } from "stanchion-client";
 import type { WebhookEvent } from "stanchion-client/webhooks";
 
 export function receive(event: WebhookEvent) {
@@ -15,15 +15,15 @@ export function receive(event: WebhookEvent) {
 }
 
 export async function subscribe(client: Stanchion) {
-  await client.putSubscription("erp", { types: ["*", "product.*", "stock.out"] });
-  await client.putSubscription("erp", { types: (await client.getSubscription("erp")).types });
+  await client.putWebhook("erp", { types: ["*", "product.*", "stock.out"] });
+  await client.putWebhook("erp", { types: (await client.getWebhook("erp")).types });
   // @ts-expect-error: no such type
-  await client.putSubscription("erp", { types: ["stock.outt"] });
+  await client.putWebhook("erp", { types: ["stock.outt"] });
   // @ts-expect-error: no such resource
-  await client.putSubscription("erp", { types: ["products.*"] });
+  await client.putWebhook("erp", { types: ["products.*"] });
 }
 
-export function follow(change: ChangeView) {
+export function follow(change: Change) {
   // @ts-expect-error: no such topic
   if (change.topic === "stocks") return;
   if (change.topic !== "product") return;

@@ -2,7 +2,7 @@ import { PreconditionFailedError } from "./errors.js";
 import { Operations } from "./generated/operations.js";
 import type {
   Check,
-  DecisionView,
+  LimitDecision,
   Product,
   ProductPage,
   ProductPatch,
@@ -30,8 +30,8 @@ type Change<Resource, Patch> = (current: Resource) => Patch | Promise<Patch>;
  */
 export class Stanchion extends Operations {
   /** Checks one rate limit. A denial is no error, so look at `allowed`. */
-  checkLimit(check: Check, options?: RequestOptions & Idempotent): Promise<DecisionView> {
-    return this.checkLimits(check, options) as Promise<DecisionView>;
+  checkLimit(check: Check, options?: RequestOptions & Idempotent): Promise<LimitDecision> {
+    return this.checkLimits(check, options) as Promise<LimitDecision>;
   }
 
   /**

@@ -1,9 +1,9 @@
 // A job as its producer and its handler see it.
 
-import type { ClaimedView, JobInput } from "./generated/schema.js";
+import type { ClaimedJob, JobInput } from "./generated/schema.js";
 
 /** A job that this worker is running. */
-export interface RunningJob<Args = any> extends Omit<ClaimedView, "args"> {
+export interface RunningJob<Args = any> extends Omit<ClaimedJob, "args"> {
   /** Arguments of the job, which are not validated. A number that JavaScript would round arrives as a string. */
   args: Args;
   /** Aborts when the job is cancelled, times out or loses its lease, or when the grace period of a shutdown ends. */

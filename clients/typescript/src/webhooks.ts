@@ -11,7 +11,7 @@ export class WebhookError extends Error {
 /**
  * Verifies the signature and the age of a webhook request, and returns its event.
  *
- * @param secret The `whsec_…` secret of the subscription.
+ * @param secret The `whsec_…` secret of the webhook.
  * @param body The body exactly as it was received. Parsed JSON cannot be verified.
  */
 export function verifyWebhook(

@@ -8,7 +8,7 @@ import { hostname } from "node:os";
 import { types } from "node:util";
 import type { Stanchion } from "./client.js";
 import { isOutage, LeaseLostError, NotFoundError, ProblemError, problemError } from "./errors.js";
-import type { ClaimedView, CompletedJob, Completion, Failed, FailInput, ProgressInput } from "./generated/schema.js";
+import type { ClaimedJob, CompletedJob, Completion, FailedJob, FailInput, ProgressInput } from "./generated/schema.js";
 import type { Handler, RunningJob } from "./job.js";
 import { asResult, clamp, describe, truncate } from "./outcomes.js";
 import { backoffMs, checkOptions, checkResponse, MAX_TIMER_MS, sleep } from "./transport.js";
@@ -121,7 +121,7 @@ class Attempt {
   progress: ProgressInput | null = null;
   isLost = false;
 
-  constructor(readonly claimed: ClaimedView) {
+  constructor(readonly claimed: ClaimedJob) {
     this.deadline = performance.now() + claimed.timeout_seconds * 1000;
     this.outcome = new Promise((resolve) => (this.settle = resolve));
   }
@@ -270,7 +270,7 @@ export class Worker {
     }
   }
 
-  #start(claimed: ClaimedView): void {
+  #start(claimed: ClaimedJob): void {
     const attempt = new Attempt(claimed);
     const progress = (percent: number, message = "") => {
       attempt.progress = { percent: clamp(Math.round(percent), 100), message: truncate(message) };
@@ -417,12 +417,12 @@ export class Worker {
   }
 
   /** Repeats a report until the server has it. That is safe, because the lease lets the server apply it only once. */
-  async #report({ id, kind, attempt, lease }: ClaimedView, outcome: Outcome): Promise<void> {
+  async #report({ id, kind, attempt, lease }: ClaimedJob, outcome: Outcome): Promise<void> {
     const deadline = performance.now() + REPORT_MS;
     for (let failures = 0; ; failures += 1) {
       try {
         const report = { attempt, lease };
-        let response: CompletedJob | Failed;
+        let response: CompletedJob | FailedJob;
         if (!("result" in outcome)) response = await this.#stanchion.failJob(id, { ...report, ...outcome }, this.#reportOptions);
         // Only the first try shares a request, so that one bad result cannot fail the others again.
         else if (failures === 0) response = await this.#complete({ id, ...report, ...outcome });

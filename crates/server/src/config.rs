@@ -21,7 +21,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use stanchion_console::ConsoleSection;
-use stanchion_events::{PlanConfig, SourceSection, SubscriptionSection, WebhooksSection};
+use stanchion_events::{EventsSection, PlanConfig, SourceSection, WebhookSection};
 use stanchion_jobs_api::{JobsSection, OwnKinds};
 use stanchion_kernel::settings::{Key, ServerUrl, redact};
 use stanchion_limits_api::LimiterSection;
@@ -74,9 +74,9 @@ pub struct Config {
     /// Brokers whose messages become jobs, by name.
     pub sources: BTreeMap<String, SourceSection>,
     /// Destinations of events, by name.
-    pub subscriptions: BTreeMap<String, SubscriptionSection>,
-    /// Subscriptions that are created through the API.
-    pub webhooks: WebhooksSection,
+    pub webhooks: BTreeMap<String, WebhookSection>,
+    /// Rules for the webhooks that are created through the API.
+    pub events: EventsSection,
     /// Logs and traces.
     pub telemetry: TelemetrySection,
     /// Warnings about the file, and about timeouts that were shortened.
@@ -117,8 +117,8 @@ impl Config {
     pub(crate) fn events(&self, own_kinds: OwnKinds) -> PlanConfig<'_> {
         PlanConfig {
             sources: &self.sources,
-            subscriptions: &self.subscriptions,
             webhooks: &self.webhooks,
+            events: &self.events,
             inbox: self.media.inbox.as_ref().map(ServerUrl::reveal),
             console: self.incident.console_url.as_ref().map(ServerUrl::reveal),
             own_kinds,
@@ -162,8 +162,8 @@ pub fn keys() -> impl Iterator<Item = &'static Key> {
         MediaSection::KEYS,
         ConsoleSection::KEYS,
         SourceSection::KEYS,
-        SubscriptionSection::KEYS,
-        WebhooksSection::KEYS,
+        WebhookSection::KEYS,
+        EventsSection::KEYS,
         TelemetrySection::KEYS,
     ]
     .into_iter()

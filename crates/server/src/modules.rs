@@ -79,7 +79,7 @@ pub struct Modules {
     pub shop: Arc<Shop>,
     /// Rate limits.
     pub limits: Arc<LimitsApi>,
-    /// Sources and subscriptions.
+    /// Sources and webhooks.
     pub events: Arc<Events>,
     /// Health, API keys, mitigations and incidents.
     pub ops: Arc<Ops>,
@@ -99,17 +99,17 @@ pub struct Startup {
     pub draining: Draining,
     /// Schedule of the drill; `None` disables drills.
     pub drill: Option<watch::Sender<Drill>>,
-    /// The sources and subscriptions of the configuration.
+    /// The sources and webhooks of the configuration.
     pub events: Plan,
     local_buckets: Arc<dyn Backend>,
 }
 
 impl Startup {
-    /// Checks the schedules, sources and subscriptions, and creates the local buckets of rate limits, which fill up during the rest of
+    /// Checks the schedules, sources and webhooks, and creates the local buckets of rate limits, which fill up during the rest of
     /// the start.
     ///
     /// # Errors
-    /// The first setting of a schedule, source or subscription that cannot work.
+    /// The first setting of a schedule, source or webhook that cannot work.
     pub fn new(config: &Config, clock: &Clock, metrics: PrometheusHandle) -> anyhow::Result<Self> {
         check_schedules(&config.jobs, &job_kinds())?;
         Ok(Self {

@@ -75,7 +75,7 @@ section! {
         /// `max-age` of products, lists, searches and categories that are read without credentials; with 0, caches revalidate each time.
         product_max_age_seconds: u32 = 0, Integer(0..=86_400);
         /// How long the response to a request with an `Idempotency-Key` is kept.
-        idempotency_keep_seconds: u64 = 86_400, Integer(60..=2_592_000);
+        idempotency_retention_seconds: u64 = 86_400, Integer(60..=2_592_000);
     }
 }
 

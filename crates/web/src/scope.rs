@@ -34,7 +34,7 @@ pub enum Scope {
     /// Read the change feed.
     ChangesRead,
     /// Create and change webhooks, read their logs and replay their events.
-    SubscriptionsAdmin,
+    WebhooksAdmin,
     /// Read `/metrics`.
     MetricsRead,
     /// Send telemetry over OTLP, and alerts.
@@ -64,7 +64,7 @@ impl Scope {
         Self::LimitsCheck,
         Self::LimitsAdmin,
         Self::ChangesRead,
-        Self::SubscriptionsAdmin,
+        Self::WebhooksAdmin,
         Self::MetricsRead,
         Self::TelemetryWrite,
         Self::TelemetryPeer,
@@ -85,7 +85,7 @@ impl Scope {
             Self::LimitsCheck => "limits:check",
             Self::LimitsAdmin => "limits:admin",
             Self::ChangesRead => "changes:read",
-            Self::SubscriptionsAdmin => "subscriptions:admin",
+            Self::WebhooksAdmin => "webhooks:admin",
             Self::MetricsRead => "metrics:read",
             Self::TelemetryWrite => "telemetry:write",
             Self::TelemetryPeer => "telemetry:peer",

@@ -41,6 +41,6 @@ JOB=$(curl -sf -H "Authorization: Bearer $KEY" -F file=@damaged.png "http://$FIR
 dead() { call "http://$FIRST/v1/jobs/$JOB" | grep '"reason":"permanent"'; }
 again() { call "http://$FIRST/v1/jobs/$JOB" | grep '"attempt":2'; }
 wait_for dead
-stanchion jobs requeue --queue renditions --reason permanent --dry-run
-stanchion jobs requeue --queue renditions --reason permanent
+stanchion jobs retry --queue renditions --reason permanent --dry-run
+stanchion jobs retry --queue renditions --reason permanent
 wait_for again

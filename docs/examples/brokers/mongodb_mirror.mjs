@@ -5,9 +5,9 @@
 //     PORT=9000 node mongodb_mirror.mjs
 //
 // With the scope catalog:read the collection has the active products, and with catalog:write all. Before the first start, give Stanchion
-// this subscription:
+// this webhook:
 //
-//   [subscriptions.mirror]
+//   [webhooks.mirror]
 //   url = "http://127.0.0.1:9000"
 //   types = ["product.*"]
 //   secrets = ["whsec_…"]
@@ -111,7 +111,7 @@ async function work() {
 }
 
 await pending.createIndex({ ticket: 1 });
-// A subscription starts at the present, so the first start needs a copy.
+// A webhook starts at the present, so the first start needs a copy.
 if (!(await products.findOne())) await enqueue(EVERYTHING);
 
 createServer(async (request, response) => {

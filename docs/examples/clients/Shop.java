@@ -14,7 +14,7 @@ public class Shop {
         var catalog = new CatalogApi(client);
         var stock = new StockApi(client);
 
-        var tent = new ProductInput().sku("TENT-1").name("Tent").categories(List.of("camping")).status(Status.STATUS_ACTIVE)
+        var tent = new ProductInput().sku("TENT-1").name("Tent").categories(List.of("camping")).status(ProductStatus.PRODUCT_STATUS_ACTIVE)
                 .regularPrice(14900L).currency("EUR")
                 .attributes(Map.of("sleeping places", 2, "kg", 2.5, "vented", true, "poles", List.of("long", 1)));
         var created = catalog.createProductWithHttpInfo(tent, null);
@@ -31,7 +31,7 @@ public class Shop {
             System.out.println("listed " + list(catalog, categories).size());
         }
 
-        stock.adjustStock(variant.getSku(), new Adjustment().delta(5L), null, null);
+        stock.adjustStock(variant.getSku(), new AdjustmentInput().delta(5L), null, null);
         var line = new Line().sku(variant.getSku()).quantity(2L);
         var held = stock.createReservation(new ReservationInput().addLinesItem(line), null);
         System.out.println("reserved " + held.getState());

@@ -10,12 +10,12 @@ export async function connect({ apiUrl, adminKey, shopUrl, file = ".env.local" }
   const admin = new Stanchion(apiUrl, { apiKey: adminKey });
   const previous = existsSync(file) ? parseEnv(readFileSync(file, "utf8")) : {};
 
-  const webhook = await admin.putSubscription(NAME, {
+  const webhook = await admin.putWebhook(NAME, {
     url: `${shopUrl}/webhooks/stanchion`,
     types: ["product.*", "category.*", "stock.*"],
   });
   // Only a new webhook comes with its secret.
-  const { secret } = webhook.secret ? webhook : await admin.rotateSubscriptionSecret(NAME, { overlap_seconds: 0 });
+  const { secret } = webhook.secret ? webhook : await admin.rotateWebhookSecret(NAME, { overlap_seconds: 0 });
   // Without `catalog:write`, the shop cannot see drafts or costs, so it cannot leak them.
   const { id, key } = await admin.createKey({ name: NAME, scopes: ["catalog:read", "stock:read", "stock:write"] });
 
@@ -36,5 +36,5 @@ export async function connect({ apiUrl, adminKey, shopUrl, file = ".env.local" }
     // The earlier run may have used another database.
     if (!(error instanceof NotFoundError)) throw error;
   }
-  return { resumeWebhook: () => admin.resumeSubscription(NAME) };
+  return { resumeWebhook: () => admin.resumeWebhook(NAME) };
 }

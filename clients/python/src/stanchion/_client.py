@@ -10,7 +10,7 @@ from ._transport import RequestOptions, backoff, etag_of
 from .types import (
     Check,
     CheckInput,
-    DecisionView,
+    LimitDecision,
     Product,
     ProductPage,
     ProductPatch,
@@ -33,9 +33,9 @@ MAX_ROUNDS = 8
 class Stanchion(Operations):
     """Client for a Stanchion server. Create one and share it, also between threads. A forked process gets its own connections."""
 
-    def check_limit(self, check: Check, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]) -> DecisionView:
+    def check_limit(self, check: Check, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]) -> LimitDecision:
         """Check one rate limit. A denial is no error, so look at `allowed`."""
-        return cast(DecisionView, self.check_limits(cast(CheckInput, check), idempotency_key=idempotency_key, **options))
+        return cast(LimitDecision, self.check_limits(cast(CheckInput, check), idempotency_key=idempotency_key, **options))
 
     def modify_product(self, product: str, change: Callable[[ProductPage], ProductPatch], **options: Unpack[RequestOptions]) -> Product:
         """Read a product by its id or slug, and apply the patch that `change` returns.
@@ -71,9 +71,9 @@ class Stanchion(Operations):
 class AsyncStanchion(AsyncOperations):
     """Client with the methods of `Stanchion` as coroutines. Create one and share it. Each event loop gets its own connections."""
 
-    async def check_limit(self, check: Check, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]) -> DecisionView:
+    async def check_limit(self, check: Check, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]) -> LimitDecision:
         """Check one rate limit. A denial is no error, so look at `allowed`."""
-        return cast(DecisionView, await self.check_limits(cast(CheckInput, check), idempotency_key=idempotency_key, **options))
+        return cast(LimitDecision, await self.check_limits(cast(CheckInput, check), idempotency_key=idempotency_key, **options))
 
     async def modify_product(
         self, product: str, change: AsyncChange[ProductPage, ProductPatch], **options: Unpack[RequestOptions]

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic
 
 from ._outcomes import clamp, format_stack, truncate
-from .types import ClaimedView, FailInput, FailureReason, JobInput, ProgressInput
+from .types import ClaimedJob, FailInput, FailureReason, JobInput, ProgressInput
 
 # A default needs Python 3.13, but type checkers bring their own `typing_extensions`.
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ class RunningJob(Generic[Args]):
     handler is then cancelled. A thread cannot be interrupted, so other handlers should call `check` between their steps.
     """
 
-    def __init__(self, claimed: ClaimedView) -> None:
+    def __init__(self, claimed: ClaimedJob) -> None:
         self.id = claimed["id"]
         """The same for all attempts, so use it as the idempotency key for other services."""
         self.kind = claimed["kind"]

@@ -166,7 +166,7 @@ class Operations(Transport):
         should list the categories instead."""
         return cast("types.Category", self._send(Route("GET", f"/v1/categories/{segment(key)}", "safe", "json"), options))
 
-    def replace_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
+    def put_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
         """Create or update a category (`PUT /v1/categories/{key}`).
 
         Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing."""
@@ -208,7 +208,7 @@ class Operations(Transport):
         """Get the drill of a demo server (`GET /v1/drill`)."""
         return cast("types.Drill", self._send(Route("GET", "/v1/drill", "safe", "json"), options))
 
-    def start_drill(self, body: types.DrillInput, **options: Unpack[RequestOptions]) -> None:
+    def put_drill(self, body: types.DrillInput, **options: Unpack[RequestOptions]) -> None:
         """Inject a fault into a demo server (`PUT /v1/drill`).
 
         The server sends normal traffic to itself for 12 minutes. The fault starts once this traffic has run without a fault for 40
@@ -373,7 +373,7 @@ class Operations(Transport):
         `next_cursor` until it is `null`."""
         return cast("types.ChangedJobs", self._send(Route("POST", "/v1/jobs/cancel", "never", "json", body=body), options))
 
-    def complete_jobs(self, body: types.Completions, **options: Unpack[RequestOptions]) -> types.CompletionResults:
+    def complete_jobs(self, body: types.CompletionsInput, **options: Unpack[RequestOptions]) -> types.CompletionResults:
         """Complete several jobs (`POST /v1/jobs/complete`).
 
         Each job has its own result. A job with an expired lease or an invalid item does not affect the others. Repeating the request
@@ -426,23 +426,23 @@ class Operations(Transport):
         with the scope `remembered` still prevents duplicates. Repeating the request is safe."""
         return cast("types.Job", self._send(Route("POST", f"/v1/jobs/{segment(id)}/discard", "safe", "json"), options))
 
-    def fail_job(self, id: str, body: types.FailInput, **options: Unpack[RequestOptions]) -> types.Failed:
+    def fail_job(self, id: str, body: types.FailInput, **options: Unpack[RequestOptions]) -> types.FailedJob:
         """Report a failed attempt (`POST /v1/jobs/{id}/fail`).
 
         Requires the job's lease. The retry policy and the reason decide whether the job is retried; the response contains the
         decision. 409 `lease-lost` means that the lease has expired or the job has ended; nothing was changed."""
-        return cast("types.Failed", self._send(Route("POST", f"/v1/jobs/{segment(id)}/fail", "never", "json", body=body), options))
+        return cast("types.FailedJob", self._send(Route("POST", f"/v1/jobs/{segment(id)}/fail", "never", "json", body=body), options))
 
-    def extend_job_lease(self, id: str, body: types.HeartbeatInput, **options: Unpack[RequestOptions]) -> types.HeartbeatView:
+    def extend_job_lease(self, id: str, body: types.HeartbeatInput, **options: Unpack[RequestOptions]) -> types.HeartbeatResult:
         """Extend a job's lease (`POST /v1/jobs/{id}/heartbeat`).
 
         Requires the job's lease. Send a heartbeat well before the lease expires. A lease cannot be extended beyond the attempt's
         timeout: the attempt then ends as a timeout, and the response is 409 `lease-lost`."""
         return cast(
-            "types.HeartbeatView", self._send(Route("POST", f"/v1/jobs/{segment(id)}/heartbeat", "safe", "json", body=body), options)
+            "types.HeartbeatResult", self._send(Route("POST", f"/v1/jobs/{segment(id)}/heartbeat", "safe", "json", body=body), options)
         )
 
-    def requeue_job(self, id: str, body: types.RetryInput | None = None, **options: Unpack[RequestOptions]) -> types.Job:
+    def retry_job(self, id: str, body: types.RetryInput | None = None, **options: Unpack[RequestOptions]) -> types.Job:
         """Run a job now (`POST /v1/jobs/{id}/retry`).
 
         A job that is scheduled or waiting for a retry becomes due now. A dead letter is requeued: it keeps its id, attempt count and
@@ -519,7 +519,7 @@ class Operations(Transport):
         """Get a rate limit (`GET /v1/limits/{name}`)."""
         return cast("types.Limit", self._send(Route("GET", f"/v1/limits/{segment(name)}", "safe", "json"), options))
 
-    def update_limit(
+    def put_limit(
         self, name: str, body: types.LimitInput, *, if_match: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.Limit:
         """Create or update a rate limit (`PUT /v1/limits/{name}`).
@@ -583,7 +583,7 @@ class Operations(Transport):
             self._send(Route("POST", f"/v1/limits/{segment(name)}/bucket/reset", "never", "json", query={"key": key}), options),
         )
 
-    def set_override(self, name: str, body: types.OverrideInput, *, key: str, **options: Unpack[RequestOptions]) -> None:
+    def put_override(self, name: str, body: types.OverrideInput, *, key: str, **options: Unpack[RequestOptions]) -> None:
         """Override a rate limit for one bucket key (`PUT /v1/limits/{name}/override`).
 
         The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change applies to this server immediately
@@ -615,7 +615,7 @@ class Operations(Transport):
         """Get a location (`GET /v1/locations/{code}`)."""
         return cast("types.Location", self._send(Route("GET", f"/v1/locations/{segment(code)}", "safe", "json"), options))
 
-    def replace_location(self, code: str, body: types.LocationInput, **options: Unpack[RequestOptions]) -> types.Location:
+    def put_location(self, code: str, body: types.LocationInput, **options: Unpack[RequestOptions]) -> types.Location:
         """Create or update a location (`PUT /v1/locations/{code}`).
 
         A new priority applies to later reservations. Existing ones keep their allocations."""
@@ -628,7 +628,7 @@ class Operations(Transport):
         deleted."""
         return cast("None", self._send(Route("DELETE", f"/v1/locations/{segment(code)}", "never", "json"), options))
 
-    def list_audit_trail(
+    def list_mitigation_history(
         self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.GuardChangePage:
         """List the history of mitigations and switches (`GET /v1/mitigation-history`)."""
@@ -637,12 +637,12 @@ class Operations(Transport):
             self._send(Route("GET", "/v1/mitigation-history", "safe", "json", query={"limit": limit, "cursor": cursor}), options),
         )
 
-    def iterate_audit_trail(
+    def iterate_mitigation_history(
         self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
     ) -> Iterator[types.GuardChange]:
-        """Iterate over the items of all pages of `list_audit_trail`."""
+        """Iterate over the items of all pages of `list_mitigation_history`."""
         while True:
-            page = self.list_audit_trail(limit=limit, cursor=cursor, **options)
+            page = self.list_mitigation_history(limit=limit, cursor=cursor, **options)
             yield from page["items"]
             if (cursor := page.get("next_cursor")) is None:
                 return
@@ -653,7 +653,7 @@ class Operations(Transport):
         This endpoint works while the database is unavailable."""
         return cast("types.MitigationList", self._send(Route("GET", "/v1/mitigations", "safe", "json"), options))
 
-    def start_mitigation(
+    def put_mitigation(
         self, name: str, body: types.MitigationInput, *, dry_run: bool | None = None, **options: Unpack[RequestOptions]
     ) -> types.GuardResult:
         """Start or replace a mitigation (`PUT /v1/mitigations/{name}`).
@@ -665,7 +665,7 @@ class Operations(Transport):
             self._send(Route("PUT", f"/v1/mitigations/{segment(name)}", "never", "json", body=body, query={"dry_run": dry_run}), options),
         )
 
-    def end_mitigation(
+    def delete_mitigation(
         self, name: str, *, reason: str | None = None, author: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.GuardResult:
         """End a mitigation early (`DELETE /v1/mitigations/{name}`).
@@ -694,7 +694,7 @@ class Operations(Transport):
         slug: list[str] | Set[str] | None = None,
         sku: list[str] | Set[str] | None = None,
         category: list[str] | Set[str] | None = None,
-        status: list[types.Status] | Set[types.Status] | None = None,
+        status: list[types.ProductStatus] | Set[types.ProductStatus] | None = None,
         sort: Literal["newest", "name", "-name", "popular"] | None = None,
         details: bool | None = None,
         **options: Unpack[RequestOptions],
@@ -741,7 +741,7 @@ class Operations(Transport):
         slug: list[str] | Set[str] | None = None,
         sku: list[str] | Set[str] | None = None,
         category: list[str] | Set[str] | None = None,
-        status: list[types.Status] | Set[types.Status] | None = None,
+        status: list[types.ProductStatus] | Set[types.ProductStatus] | None = None,
         sort: Literal["newest", "name", "-name", "popular"] | None = None,
         details: bool | None = None,
         **options: Unpack[RequestOptions],
@@ -791,7 +791,7 @@ class Operations(Transport):
             self._send(Route("GET", f"/v1/products/{segment(product)}", "safe", "json", query={"details": details}), options),
         )
 
-    def replace_product(
+    def put_product(
         self,
         product: str,
         body: types.ProductPatch | types.Product | types.ProductPage,
@@ -913,7 +913,7 @@ class Operations(Transport):
         *,
         sku: str | None = None,
         reference: str | None = None,
-        state: types.State | None = None,
+        state: types.ReservationState | None = None,
         short: bool | None = None,
         imported: bool | None = None,
         limit: int | None = None,
@@ -950,7 +950,7 @@ class Operations(Transport):
         *,
         sku: str | None = None,
         reference: str | None = None,
-        state: types.State | None = None,
+        state: types.ReservationState | None = None,
         short: bool | None = None,
         imported: bool | None = None,
         limit: int | None = None,
@@ -1019,7 +1019,7 @@ class Operations(Transport):
     def confirm_reservation(
         self,
         id: str,
-        body: types.Confirmation | None = None,
+        body: types.ConfirmationInput | None = None,
         *,
         idempotency_key: str | None = None,
         if_match: str | None = None,
@@ -1050,7 +1050,7 @@ class Operations(Transport):
     def fulfill_reservation(
         self,
         id: str,
-        body: types.Fulfillment | None = None,
+        body: types.FulfillmentInput | None = None,
         *,
         idempotency_key: str | None = None,
         if_match: str | None = None,
@@ -1099,7 +1099,7 @@ class Operations(Transport):
     def return_reservation(
         self,
         id: str,
-        body: types.Return,
+        body: types.ReturnInput,
         *,
         idempotency_key: str | None = None,
         if_match: str | None = None,
@@ -1153,7 +1153,7 @@ class Operations(Transport):
         category: list[str] | Set[str] | None = None,
         slug: list[str] | Set[str] | None = None,
         sku: list[str] | Set[str] | None = None,
-        status: list[types.Status] | Set[types.Status] | None = None,
+        status: list[types.ProductStatus] | Set[types.ProductStatus] | None = None,
         attribute: list[str] | Set[str] | None = None,
         price_min: int | None = None,
         price_max: int | None = None,
@@ -1210,7 +1210,7 @@ class Operations(Transport):
         category: list[str] | Set[str] | None = None,
         slug: list[str] | Set[str] | None = None,
         sku: list[str] | Set[str] | None = None,
-        status: list[types.Status] | Set[types.Status] | None = None,
+        status: list[types.ProductStatus] | Set[types.ProductStatus] | None = None,
         attribute: list[str] | Set[str] | None = None,
         price_min: int | None = None,
         price_max: int | None = None,
@@ -1265,7 +1265,7 @@ class Operations(Transport):
         """Get the synonyms (`GET /v1/search/synonyms`)."""
         return cast("types.Synonyms", self._send(Route("GET", "/v1/search/synonyms", "safe", "json"), options))
 
-    def replace_synonyms(self, body: types.Synonyms, *, if_match: str | None = None, **options: Unpack[RequestOptions]) -> types.Synonyms:
+    def put_synonyms(self, body: types.Synonyms, *, if_match: str | None = None, **options: Unpack[RequestOptions]) -> types.Synonyms:
         """Replace the synonyms (`PUT /v1/search/synonyms`).
 
         A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to
@@ -1278,7 +1278,7 @@ class Operations(Transport):
         """Get the shop's currency (`GET /v1/shop`)."""
         return cast("types.Shop", self._send(Route("GET", "/v1/shop", "safe", "json"), options))
 
-    def replace_shop(self, body: types.ShopInput, **options: Unpack[RequestOptions]) -> types.Shop:
+    def put_shop(self, body: types.ShopInput, **options: Unpack[RequestOptions]) -> types.Shop:
         """Set the shop's currency (`PUT /v1/shop`).
 
         All prices have this currency, so it cannot change while a product exists."""
@@ -1295,7 +1295,7 @@ class Operations(Transport):
         self,
         *,
         state: types.Availability | None = None,
-        status: types.Status | None = None,
+        status: types.ProductStatus | None = None,
         short: bool | None = None,
         q: str | None = None,
         code: str | None = None,
@@ -1338,7 +1338,7 @@ class Operations(Transport):
         self,
         *,
         state: types.Availability | None = None,
-        status: types.Status | None = None,
+        status: types.ProductStatus | None = None,
         short: bool | None = None,
         q: str | None = None,
         code: str | None = None,
@@ -1378,7 +1378,7 @@ class Operations(Transport):
         """Get the default low-stock threshold (`GET /v1/stock-settings`)."""
         return cast("types.StockSettings", self._send(Route("GET", "/v1/stock-settings", "safe", "json"), options))
 
-    def replace_stock_settings(self, body: types.StockSettings, **options: Unpack[RequestOptions]) -> types.StockSettings:
+    def put_stock_settings(self, body: types.StockSettings, **options: Unpack[RequestOptions]) -> types.StockSettings:
         """Set the default low-stock threshold (`PUT /v1/stock-settings`).
 
         The threshold applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the
@@ -1406,7 +1406,7 @@ class Operations(Transport):
     def adjust_stock(
         self,
         sku: str,
-        body: types.Adjustment,
+        body: types.AdjustmentInput,
         *,
         idempotency_key: str | None = None,
         if_match: str | None = None,
@@ -1449,7 +1449,7 @@ class Operations(Transport):
 
     def iterate_movements(
         self, sku: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
-    ) -> Iterator[types.LedgerEntry]:
+    ) -> Iterator[types.Movement]:
         """Iterate over the items of all pages of `list_movements`."""
         while True:
             page = self.list_movements(sku, limit=limit, cursor=cursor, **options)
@@ -1460,7 +1460,7 @@ class Operations(Transport):
     def transfer_stock(
         self,
         sku: str,
-        body: types.Transfer,
+        body: types.TransferInput,
         *,
         idempotency_key: str | None = None,
         if_match: str | None = None,
@@ -1486,127 +1486,14 @@ class Operations(Transport):
             ),
         )
 
-    def list_subscriptions(self, **options: Unpack[RequestOptions]) -> types.SubscriptionList:
-        """List the subscriptions (`GET /v1/subscriptions`).
-
-        Without `ops`, you see a subscription only if you have the scopes for its event types. To pause a subscription, disable the
-        switch `subscription.NAME`. Its events then wait in the change feed."""
-        return cast("types.SubscriptionList", self._send(Route("GET", "/v1/subscriptions", "safe", "json"), options))
-
-    def get_subscription(self, name: str, **options: Unpack[RequestOptions]) -> types.Subscription:
-        """Get a subscription (`GET /v1/subscriptions/{name}`).
-
-        Without `ops`, you also need the scopes for the event types."""
-        return cast("types.Subscription", self._send(Route("GET", f"/v1/subscriptions/{segment(name)}", "safe", "json"), options))
-
-    def put_subscription(self, name: str, body: types.WebhookInput, **options: Unpack[RequestOptions]) -> types.StoredSubscription:
-        """Create or replace a webhook (`PUT /v1/subscriptions/{name}`).
-
-        A new subscription gets all changes after this request. A replaced one keeps its secret and its waiting events. The caller
-        also needs the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for
-        categories, `stock:read` for stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is
-        safe; if the response with the secret was lost, rotate the secret.
-
-        Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a
-        webhook requires that scope too."""
-        return cast(
-            "types.StoredSubscription", self._send(Route("PUT", f"/v1/subscriptions/{segment(name)}", "never", "json", body=body), options)
-        )
-
-    def delete_subscription(self, name: str, **options: Unpack[RequestOptions]) -> None:
-        """Delete a webhook (`DELETE /v1/subscriptions/{name}`).
-
-        Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the event types."""
-        return cast("None", self._send(Route("DELETE", f"/v1/subscriptions/{segment(name)}", "never", "json"), options))
-
-    def list_subscription_attempts(self, name: str, **options: Unpack[RequestOptions]) -> types.DeliveryAttemptList:
-        """List a webhook's recent delivery attempts (`GET /v1/subscriptions/{name}/attempts`).
-
-        An attempt appears within about a second. Broker subscriptions have no such log. You also need the scopes for the
-        subscription's event types."""
-        return cast(
-            "types.DeliveryAttemptList", self._send(Route("GET", f"/v1/subscriptions/{segment(name)}/attempts", "safe", "json"), options)
-        )
-
-    def list_failed_events(
-        self, name: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
-    ) -> types.FailedEventPage:
-        """List a subscription's failed events (`GET /v1/subscriptions/{name}/failed-events`).
-
-        These events kept failing while others were delivered. They are retried for a day. Resume the subscription to send them
-        again. Once the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need
-        the scopes for the subscription's event types."""
-        return cast(
-            "types.FailedEventPage",
-            self._send(
-                Route("GET", f"/v1/subscriptions/{segment(name)}/failed-events", "safe", "json", query={"limit": limit, "cursor": cursor}),
-                options,
-            ),
-        )
-
-    def iterate_failed_events(
-        self, name: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
-    ) -> Iterator[types.FailedEvent]:
-        """Iterate over the items of all pages of `list_failed_events`."""
-        while True:
-            page = self.list_failed_events(name, limit=limit, cursor=cursor, **options)
-            yield from page["items"]
-            if (cursor := page.get("next_cursor")) is None:
-                return
-
-    def replay_events(self, name: str, body: types.EventReplayInput, **options: Unpack[RequestOptions]) -> types.Subscription:
-        """Replay events (`POST /v1/subscriptions/{name}/replay`).
-
-        Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are
-        still waiting are never skipped. You also need the scopes for the event types, and `ops` if the subscription is defined in
-        the configuration."""
-        return cast(
-            "types.Subscription",
-            self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/replay", "never", "json", body=body), options),
-        )
-
-    def resume_subscription(self, name: str, **options: Unpack[RequestOptions]) -> types.Subscription:
-        """Resume a subscription (`POST /v1/subscriptions/{name}/resume`).
-
-        Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those
-        whose automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you
-        also need the scopes for the event types."""
-        return cast("types.Subscription", self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/resume", "never", "json"), options))
-
-    def rotate_subscription_secret(
-        self, name: str, body: types.RotationInput | None = None, **options: Unpack[RequestOptions]
-    ) -> types.WebhookSecret:
-        """Rotate a webhook's secret (`POST /v1/subscriptions/{name}/rotate-secret`).
-
-        During the overlap, each request is signed with both the new secret and the earlier ones, so the receiver can switch at any
-        time. You also need the scopes for the event types."""
-        return cast(
-            "types.WebhookSecret",
-            self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/rotate-secret", "never", "json", body=body), options),
-        )
-
-    def skip_events(self, name: str, **options: Unpack[RequestOptions]) -> types.Subscription:
-        """Skip a subscription's waiting events (`POST /v1/subscriptions/{name}/skip`).
-
-        The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data
-        again. A paused subscription stays paused."""
-        return cast("types.Subscription", self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/skip", "never", "json"), options))
-
-    def test_subscription(self, name: str, **options: Unpack[RequestOptions]) -> types.DeliveryAttempt:
-        """Send a test event (`POST /v1/subscriptions/{name}/test`).
-
-        Sends one `subscription.test` event and returns the result, even if the receiver fails. The event is not retried. You also
-        need the scopes for the event types, and `ops` if the webhook is defined in the configuration."""
-        return cast("types.DeliveryAttempt", self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/test", "never", "json"), options))
-
     def list_switches(self, **options: Unpack[RequestOptions]) -> types.SwitchList:
         """List the switches (`GET /v1/switches`).
 
-        Each job queue has a switch named `queue.NAME`. The list includes the switches for the image queues, sources and
-        subscriptions, and every switch that has been set. This endpoint works while the database is unavailable."""
+        Each job queue has a switch named `queue.NAME`. The list includes the switches for the image queues, sources and webhooks,
+        and every switch that has been set. This endpoint works while the database is unavailable."""
         return cast("types.SwitchList", self._send(Route("GET", "/v1/switches", "safe", "json"), options))
 
-    def update_switch(self, name: str, body: types.SwitchInput, **options: Unpack[RequestOptions]) -> types.GuardResult:
+    def put_switch(self, name: str, body: types.SwitchInput, **options: Unpack[RequestOptions]) -> types.GuardResult:
         """Set a switch permanently (`PUT /v1/switches/{name}`).
 
         The value reaches the other servers in the same way as a mitigation. A mitigation that sets the same switch takes precedence
@@ -1657,7 +1544,7 @@ class Operations(Transport):
         the database; a storefront should read the product, which is cached."""
         return cast("types.VariantItem", self._send(Route("GET", f"/v1/variants/{segment(id)}", "safe", "json"), options))
 
-    def replace_variant(
+    def put_variant(
         self, id: str, body: types.VariantPatch | types.Variant, *, if_match: str, **options: Unpack[RequestOptions]
     ) -> types.Variant:
         """Save a variant that you have read (`PUT /v1/variants/{id}`).
@@ -1707,6 +1594,114 @@ class Operations(Transport):
             yield from page["items"]
             if (cursor := page.get("next_cursor")) is None:
                 return
+
+    def list_webhooks(self, **options: Unpack[RequestOptions]) -> types.WebhookList:
+        """List the webhooks (`GET /v1/webhooks`).
+
+        Without `ops`, you see a webhook only if you have the scopes for its event types. To pause a webhook, disable the switch
+        `webhook.NAME`. Its events then wait in the change feed."""
+        return cast("types.WebhookList", self._send(Route("GET", "/v1/webhooks", "safe", "json"), options))
+
+    def get_webhook(self, name: str, **options: Unpack[RequestOptions]) -> types.Webhook:
+        """Get a webhook (`GET /v1/webhooks/{name}`).
+
+        Without `ops`, you also need the scopes for the event types."""
+        return cast("types.Webhook", self._send(Route("GET", f"/v1/webhooks/{segment(name)}", "safe", "json"), options))
+
+    def put_webhook(self, name: str, body: types.WebhookInput, **options: Unpack[RequestOptions]) -> types.StoredWebhook:
+        """Create or update a webhook (`PUT /v1/webhooks/{name}`).
+
+        A new webhook gets all changes after this request. An existing one keeps its secret and its waiting events. The caller also
+        needs the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories,
+        `stock:read` for stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the
+        response with the secret was lost, rotate the secret.
+
+        Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a
+        webhook requires that scope too."""
+        return cast("types.StoredWebhook", self._send(Route("PUT", f"/v1/webhooks/{segment(name)}", "never", "json", body=body), options))
+
+    def delete_webhook(self, name: str, **options: Unpack[RequestOptions]) -> None:
+        """Delete a webhook (`DELETE /v1/webhooks/{name}`).
+
+        Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the event types."""
+        return cast("None", self._send(Route("DELETE", f"/v1/webhooks/{segment(name)}", "never", "json"), options))
+
+    def list_webhook_attempts(self, name: str, **options: Unpack[RequestOptions]) -> types.DeliveryAttemptList:
+        """List a webhook's recent delivery attempts (`GET /v1/webhooks/{name}/attempts`).
+
+        An attempt appears within about a second. Deliveries to a broker are not logged. You also need the scopes for the webhook's
+        event types."""
+        return cast(
+            "types.DeliveryAttemptList", self._send(Route("GET", f"/v1/webhooks/{segment(name)}/attempts", "safe", "json"), options)
+        )
+
+    def list_failed_events(
+        self, name: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.FailedEventPage:
+        """List a webhook's failed events (`GET /v1/webhooks/{name}/failed-events`).
+
+        These events kept failing while others were delivered. They are retried for a day. Resume the webhook to send them again.
+        Once the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the
+        scopes for the webhook's event types."""
+        return cast(
+            "types.FailedEventPage",
+            self._send(
+                Route("GET", f"/v1/webhooks/{segment(name)}/failed-events", "safe", "json", query={"limit": limit, "cursor": cursor}),
+                options,
+            ),
+        )
+
+    def iterate_failed_events(
+        self, name: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> Iterator[types.FailedEvent]:
+        """Iterate over the items of all pages of `list_failed_events`."""
+        while True:
+            page = self.list_failed_events(name, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    def replay_events(self, name: str, body: types.EventReplayInput, **options: Unpack[RequestOptions]) -> types.Webhook:
+        """Replay events (`POST /v1/webhooks/{name}/replay`).
+
+        Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are
+        still waiting are never skipped. You also need the scopes for the event types, and `ops` if the webhook is defined in the
+        configuration."""
+        return cast("types.Webhook", self._send(Route("POST", f"/v1/webhooks/{segment(name)}/replay", "never", "json", body=body), options))
+
+    def resume_webhook(self, name: str, **options: Unpack[RequestOptions]) -> types.Webhook:
+        """Resume a webhook (`POST /v1/webhooks/{name}/resume`).
+
+        Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those
+        whose automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you
+        also need the scopes for the event types."""
+        return cast("types.Webhook", self._send(Route("POST", f"/v1/webhooks/{segment(name)}/resume", "never", "json"), options))
+
+    def rotate_webhook_secret(
+        self, name: str, body: types.RotationInput | None = None, **options: Unpack[RequestOptions]
+    ) -> types.WebhookSecret:
+        """Rotate a webhook's secret (`POST /v1/webhooks/{name}/rotate-secret`).
+
+        During the overlap, each request is signed with both the new secret and the earlier ones, so the receiver can switch at any
+        time. You also need the scopes for the event types."""
+        return cast(
+            "types.WebhookSecret",
+            self._send(Route("POST", f"/v1/webhooks/{segment(name)}/rotate-secret", "never", "json", body=body), options),
+        )
+
+    def skip_events(self, name: str, **options: Unpack[RequestOptions]) -> types.Webhook:
+        """Skip a webhook's waiting events (`POST /v1/webhooks/{name}/skip`).
+
+        The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data
+        again. A paused webhook stays paused."""
+        return cast("types.Webhook", self._send(Route("POST", f"/v1/webhooks/{segment(name)}/skip", "never", "json"), options))
+
+    def test_webhook(self, name: str, **options: Unpack[RequestOptions]) -> types.DeliveryAttempt:
+        """Send a test event (`POST /v1/webhooks/{name}/test`).
+
+        Sends one `webhook.test` event and returns the result, even if the receiver fails. The event is not retried. You also need
+        the scopes for the event types, and `ops` if the webhook is defined in the configuration."""
+        return cast("types.DeliveryAttempt", self._send(Route("POST", f"/v1/webhooks/{segment(name)}/test", "never", "json"), options))
 
 
 class AsyncOperations(AsyncTransport):
@@ -1866,7 +1861,7 @@ class AsyncOperations(AsyncTransport):
         should list the categories instead."""
         return cast("types.Category", await self._send(Route("GET", f"/v1/categories/{segment(key)}", "safe", "json"), options))
 
-    async def replace_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
+    async def put_category(self, key: str, body: types.CategoryInput, **options: Unpack[RequestOptions]) -> types.Category:
         """Create or update a category (`PUT /v1/categories/{key}`).
 
         Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing."""
@@ -1910,7 +1905,7 @@ class AsyncOperations(AsyncTransport):
         """Get the drill of a demo server (`GET /v1/drill`)."""
         return cast("types.Drill", await self._send(Route("GET", "/v1/drill", "safe", "json"), options))
 
-    async def start_drill(self, body: types.DrillInput, **options: Unpack[RequestOptions]) -> None:
+    async def put_drill(self, body: types.DrillInput, **options: Unpack[RequestOptions]) -> None:
         """Inject a fault into a demo server (`PUT /v1/drill`).
 
         The server sends normal traffic to itself for 12 minutes. The fault starts once this traffic has run without a fault for 40
@@ -2080,7 +2075,7 @@ class AsyncOperations(AsyncTransport):
         `next_cursor` until it is `null`."""
         return cast("types.ChangedJobs", await self._send(Route("POST", "/v1/jobs/cancel", "never", "json", body=body), options))
 
-    async def complete_jobs(self, body: types.Completions, **options: Unpack[RequestOptions]) -> types.CompletionResults:
+    async def complete_jobs(self, body: types.CompletionsInput, **options: Unpack[RequestOptions]) -> types.CompletionResults:
         """Complete several jobs (`POST /v1/jobs/complete`).
 
         Each job has its own result. A job with an expired lease or an invalid item does not affect the others. Repeating the request
@@ -2135,23 +2130,24 @@ class AsyncOperations(AsyncTransport):
         with the scope `remembered` still prevents duplicates. Repeating the request is safe."""
         return cast("types.Job", await self._send(Route("POST", f"/v1/jobs/{segment(id)}/discard", "safe", "json"), options))
 
-    async def fail_job(self, id: str, body: types.FailInput, **options: Unpack[RequestOptions]) -> types.Failed:
+    async def fail_job(self, id: str, body: types.FailInput, **options: Unpack[RequestOptions]) -> types.FailedJob:
         """Report a failed attempt (`POST /v1/jobs/{id}/fail`).
 
         Requires the job's lease. The retry policy and the reason decide whether the job is retried; the response contains the
         decision. 409 `lease-lost` means that the lease has expired or the job has ended; nothing was changed."""
-        return cast("types.Failed", await self._send(Route("POST", f"/v1/jobs/{segment(id)}/fail", "never", "json", body=body), options))
+        return cast("types.FailedJob", await self._send(Route("POST", f"/v1/jobs/{segment(id)}/fail", "never", "json", body=body), options))
 
-    async def extend_job_lease(self, id: str, body: types.HeartbeatInput, **options: Unpack[RequestOptions]) -> types.HeartbeatView:
+    async def extend_job_lease(self, id: str, body: types.HeartbeatInput, **options: Unpack[RequestOptions]) -> types.HeartbeatResult:
         """Extend a job's lease (`POST /v1/jobs/{id}/heartbeat`).
 
         Requires the job's lease. Send a heartbeat well before the lease expires. A lease cannot be extended beyond the attempt's
         timeout: the attempt then ends as a timeout, and the response is 409 `lease-lost`."""
         return cast(
-            "types.HeartbeatView", await self._send(Route("POST", f"/v1/jobs/{segment(id)}/heartbeat", "safe", "json", body=body), options)
+            "types.HeartbeatResult",
+            await self._send(Route("POST", f"/v1/jobs/{segment(id)}/heartbeat", "safe", "json", body=body), options),
         )
 
-    async def requeue_job(self, id: str, body: types.RetryInput | None = None, **options: Unpack[RequestOptions]) -> types.Job:
+    async def retry_job(self, id: str, body: types.RetryInput | None = None, **options: Unpack[RequestOptions]) -> types.Job:
         """Run a job now (`POST /v1/jobs/{id}/retry`).
 
         A job that is scheduled or waiting for a retry becomes due now. A dead letter is requeued: it keeps its id, attempt count and
@@ -2231,7 +2227,7 @@ class AsyncOperations(AsyncTransport):
         """Get a rate limit (`GET /v1/limits/{name}`)."""
         return cast("types.Limit", await self._send(Route("GET", f"/v1/limits/{segment(name)}", "safe", "json"), options))
 
-    async def update_limit(
+    async def put_limit(
         self, name: str, body: types.LimitInput, *, if_match: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.Limit:
         """Create or update a rate limit (`PUT /v1/limits/{name}`).
@@ -2297,7 +2293,7 @@ class AsyncOperations(AsyncTransport):
             await self._send(Route("POST", f"/v1/limits/{segment(name)}/bucket/reset", "never", "json", query={"key": key}), options),
         )
 
-    async def set_override(self, name: str, body: types.OverrideInput, *, key: str, **options: Unpack[RequestOptions]) -> None:
+    async def put_override(self, name: str, body: types.OverrideInput, *, key: str, **options: Unpack[RequestOptions]) -> None:
         """Override a rate limit for one bucket key (`PUT /v1/limits/{name}/override`).
 
         The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change applies to this server immediately
@@ -2329,7 +2325,7 @@ class AsyncOperations(AsyncTransport):
         """Get a location (`GET /v1/locations/{code}`)."""
         return cast("types.Location", await self._send(Route("GET", f"/v1/locations/{segment(code)}", "safe", "json"), options))
 
-    async def replace_location(self, code: str, body: types.LocationInput, **options: Unpack[RequestOptions]) -> types.Location:
+    async def put_location(self, code: str, body: types.LocationInput, **options: Unpack[RequestOptions]) -> types.Location:
         """Create or update a location (`PUT /v1/locations/{code}`).
 
         A new priority applies to later reservations. Existing ones keep their allocations."""
@@ -2342,7 +2338,7 @@ class AsyncOperations(AsyncTransport):
         deleted."""
         return cast("None", await self._send(Route("DELETE", f"/v1/locations/{segment(code)}", "never", "json"), options))
 
-    async def list_audit_trail(
+    async def list_mitigation_history(
         self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.GuardChangePage:
         """List the history of mitigations and switches (`GET /v1/mitigation-history`)."""
@@ -2351,12 +2347,12 @@ class AsyncOperations(AsyncTransport):
             await self._send(Route("GET", "/v1/mitigation-history", "safe", "json", query={"limit": limit, "cursor": cursor}), options),
         )
 
-    async def iterate_audit_trail(
+    async def iterate_mitigation_history(
         self, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
     ) -> AsyncIterator[types.GuardChange]:
-        """Iterate over the items of all pages of `list_audit_trail`."""
+        """Iterate over the items of all pages of `list_mitigation_history`."""
         while True:
-            page = await self.list_audit_trail(limit=limit, cursor=cursor, **options)
+            page = await self.list_mitigation_history(limit=limit, cursor=cursor, **options)
             for item in page["items"]:
                 yield item
             if (cursor := page.get("next_cursor")) is None:
@@ -2368,7 +2364,7 @@ class AsyncOperations(AsyncTransport):
         This endpoint works while the database is unavailable."""
         return cast("types.MitigationList", await self._send(Route("GET", "/v1/mitigations", "safe", "json"), options))
 
-    async def start_mitigation(
+    async def put_mitigation(
         self, name: str, body: types.MitigationInput, *, dry_run: bool | None = None, **options: Unpack[RequestOptions]
     ) -> types.GuardResult:
         """Start or replace a mitigation (`PUT /v1/mitigations/{name}`).
@@ -2382,7 +2378,7 @@ class AsyncOperations(AsyncTransport):
             ),
         )
 
-    async def end_mitigation(
+    async def delete_mitigation(
         self, name: str, *, reason: str | None = None, author: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.GuardResult:
         """End a mitigation early (`DELETE /v1/mitigations/{name}`).
@@ -2411,7 +2407,7 @@ class AsyncOperations(AsyncTransport):
         slug: list[str] | Set[str] | None = None,
         sku: list[str] | Set[str] | None = None,
         category: list[str] | Set[str] | None = None,
-        status: list[types.Status] | Set[types.Status] | None = None,
+        status: list[types.ProductStatus] | Set[types.ProductStatus] | None = None,
         sort: Literal["newest", "name", "-name", "popular"] | None = None,
         details: bool | None = None,
         **options: Unpack[RequestOptions],
@@ -2458,7 +2454,7 @@ class AsyncOperations(AsyncTransport):
         slug: list[str] | Set[str] | None = None,
         sku: list[str] | Set[str] | None = None,
         category: list[str] | Set[str] | None = None,
-        status: list[types.Status] | Set[types.Status] | None = None,
+        status: list[types.ProductStatus] | Set[types.ProductStatus] | None = None,
         sort: Literal["newest", "name", "-name", "popular"] | None = None,
         details: bool | None = None,
         **options: Unpack[RequestOptions],
@@ -2510,7 +2506,7 @@ class AsyncOperations(AsyncTransport):
             await self._send(Route("GET", f"/v1/products/{segment(product)}", "safe", "json", query={"details": details}), options),
         )
 
-    async def replace_product(
+    async def put_product(
         self,
         product: str,
         body: types.ProductPatch | types.Product | types.ProductPage,
@@ -2640,7 +2636,7 @@ class AsyncOperations(AsyncTransport):
         *,
         sku: str | None = None,
         reference: str | None = None,
-        state: types.State | None = None,
+        state: types.ReservationState | None = None,
         short: bool | None = None,
         imported: bool | None = None,
         limit: int | None = None,
@@ -2677,7 +2673,7 @@ class AsyncOperations(AsyncTransport):
         *,
         sku: str | None = None,
         reference: str | None = None,
-        state: types.State | None = None,
+        state: types.ReservationState | None = None,
         short: bool | None = None,
         imported: bool | None = None,
         limit: int | None = None,
@@ -2747,7 +2743,7 @@ class AsyncOperations(AsyncTransport):
     async def confirm_reservation(
         self,
         id: str,
-        body: types.Confirmation | None = None,
+        body: types.ConfirmationInput | None = None,
         *,
         idempotency_key: str | None = None,
         if_match: str | None = None,
@@ -2778,7 +2774,7 @@ class AsyncOperations(AsyncTransport):
     async def fulfill_reservation(
         self,
         id: str,
-        body: types.Fulfillment | None = None,
+        body: types.FulfillmentInput | None = None,
         *,
         idempotency_key: str | None = None,
         if_match: str | None = None,
@@ -2827,7 +2823,7 @@ class AsyncOperations(AsyncTransport):
     async def return_reservation(
         self,
         id: str,
-        body: types.Return,
+        body: types.ReturnInput,
         *,
         idempotency_key: str | None = None,
         if_match: str | None = None,
@@ -2881,7 +2877,7 @@ class AsyncOperations(AsyncTransport):
         category: list[str] | Set[str] | None = None,
         slug: list[str] | Set[str] | None = None,
         sku: list[str] | Set[str] | None = None,
-        status: list[types.Status] | Set[types.Status] | None = None,
+        status: list[types.ProductStatus] | Set[types.ProductStatus] | None = None,
         attribute: list[str] | Set[str] | None = None,
         price_min: int | None = None,
         price_max: int | None = None,
@@ -2938,7 +2934,7 @@ class AsyncOperations(AsyncTransport):
         category: list[str] | Set[str] | None = None,
         slug: list[str] | Set[str] | None = None,
         sku: list[str] | Set[str] | None = None,
-        status: list[types.Status] | Set[types.Status] | None = None,
+        status: list[types.ProductStatus] | Set[types.ProductStatus] | None = None,
         attribute: list[str] | Set[str] | None = None,
         price_min: int | None = None,
         price_max: int | None = None,
@@ -2994,9 +2990,7 @@ class AsyncOperations(AsyncTransport):
         """Get the synonyms (`GET /v1/search/synonyms`)."""
         return cast("types.Synonyms", await self._send(Route("GET", "/v1/search/synonyms", "safe", "json"), options))
 
-    async def replace_synonyms(
-        self, body: types.Synonyms, *, if_match: str | None = None, **options: Unpack[RequestOptions]
-    ) -> types.Synonyms:
+    async def put_synonyms(self, body: types.Synonyms, *, if_match: str | None = None, **options: Unpack[RequestOptions]) -> types.Synonyms:
         """Replace the synonyms (`PUT /v1/search/synonyms`).
 
         A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to
@@ -3009,7 +3003,7 @@ class AsyncOperations(AsyncTransport):
         """Get the shop's currency (`GET /v1/shop`)."""
         return cast("types.Shop", await self._send(Route("GET", "/v1/shop", "safe", "json"), options))
 
-    async def replace_shop(self, body: types.ShopInput, **options: Unpack[RequestOptions]) -> types.Shop:
+    async def put_shop(self, body: types.ShopInput, **options: Unpack[RequestOptions]) -> types.Shop:
         """Set the shop's currency (`PUT /v1/shop`).
 
         All prices have this currency, so it cannot change while a product exists."""
@@ -3026,7 +3020,7 @@ class AsyncOperations(AsyncTransport):
         self,
         *,
         state: types.Availability | None = None,
-        status: types.Status | None = None,
+        status: types.ProductStatus | None = None,
         short: bool | None = None,
         q: str | None = None,
         code: str | None = None,
@@ -3069,7 +3063,7 @@ class AsyncOperations(AsyncTransport):
         self,
         *,
         state: types.Availability | None = None,
-        status: types.Status | None = None,
+        status: types.ProductStatus | None = None,
         short: bool | None = None,
         q: str | None = None,
         code: str | None = None,
@@ -3112,7 +3106,7 @@ class AsyncOperations(AsyncTransport):
         """Get the default low-stock threshold (`GET /v1/stock-settings`)."""
         return cast("types.StockSettings", await self._send(Route("GET", "/v1/stock-settings", "safe", "json"), options))
 
-    async def replace_stock_settings(self, body: types.StockSettings, **options: Unpack[RequestOptions]) -> types.StockSettings:
+    async def put_stock_settings(self, body: types.StockSettings, **options: Unpack[RequestOptions]) -> types.StockSettings:
         """Set the default low-stock threshold (`PUT /v1/stock-settings`).
 
         The threshold applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the
@@ -3141,7 +3135,7 @@ class AsyncOperations(AsyncTransport):
     async def adjust_stock(
         self,
         sku: str,
-        body: types.Adjustment,
+        body: types.AdjustmentInput,
         *,
         idempotency_key: str | None = None,
         if_match: str | None = None,
@@ -3184,7 +3178,7 @@ class AsyncOperations(AsyncTransport):
 
     async def iterate_movements(
         self, sku: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
-    ) -> AsyncIterator[types.LedgerEntry]:
+    ) -> AsyncIterator[types.Movement]:
         """Iterate over the items of all pages of `list_movements`."""
         while True:
             page = await self.list_movements(sku, limit=limit, cursor=cursor, **options)
@@ -3196,7 +3190,7 @@ class AsyncOperations(AsyncTransport):
     async def transfer_stock(
         self,
         sku: str,
-        body: types.Transfer,
+        body: types.TransferInput,
         *,
         idempotency_key: str | None = None,
         if_match: str | None = None,
@@ -3222,136 +3216,14 @@ class AsyncOperations(AsyncTransport):
             ),
         )
 
-    async def list_subscriptions(self, **options: Unpack[RequestOptions]) -> types.SubscriptionList:
-        """List the subscriptions (`GET /v1/subscriptions`).
-
-        Without `ops`, you see a subscription only if you have the scopes for its event types. To pause a subscription, disable the
-        switch `subscription.NAME`. Its events then wait in the change feed."""
-        return cast("types.SubscriptionList", await self._send(Route("GET", "/v1/subscriptions", "safe", "json"), options))
-
-    async def get_subscription(self, name: str, **options: Unpack[RequestOptions]) -> types.Subscription:
-        """Get a subscription (`GET /v1/subscriptions/{name}`).
-
-        Without `ops`, you also need the scopes for the event types."""
-        return cast("types.Subscription", await self._send(Route("GET", f"/v1/subscriptions/{segment(name)}", "safe", "json"), options))
-
-    async def put_subscription(self, name: str, body: types.WebhookInput, **options: Unpack[RequestOptions]) -> types.StoredSubscription:
-        """Create or replace a webhook (`PUT /v1/subscriptions/{name}`).
-
-        A new subscription gets all changes after this request. A replaced one keeps its secret and its waiting events. The caller
-        also needs the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for
-        categories, `stock:read` for stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is
-        safe; if the response with the secret was lost, rotate the secret.
-
-        Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a
-        webhook requires that scope too."""
-        return cast(
-            "types.StoredSubscription",
-            await self._send(Route("PUT", f"/v1/subscriptions/{segment(name)}", "never", "json", body=body), options),
-        )
-
-    async def delete_subscription(self, name: str, **options: Unpack[RequestOptions]) -> None:
-        """Delete a webhook (`DELETE /v1/subscriptions/{name}`).
-
-        Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the event types."""
-        return cast("None", await self._send(Route("DELETE", f"/v1/subscriptions/{segment(name)}", "never", "json"), options))
-
-    async def list_subscription_attempts(self, name: str, **options: Unpack[RequestOptions]) -> types.DeliveryAttemptList:
-        """List a webhook's recent delivery attempts (`GET /v1/subscriptions/{name}/attempts`).
-
-        An attempt appears within about a second. Broker subscriptions have no such log. You also need the scopes for the
-        subscription's event types."""
-        return cast(
-            "types.DeliveryAttemptList",
-            await self._send(Route("GET", f"/v1/subscriptions/{segment(name)}/attempts", "safe", "json"), options),
-        )
-
-    async def list_failed_events(
-        self, name: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
-    ) -> types.FailedEventPage:
-        """List a subscription's failed events (`GET /v1/subscriptions/{name}/failed-events`).
-
-        These events kept failing while others were delivered. They are retried for a day. Resume the subscription to send them
-        again. Once the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need
-        the scopes for the subscription's event types."""
-        return cast(
-            "types.FailedEventPage",
-            await self._send(
-                Route("GET", f"/v1/subscriptions/{segment(name)}/failed-events", "safe", "json", query={"limit": limit, "cursor": cursor}),
-                options,
-            ),
-        )
-
-    async def iterate_failed_events(
-        self, name: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
-    ) -> AsyncIterator[types.FailedEvent]:
-        """Iterate over the items of all pages of `list_failed_events`."""
-        while True:
-            page = await self.list_failed_events(name, limit=limit, cursor=cursor, **options)
-            for item in page["items"]:
-                yield item
-            if (cursor := page.get("next_cursor")) is None:
-                return
-
-    async def replay_events(self, name: str, body: types.EventReplayInput, **options: Unpack[RequestOptions]) -> types.Subscription:
-        """Replay events (`POST /v1/subscriptions/{name}/replay`).
-
-        Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are
-        still waiting are never skipped. You also need the scopes for the event types, and `ops` if the subscription is defined in
-        the configuration."""
-        return cast(
-            "types.Subscription",
-            await self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/replay", "never", "json", body=body), options),
-        )
-
-    async def resume_subscription(self, name: str, **options: Unpack[RequestOptions]) -> types.Subscription:
-        """Resume a subscription (`POST /v1/subscriptions/{name}/resume`).
-
-        Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those
-        whose automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you
-        also need the scopes for the event types."""
-        return cast(
-            "types.Subscription", await self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/resume", "never", "json"), options)
-        )
-
-    async def rotate_subscription_secret(
-        self, name: str, body: types.RotationInput | None = None, **options: Unpack[RequestOptions]
-    ) -> types.WebhookSecret:
-        """Rotate a webhook's secret (`POST /v1/subscriptions/{name}/rotate-secret`).
-
-        During the overlap, each request is signed with both the new secret and the earlier ones, so the receiver can switch at any
-        time. You also need the scopes for the event types."""
-        return cast(
-            "types.WebhookSecret",
-            await self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/rotate-secret", "never", "json", body=body), options),
-        )
-
-    async def skip_events(self, name: str, **options: Unpack[RequestOptions]) -> types.Subscription:
-        """Skip a subscription's waiting events (`POST /v1/subscriptions/{name}/skip`).
-
-        The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data
-        again. A paused subscription stays paused."""
-        return cast(
-            "types.Subscription", await self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/skip", "never", "json"), options)
-        )
-
-    async def test_subscription(self, name: str, **options: Unpack[RequestOptions]) -> types.DeliveryAttempt:
-        """Send a test event (`POST /v1/subscriptions/{name}/test`).
-
-        Sends one `subscription.test` event and returns the result, even if the receiver fails. The event is not retried. You also
-        need the scopes for the event types, and `ops` if the webhook is defined in the configuration."""
-        return cast(
-            "types.DeliveryAttempt", await self._send(Route("POST", f"/v1/subscriptions/{segment(name)}/test", "never", "json"), options)
-        )
-
     async def list_switches(self, **options: Unpack[RequestOptions]) -> types.SwitchList:
         """List the switches (`GET /v1/switches`).
 
-        Each job queue has a switch named `queue.NAME`. The list includes the switches for the image queues, sources and
-        subscriptions, and every switch that has been set. This endpoint works while the database is unavailable."""
+        Each job queue has a switch named `queue.NAME`. The list includes the switches for the image queues, sources and webhooks,
+        and every switch that has been set. This endpoint works while the database is unavailable."""
         return cast("types.SwitchList", await self._send(Route("GET", "/v1/switches", "safe", "json"), options))
 
-    async def update_switch(self, name: str, body: types.SwitchInput, **options: Unpack[RequestOptions]) -> types.GuardResult:
+    async def put_switch(self, name: str, body: types.SwitchInput, **options: Unpack[RequestOptions]) -> types.GuardResult:
         """Set a switch permanently (`PUT /v1/switches/{name}`).
 
         The value reaches the other servers in the same way as a mitigation. A mitigation that sets the same switch takes precedence
@@ -3405,7 +3277,7 @@ class AsyncOperations(AsyncTransport):
         the database; a storefront should read the product, which is cached."""
         return cast("types.VariantItem", await self._send(Route("GET", f"/v1/variants/{segment(id)}", "safe", "json"), options))
 
-    async def replace_variant(
+    async def put_variant(
         self, id: str, body: types.VariantPatch | types.Variant, *, if_match: str, **options: Unpack[RequestOptions]
     ) -> types.Variant:
         """Save a variant that you have read (`PUT /v1/variants/{id}`).
@@ -3457,3 +3329,118 @@ class AsyncOperations(AsyncTransport):
                 yield item
             if (cursor := page.get("next_cursor")) is None:
                 return
+
+    async def list_webhooks(self, **options: Unpack[RequestOptions]) -> types.WebhookList:
+        """List the webhooks (`GET /v1/webhooks`).
+
+        Without `ops`, you see a webhook only if you have the scopes for its event types. To pause a webhook, disable the switch
+        `webhook.NAME`. Its events then wait in the change feed."""
+        return cast("types.WebhookList", await self._send(Route("GET", "/v1/webhooks", "safe", "json"), options))
+
+    async def get_webhook(self, name: str, **options: Unpack[RequestOptions]) -> types.Webhook:
+        """Get a webhook (`GET /v1/webhooks/{name}`).
+
+        Without `ops`, you also need the scopes for the event types."""
+        return cast("types.Webhook", await self._send(Route("GET", f"/v1/webhooks/{segment(name)}", "safe", "json"), options))
+
+    async def put_webhook(self, name: str, body: types.WebhookInput, **options: Unpack[RequestOptions]) -> types.StoredWebhook:
+        """Create or update a webhook (`PUT /v1/webhooks/{name}`).
+
+        A new webhook gets all changes after this request. An existing one keeps its secret and its waiting events. The caller also
+        needs the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories,
+        `stock:read` for stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the
+        response with the secret was lost, rotate the secret.
+
+        Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a
+        webhook requires that scope too."""
+        return cast(
+            "types.StoredWebhook", await self._send(Route("PUT", f"/v1/webhooks/{segment(name)}", "never", "json", body=body), options)
+        )
+
+    async def delete_webhook(self, name: str, **options: Unpack[RequestOptions]) -> None:
+        """Delete a webhook (`DELETE /v1/webhooks/{name}`).
+
+        Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the event types."""
+        return cast("None", await self._send(Route("DELETE", f"/v1/webhooks/{segment(name)}", "never", "json"), options))
+
+    async def list_webhook_attempts(self, name: str, **options: Unpack[RequestOptions]) -> types.DeliveryAttemptList:
+        """List a webhook's recent delivery attempts (`GET /v1/webhooks/{name}/attempts`).
+
+        An attempt appears within about a second. Deliveries to a broker are not logged. You also need the scopes for the webhook's
+        event types."""
+        return cast(
+            "types.DeliveryAttemptList", await self._send(Route("GET", f"/v1/webhooks/{segment(name)}/attempts", "safe", "json"), options)
+        )
+
+    async def list_failed_events(
+        self, name: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> types.FailedEventPage:
+        """List a webhook's failed events (`GET /v1/webhooks/{name}/failed-events`).
+
+        These events kept failing while others were delivered. They are retried for a day. Resume the webhook to send them again.
+        Once the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the
+        scopes for the webhook's event types."""
+        return cast(
+            "types.FailedEventPage",
+            await self._send(
+                Route("GET", f"/v1/webhooks/{segment(name)}/failed-events", "safe", "json", query={"limit": limit, "cursor": cursor}),
+                options,
+            ),
+        )
+
+    async def iterate_failed_events(
+        self, name: str, *, limit: int | None = None, cursor: str | None = None, **options: Unpack[RequestOptions]
+    ) -> AsyncIterator[types.FailedEvent]:
+        """Iterate over the items of all pages of `list_failed_events`."""
+        while True:
+            page = await self.list_failed_events(name, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
+
+    async def replay_events(self, name: str, body: types.EventReplayInput, **options: Unpack[RequestOptions]) -> types.Webhook:
+        """Replay events (`POST /v1/webhooks/{name}/replay`).
+
+        Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are
+        still waiting are never skipped. You also need the scopes for the event types, and `ops` if the webhook is defined in the
+        configuration."""
+        return cast(
+            "types.Webhook", await self._send(Route("POST", f"/v1/webhooks/{segment(name)}/replay", "never", "json", body=body), options)
+        )
+
+    async def resume_webhook(self, name: str, **options: Unpack[RequestOptions]) -> types.Webhook:
+        """Resume a webhook (`POST /v1/webhooks/{name}/resume`).
+
+        Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those
+        whose automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you
+        also need the scopes for the event types."""
+        return cast("types.Webhook", await self._send(Route("POST", f"/v1/webhooks/{segment(name)}/resume", "never", "json"), options))
+
+    async def rotate_webhook_secret(
+        self, name: str, body: types.RotationInput | None = None, **options: Unpack[RequestOptions]
+    ) -> types.WebhookSecret:
+        """Rotate a webhook's secret (`POST /v1/webhooks/{name}/rotate-secret`).
+
+        During the overlap, each request is signed with both the new secret and the earlier ones, so the receiver can switch at any
+        time. You also need the scopes for the event types."""
+        return cast(
+            "types.WebhookSecret",
+            await self._send(Route("POST", f"/v1/webhooks/{segment(name)}/rotate-secret", "never", "json", body=body), options),
+        )
+
+    async def skip_events(self, name: str, **options: Unpack[RequestOptions]) -> types.Webhook:
+        """Skip a webhook's waiting events (`POST /v1/webhooks/{name}/skip`).
+
+        The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data
+        again. A paused webhook stays paused."""
+        return cast("types.Webhook", await self._send(Route("POST", f"/v1/webhooks/{segment(name)}/skip", "never", "json"), options))
+
+    async def test_webhook(self, name: str, **options: Unpack[RequestOptions]) -> types.DeliveryAttempt:
+        """Send a test event (`POST /v1/webhooks/{name}/test`).
+
+        Sends one `webhook.test` event and returns the result, even if the receiver fails. The event is not retried. You also need
+        the scopes for the event types, and `ops` if the webhook is defined in the configuration."""
+        return cast(
+            "types.DeliveryAttempt", await self._send(Route("POST", f"/v1/webhooks/{segment(name)}/test", "never", "json"), options)
+        )

@@ -60,7 +60,7 @@ class Activity(TypedDict):
     """
 
 
-class Adjustment(TypedDict):
+class AdjustmentInput(TypedDict):
     """
     A change of the quantity on hand.
     """
@@ -464,7 +464,7 @@ class ClaimInput(TypedDict):
     """
 
 
-class ClaimedView(TypedDict):
+class ClaimedJob(TypedDict):
     """
     Claimed job.
     """
@@ -527,7 +527,7 @@ class Claims(TypedDict):
     Claimed jobs.
     """
 
-    jobs: list[ClaimedView]
+    jobs: list[ClaimedJob]
     """
     Empty if no job was available.
     """
@@ -587,7 +587,7 @@ class Completion(TypedDict):
     """
 
 
-class Completions(TypedDict):
+class CompletionsInput(TypedDict):
     """
     Jobs to complete.
     """
@@ -697,37 +697,6 @@ class CurrentKey(TypedDict):
     """
 
 
-class DecisionView(TypedDict):
-    """
-    Decision of a limit.
-    """
-
-    allowed: bool
-    """
-    Whether the call is allowed. It is the same for all checks of a request.
-    """
-    limit: str
-    """
-    Name of the limit.
-    """
-    remaining: int
-    """
-    Number of whole tokens left.
-    """
-    retry_after: float
-    """
-    Seconds until the next attempt can succeed; 0 if this limit did not deny the call.
-    """
-    reset_after: float
-    """
-    Seconds until the bucket is full.
-    """
-    bound: int
-    """
-    Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
-    """
-
-
 class DeliveryAttempt(TypedDict):
     """
     A request to a webhook.
@@ -763,7 +732,7 @@ class DeliveryAttempt(TypedDict):
     """
     response: NotRequired[str | None]
     """
-    The first 500 characters of the response. Always `null` for a subscription from the configuration, or with custom headers.
+    The first 500 characters of the response. Always `null` for a webhook from the configuration, or with custom headers.
     """
 
 
@@ -993,7 +962,7 @@ class FailedEvent(TypedDict):
     """
     retry_at: NotRequired[str | None]
     """
-    Time of the next attempt; `null` if the automatic retries have ended. Resume the subscription to send it again.
+    Time of the next attempt; `null` if the automatic retries have ended. Resume the webhook to send it again.
     """
 
 
@@ -1231,7 +1200,7 @@ class GuardResult(TypedDict):
     """
 
 
-class HeartbeatView(TypedDict):
+class HeartbeatResult(TypedDict):
     """
     Response to a heartbeat.
     """
@@ -1334,6 +1303,47 @@ class ImportMissingItem(TypedDict):
     """
     The variant's SKU, unless the whole product is missing.
     """
+
+
+class ImportReason1(TypedDict):
+    """
+    The line is not a JSON object. Contains the reason.
+    """
+
+    not_a_product: str
+    """
+    The line is not a JSON object. Contains the reason.
+    """
+
+
+class ImportReason2(TypedDict):
+    """
+    The product has invalid fields.
+    """
+
+    invalid: list[FieldError]
+    """
+    The product has invalid fields.
+    """
+
+
+class ImportReason3(TypedDict):
+    """
+    An earlier line has the same SKU.
+    """
+
+    duplicate_sku: EarlierLine
+    """
+    An earlier line has the same SKU.
+    """
+
+
+ImportReason: TypeAlias = (
+    Literal["too_long"] | Literal["not_utf8"] | ImportReason1 | ImportReason2 | ImportReason3 | Literal["too_many_skus"]
+)
+"""
+Reason why a line is rejected.
+"""
 
 
 class ImportedImages(TypedDict):
@@ -1512,10 +1522,30 @@ How many tokens a bucket has before its first use.
 """
 
 
-JitterName: TypeAlias = Literal["full", "equal", "none"]
+Jitter: TypeAlias = Literal["full", "equal", "none"]
 """
 Random part of a delay.
 """
+
+
+JobReason: TypeAlias = Literal[
+    "error",
+    "permanent",
+    "arguments",
+    "panic",
+    "timeout",
+    "out_of_memory",
+    "crash",
+    "lost_lease",
+    "poison",
+    "cancelled",
+    "given_back",
+    "snoozed",
+    "unknown_kind",
+]
+
+
+JobState: TypeAlias = Literal["waiting", "running", "parked", "completed", "dead", "cancelled"]
 
 
 JsonLines: TypeAlias = bytes
@@ -1597,6 +1627,37 @@ LimitCallers: TypeAlias = Literal["anonymous", "authenticated", "all"]
 """
 Callers that are limited.
 """
+
+
+class LimitDecision(TypedDict):
+    """
+    Decision of a limit.
+    """
+
+    allowed: bool
+    """
+    Whether the call is allowed. It is the same for all checks of a request.
+    """
+    limit: str
+    """
+    Name of the limit.
+    """
+    remaining: int
+    """
+    Number of whole tokens left.
+    """
+    retry_after_seconds: float
+    """
+    Seconds until the next attempt can succeed; 0 if this limit did not deny the call.
+    """
+    reset_after_seconds: float
+    """
+    Seconds until the bucket is full.
+    """
+    bound: int
+    """
+    Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
+    """
 
 
 LimitPer: TypeAlias = Literal["client", "key", "route", "global", "check"]
@@ -1850,6 +1911,34 @@ class Overview(TypedDict):
     """
 
 
+class Policy(TypedDict):
+    """
+    Limits and retries of a job.
+    """
+
+    max_attempts: int
+    """
+    Maximum number of failed attempts.
+    """
+    max_lost_leases: int
+    """
+    Maximum number of expired leases.
+    """
+    timeout_seconds: float
+    """
+    Timeout of an attempt.
+    """
+    backoff_base_ms: int
+    """
+    Maximum delay after the first failure.
+    """
+    backoff_cap_ms: int
+    """
+    Maximum delay after any failure.
+    """
+    jitter: Jitter
+
+
 class PolicyInput(TypedDict):
     """
     Limits and retries of a job. Missing fields have the default of the kind.
@@ -1875,35 +1964,7 @@ class PolicyInput(TypedDict):
     """
     Maximum delay after any failure, at least `backoff_base_ms`.
     """
-    jitter: NotRequired[JitterName | None]
-
-
-class PolicyView(TypedDict):
-    """
-    Limits and retries of a job.
-    """
-
-    max_attempts: int
-    """
-    Maximum number of failed attempts.
-    """
-    max_lost_leases: int
-    """
-    Maximum number of expired leases.
-    """
-    timeout_seconds: float
-    """
-    Timeout of an attempt.
-    """
-    backoff_base_ms: int
-    """
-    Maximum delay after the first failure.
-    """
-    backoff_cap_ms: int
-    """
-    Maximum delay after any failure.
-    """
-    jitter: JitterName
+    jitter: NotRequired[Jitter | None]
 
 
 class PresentStock(TypedDict):
@@ -2062,6 +2123,64 @@ class ProductOption(TypedDict):
     """
 
 
+ProductStatus: TypeAlias = Literal["draft", "active", "archived"]
+"""
+Status of a product.
+"""
+
+
+class ProductSummary(TypedDict):
+    """
+    The fields that a product has both on its page and in a list.
+    """
+
+    id: str
+    """
+    Id, a UUIDv7.
+    """
+    slug: str
+    """
+    Unique name for URLs.
+    """
+    name: str
+    """
+    Name.
+    """
+    status: ProductStatus
+    """
+    Status; only active products are public.
+    """
+    categories: list[str]
+    """
+    Keys of its categories. The first one is the main category.
+    """
+    options: list[ProductOption]
+    """
+    The options that tell its variants apart, in order.
+    """
+    attributes: Attributes
+    """
+    Further properties by name.
+    """
+    private_attributes: NotRequired[Attributes]
+    """
+    Attributes that only callers with `catalog:write` get.
+    """
+    version: int
+    """
+    Version: 1 for a new product. It rises with every change of the product, its variants or its images, and when a sale starts or
+    ends, but not with its stock.
+    """
+    created_at: str
+    """
+    Time of creation.
+    """
+    updated_at: str
+    """
+    Time of the change to this version.
+    """
+
+
 class Progress(TypedDict):
     """
     Progress of a job.
@@ -2139,10 +2258,10 @@ class Queue(TypedDict):
     """
     samples: int
     """
-    Number of completed jobs that `wait` and `run` are calculated from, at most 1,000.
+    Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most 1,000.
     """
-    wait: NotRequired[Quantiles | None]
-    run: NotRequired[Quantiles | None]
+    wait_seconds: NotRequired[Quantiles | None]
+    run_seconds: NotRequired[Quantiles | None]
 
 
 class QueueList(TypedDict):
@@ -2184,62 +2303,6 @@ class Rate(TypedDict):
     """
 
 
-class Reason1(TypedDict):
-    """
-    The line is not a JSON object. Contains the reason.
-    """
-
-    not_a_product: str
-    """
-    The line is not a JSON object. Contains the reason.
-    """
-
-
-class Reason2(TypedDict):
-    """
-    The product has invalid fields.
-    """
-
-    invalid: list[FieldError]
-    """
-    The product has invalid fields.
-    """
-
-
-class Reason3(TypedDict):
-    """
-    An earlier line has the same SKU.
-    """
-
-    duplicate_sku: EarlierLine
-    """
-    An earlier line has the same SKU.
-    """
-
-
-Reason: TypeAlias = Literal["too_long"] | Literal["not_utf8"] | Reason1 | Reason2 | Reason3 | Literal["too_many_skus"]
-"""
-Reason why a line is rejected.
-"""
-
-
-ReasonName: TypeAlias = Literal[
-    "error",
-    "permanent",
-    "arguments",
-    "panic",
-    "timeout",
-    "out_of_memory",
-    "crash",
-    "lost_lease",
-    "poison",
-    "cancelled",
-    "given_back",
-    "snoozed",
-    "unknown_kind",
-]
-
-
 class RecoveryCheck(TypedDict):
     """
     A condition of the recovery.
@@ -2266,7 +2329,7 @@ class RefundInput(TypedDict):
     """
 
 
-class Release(TypedDict):
+class ReleaseInput(TypedDict):
     """
     An empty object.
     """
@@ -2368,6 +2431,12 @@ class ReservationPatch(TypedDict):
     """
 
 
+ReservationState: TypeAlias = Literal["held", "confirmed", "fulfilled", "released", "expired"]
+"""
+The state of a reservation.
+"""
+
+
 class RetryInput(TypedDict):
     """
     Changes of a dead letter before it is requeued.
@@ -2379,7 +2448,7 @@ class RetryInput(TypedDict):
     """
 
 
-class Return(TypedDict):
+class ReturnInput(TypedDict):
     """
     Shipped units that came back. It has either a `location` or `"restock": false`.
     """
@@ -2474,18 +2543,12 @@ Scope: TypeAlias = Literal[
     "limits:check",
     "limits:admin",
     "changes:read",
-    "subscriptions:admin",
+    "webhooks:admin",
     "metrics:read",
     "telemetry:write",
     "telemetry:peer",
     "ops",
 ]
-
-
-ScopeName: TypeAlias = Literal["unstarted", "unfinished", "unfinished_or_dead", "remembered"]
-"""
-States in which a job prevents duplicates.
-"""
 
 
 class SearchMiss(TypedDict):
@@ -2629,19 +2692,6 @@ Reason why a job was not changed.
 """
 
 
-class SkippedView(TypedDict):
-    """
-    Job that was not changed.
-    """
-
-    id: str
-    why: SkippedReason
-    duplicate_of: NotRequired[str | None]
-    """
-    Id of the job with the same unique key.
-    """
-
-
 class Source(TypedDict):
     """
     A source, as one server sees it.
@@ -2695,21 +2745,6 @@ class SourceList(TypedDict):
     items: list[Source]
 
 
-State: TypeAlias = Literal["held", "confirmed", "fulfilled", "released", "expired"]
-"""
-The state of a reservation.
-"""
-
-
-StateName: TypeAlias = Literal["waiting", "running", "parked", "completed", "dead", "cancelled"]
-
-
-Status: TypeAlias = Literal["draft", "active", "archived"]
-"""
-Status of a product.
-"""
-
-
 class StockPatch(TypedDict):
     """
     Settings of the stock of a SKU. Missing fields keep their values.
@@ -2747,23 +2782,7 @@ Kind of a mitigation.
 """
 
 
-class SwitchInput(TypedDict):
-    """
-    Permanent value of a switch.
-    """
-
-    enabled: bool
-    reason: NotRequired[str | None]
-    """
-    Reason for the audit trail.
-    """
-    author: NotRequired[str | None]
-    """
-    Name of the operator for the audit trail, in addition to the credentials.
-    """
-
-
-class SwitchView(TypedDict):
+class Switch(TypedDict):
     """
     A switch.
     """
@@ -2781,6 +2800,30 @@ class SwitchView(TypedDict):
     """
     Name of the mitigation that sets the switch.
     """
+
+
+class SwitchInput(TypedDict):
+    """
+    Permanent value of a switch.
+    """
+
+    enabled: bool
+    reason: NotRequired[str | None]
+    """
+    Reason for the audit trail.
+    """
+    author: NotRequired[str | None]
+    """
+    Name of the operator for the audit trail, in addition to the credentials.
+    """
+
+
+class SwitchList(TypedDict):
+    """
+    Switches of one server.
+    """
+
+    items: list[Switch]
 
 
 class Synonyms(TypedDict):
@@ -2801,8 +2844,8 @@ Kind of the changed resource.
 """
 
 
-Transfer = TypedDict(
-    "Transfer",
+TransferInput = TypedDict(
+    "TransferInput",
     {
         "from": str,
         "to": str,
@@ -2812,19 +2855,10 @@ Transfer = TypedDict(
 )
 
 
-class UniqueInput(TypedDict):
-    """
-    Unique key. While a job is in scope, a second job with the same queue, kind and key is not enqueued.
-    """
-
-    key: str
-    """
-    Key that is unique among the jobs of this kind in this queue.
-    """
-    scope: NotRequired[ScopeName]
-    """
-    States in which the job prevents duplicates; default `unfinished`.
-    """
+UniqueScope: TypeAlias = Literal["unstarted", "unfinished", "unfinished_or_dead", "remembered"]
+"""
+States in which a job prevents duplicates.
+"""
 
 
 class UnmatchedFilter(TypedDict):
@@ -3243,7 +3277,7 @@ class IncidentWebhookEventData(TypedDict):
 
 
 class NoticeWebhookEvent(TypedDict):
-    type: Literal["feed.gap", "subscription.test"]
+    type: Literal["feed.gap", "webhook.test"]
     specversion: str
     id: str
     """
@@ -3583,31 +3617,6 @@ class ActiveMitigation(GuardChange):
     """
 
 
-class Attempt(TypedDict):
-    """
-    Unsuccessful attempt.
-    """
-
-    number: int
-    """
-    Number of the attempt, starting with 1.
-    """
-    worker: str
-    """
-    Name of the worker.
-    """
-    started_at: NotRequired[str | None]
-    """
-    Start; `null` if the job was claimed but not started.
-    """
-    ended_at: str
-    reason: ReasonName
-    message: str
-    """
-    Error message.
-    """
-
-
 class BadLine(TypedDict):
     """
     A line with errors.
@@ -3617,13 +3626,13 @@ class BadLine(TypedDict):
     """
     Line number, from 1.
     """
-    reason: Reason
+    reason: ImportReason
     """
     Reason.
     """
 
 
-ChangeView: TypeAlias = (
+Change: TypeAlias = (
     ProductFeedChange | StockFeedChange | ImageFeedChange | JobFeedChange | ReservationFeedChange | CategoryFeedChange | ShortageFeedChange
 )
 """
@@ -3631,26 +3640,18 @@ Change of a resource.
 """
 
 
-class ChangedJobs(TypedDict):
+class ChangePage(TypedDict):
     """
-    Result of one batch.
+    Page of changes.
     """
 
-    dry_run: bool
+    items: list[Change]
     """
-    Whether the request was a dry run.
+    Up to 500 changes. Changes with the same `key` are in commit order. The list is empty if nothing changed during the wait.
     """
-    jobs: list[str]
+    next_cursor: str
     """
-    Jobs that this batch changes, oldest first. The list can be empty even if more batches follow.
-    """
-    left: list[SkippedView]
-    """
-    Selected jobs that stay as they are.
-    """
-    next_cursor: NotRequired[str | None]
-    """
-    `cursor` for the next batch; `null` after the last one.
+    `after` for the next request. It is never `null`.
     """
 
 
@@ -3663,13 +3664,13 @@ class CheckResponse1(TypedDict):
     """
     Whether all tokens were taken. Otherwise only postpaid costs were.
     """
-    decisions: list[DecisionView]
+    decisions: list[LimitDecision]
     """
     Decisions in the order of the checks.
     """
 
 
-CheckResponse: TypeAlias = DecisionView | CheckResponse1
+CheckResponse: TypeAlias = LimitDecision | CheckResponse1
 """
 Decision of one limit, or the decisions of several limits.
 """
@@ -3684,7 +3685,7 @@ class CompletedJob(TypedDict):
     """
     Id of the job.
     """
-    state: StateName
+    state: JobState
     """
     Always `completed`.
     """
@@ -3726,7 +3727,7 @@ class CompletionResults(TypedDict):
     """
 
 
-class Confirmation(TypedDict):
+class ConfirmationInput(TypedDict):
     """
     The paid units of a reservation.
     """
@@ -3943,7 +3944,7 @@ class FailInput(TypedDict):
     """
 
 
-class Failed(TypedDict):
+class FailedJob(TypedDict):
     """
     State of a job after a failed attempt.
     """
@@ -3952,7 +3953,7 @@ class Failed(TypedDict):
     """
     Id of the job.
     """
-    state: StateName
+    state: JobState
     """
     `waiting` if the job is retried; otherwise `parked`, `dead` or `cancelled`.
     """
@@ -3964,10 +3965,10 @@ class Failed(TypedDict):
     """
     Number of failed attempts.
     """
-    reason: NotRequired[ReasonName | None]
+    reason: NotRequired[JobReason | None]
 
 
-class Fulfillment(TypedDict):
+class FulfillmentInput(TypedDict):
     """
     A shipment.
     """
@@ -4142,7 +4143,7 @@ class IncidentEvent(TypedDict):
     end_reason: NotRequired[MitigationEnd | None]
     announcement: NotRequired[int | None]
     """
-    `data.version` of the event that announces this entry to subscriptions; `null` if it is not announced.
+    `data.version` of the event that announces this entry to webhooks; `null` if it is not announced.
     """
 
 
@@ -4169,95 +4170,28 @@ class IncidentPage(TypedDict):
     """
 
 
-class Job(TypedDict):
+class JobAttempt(TypedDict):
     """
-    Job in any state.
+    Unsuccessful attempt.
     """
 
-    id: str
-    kind: str
+    number: int
     """
-    Kind of the job, which selects the handler.
+    Number of the attempt, starting with 1.
     """
-    queue: str
+    worker: str
     """
-    Name of the queue.
-    """
-    priority: int
-    """
-    Priority from 0 (highest) to 9.
-    """
-    state: StateName
-    args: Any
-    """
-    Arguments of the job.
-    """
-    result: Any
-    """
-    Result that the worker returned with the completion; otherwise `null`.
-    """
-    producer: NotRequired[str | None]
-    """
-    Credentials that enqueued the job or created its schedule, such as `key:ID`, or `role:NAME` for the SQL function; `null` for
-    other jobs.
-    """
-    input: str
-    """
-    Hash of the job's input, which is the unit of quarantine. Only jobs that process the same content, such as an image, share it.
-    """
-    policy: PolicyView
-    attempt: int
-    """
-    Number of the last attempt; 0 before the first.
-    """
-    failures: int
-    """
-    Number of failed attempts.
-    """
-    lost_leases: int
-    """
-    Number of expired leases.
-    """
-    alone: bool
-    """
-    Whether the job runs alone or in a smaller group, because a process died on its input.
-    """
-    cancel_requested: bool
-    """
-    Whether the job is to be cancelled.
-    """
-    progress: NotRequired[Progress | None]
-    traceparent: NotRequired[str | None]
-    """
-    W3C trace context of the request that enqueued the job.
-    """
-    worker: NotRequired[str | None]
-    """
-    Name of the current or last worker.
-    """
-    created_at: str
-    run_at: str
-    """
-    Earliest start.
+    Name of the worker.
     """
     started_at: NotRequired[str | None]
     """
-    Start of the last attempt.
+    Start; `null` if the job was claimed but not started.
     """
-    leased_until: NotRequired[str | None]
+    ended_at: str
+    reason: JobReason
+    message: str
     """
-    Expiry of the lease.
-    """
-    finished_at: NotRequired[str | None]
-    reason: NotRequired[ReasonName | None]
-    last_reason: NotRequired[ReasonName | None]
-    message: NotRequired[str | None]
-    """
-    Error message of a dead letter or a cancelled job.
-    """
-    attempts: list[Attempt]
-    """
-    Unsuccessful attempts, the oldest first. Only the last 50 are kept.
+    Error message.
     """
 
 
@@ -4266,7 +4200,7 @@ class JobFilter(TypedDict):
     Filter for jobs. A missing field matches all.
     """
 
-    state: NotRequired[StateName]
+    state: NotRequired[JobState]
     """
     State of the job. The default is `dead`, except that a cancellation takes all unfinished jobs.
     """
@@ -4278,64 +4212,13 @@ class JobFilter(TypedDict):
     """
     Kind of the job.
     """
-    reason: NotRequired[ReasonName]
+    reason: NotRequired[JobReason]
     """
     Reason why the job became a dead letter.
     """
     input: NotRequired[str]
     """
     `input` of the job.
-    """
-
-
-class JobInput(TypedDict):
-    """
-    Job to enqueue.
-    """
-
-    kind: str
-    """
-    Kind of the job, which selects the handler.
-    """
-    queue: str
-    """
-    Name of the queue.
-    """
-    args: NotRequired[Any]
-    """
-    Arguments for the worker: any JSON value of at most 64 KiB. Put larger data into an object store, and send its key.
-    """
-    priority: NotRequired[int | None]
-    """
-    Priority from 0 (highest) to 9; default 4.
-    """
-    run_at: NotRequired[str | None]
-    """
-    Earliest start; default now.
-    """
-    delay_seconds: NotRequired[int | None]
-    """
-    Delay before the job starts, at most ten years. Cannot be combined with `run_at`.
-    """
-    unique: NotRequired[UniqueInput | None]
-    policy: NotRequired[PolicyInput]
-    """
-    Limits and retries.
-    """
-
-
-class JobPage(TypedDict):
-    """
-    Page of jobs.
-    """
-
-    items: list[Job]
-    """
-    Jobs, the newest first. A page can have fewer jobs than `limit`, or none, even if more pages follow.
-    """
-    next_cursor: NotRequired[str | None]
-    """
-    `cursor` for the next page; `null` on the last page.
     """
 
 
@@ -4363,17 +4246,6 @@ class JobSelection(TypedDict):
     """
 
 
-class JobsInput(TypedDict):
-    """
-    Jobs to enqueue.
-    """
-
-    jobs: list[JobInput]
-    """
-    Jobs, with the fields of `POST /v1/jobs`.
-    """
-
-
 class KeyInput(TypedDict):
     """
     New API key.
@@ -4395,49 +4267,6 @@ class KeyInput(TypedDict):
     """
     Lifetime in seconds. The maximum, which is also the default, is the remaining lifetime of the key that creates this one, or
     `auth.key_max_days` if a token creates it.
-    """
-
-
-class LedgerEntry(TypedDict):
-    """
-    A stored movement of a SKU.
-    """
-
-    version: int
-    """
-    The version of the stock level after the movement.
-    """
-    kind: MovementKind
-    """
-    The kind of the movement.
-    """
-    location: NotRequired[str | None]
-    """
-    Code of the location whose units changed; `null` for backordered units.
-    """
-    on_hand_delta: int
-    """
-    The change of `on_hand`.
-    """
-    reserved_delta: int
-    """
-    The change of `reserved`.
-    """
-    confirmed_delta: int
-    """
-    The change of `confirmed`.
-    """
-    reservation_id: NotRequired[str | None]
-    """
-    The reservation that caused the movement.
-    """
-    reason: NotRequired[str | None]
-    """
-    Human-readable reason.
-    """
-    at: str
-    """
-    Time of the movement, by the database's clock.
     """
 
 
@@ -4520,11 +4349,11 @@ class LimitBucket(TypedDict):
     """
     Number of tokens below zero, after postpaid costs.
     """
-    retry_after: float
+    retry_after_seconds: float
     """
     Seconds until the bucket has a token.
     """
-    reset_after: float
+    reset_after_seconds: float
     """
     Seconds until the bucket is full.
     """
@@ -4629,12 +4458,55 @@ class MitigationList(TypedDict):
     """
 
 
+class Movement(TypedDict):
+    """
+    A stored movement of a SKU.
+    """
+
+    version: int
+    """
+    The version of the stock level after the movement.
+    """
+    kind: MovementKind
+    """
+    The kind of the movement.
+    """
+    location: NotRequired[str | None]
+    """
+    Code of the location whose units changed; `null` for backordered units.
+    """
+    on_hand_delta: int
+    """
+    The change of `on_hand`.
+    """
+    reserved_delta: int
+    """
+    The change of `reserved`.
+    """
+    confirmed_delta: int
+    """
+    The change of `confirmed`.
+    """
+    reservation_id: NotRequired[str | None]
+    """
+    The reservation that caused the movement.
+    """
+    reason: NotRequired[str | None]
+    """
+    Human-readable reason.
+    """
+    at: str
+    """
+    Time of the movement, by the database's clock.
+    """
+
+
 class MovementPage(TypedDict):
     """
     Page of the ledger of a SKU.
     """
 
-    items: list[LedgerEntry]
+    items: list[Movement]
     """
     Movements, newest first.
     """
@@ -4690,6 +4562,33 @@ class PageVariant(Variant):
     """
 
 
+class ProductDetails(ProductSummary):
+    """
+    A product without its variants.
+    """
+
+    description: str
+    """
+    Description as plain text; can be empty. Escape it before you insert it into a page.
+    """
+    description_html: NotRequired[str | None]
+    """
+    Formatted description. It is sanitized, so that a page can insert it as it is.
+    """
+    seo_title: NotRequired[str | None]
+    """
+    Title for search engines.
+    """
+    seo_description: NotRequired[str | None]
+    """
+    Summary for search engines.
+    """
+    images: list[Image]
+    """
+    Images in order. One that is not ready has no `url`.
+    """
+
+
 class ProductInput(TypedDict):
     """
     A new product with its variants.
@@ -4721,7 +4620,7 @@ class ProductInput(TypedDict):
     """
     Summary for search engines: 1 to 1,000 characters.
     """
-    status: NotRequired[Status]
+    status: NotRequired[ProductStatus]
     """
     Status; the default is `draft`.
     """
@@ -4788,6 +4687,29 @@ class ProductInput(TypedDict):
     stock: NotRequired[VariantCount]
 
 
+class ProductItem(ProductSummary):
+    """
+    A product in a list.
+    """
+
+    images: list[Image]
+    """
+    Up to two ready images, starting with those that show `variant`.
+    """
+    variant_count: int
+    """
+    Number of variants.
+    """
+    variant: Variant
+    """
+    The first variant, or in a search the best match. It has no `description`.
+    """
+    price_range: PriceRange
+    """
+    Prices of the variants.
+    """
+
+
 class ProductLink(TypedDict):
     """
     The fields needed to name a product and link to it.
@@ -4805,9 +4727,28 @@ class ProductLink(TypedDict):
     """
     Its name.
     """
-    status: Status
+    status: ProductStatus
     """
     Its status.
+    """
+
+
+class ProductPage(ProductDetails):
+    """
+    A product with everything that its page shows.
+    """
+
+    availability: Availability
+    """
+    Best availability of any enabled variant.
+    """
+    breadcrumbs: list[CategoryLink]
+    """
+    The main category with its ancestors, from the top level down; empty without a category.
+    """
+    variants: list[PageVariant]
+    """
+    Variants by position, at most 2,048.
     """
 
 
@@ -4842,7 +4783,7 @@ class ProductPatch(TypedDict):
     """
     Summary for search engines: 1 to 1,000 characters.
     """
-    status: NotRequired[Status]
+    status: NotRequired[ProductStatus]
     """
     Status; the default is `draft`.
     """
@@ -4914,58 +4855,6 @@ class ProductPatch(TypedDict):
     stock: NotRequired[VariantCount]
 
 
-class ProductSummary(TypedDict):
-    """
-    The fields that a product has both on its page and in a list.
-    """
-
-    id: str
-    """
-    Id, a UUIDv7.
-    """
-    slug: str
-    """
-    Unique name for URLs.
-    """
-    name: str
-    """
-    Name.
-    """
-    status: Status
-    """
-    Status; only active products are public.
-    """
-    categories: list[str]
-    """
-    Keys of its categories. The first one is the main category.
-    """
-    options: list[ProductOption]
-    """
-    The options that tell its variants apart, in order.
-    """
-    attributes: Attributes
-    """
-    Further properties by name.
-    """
-    private_attributes: NotRequired[Attributes]
-    """
-    Attributes that only callers with `catalog:write` get.
-    """
-    version: int
-    """
-    Version: 1 for a new product. It rises with every change of the product, its variants or its images, and when a sale starts or
-    ends, but not with its stock.
-    """
-    created_at: str
-    """
-    Time of creation.
-    """
-    updated_at: str
-    """
-    Time of the change to this version.
-    """
-
-
 class Reservation(TypedDict):
     """
     A reservation of units.
@@ -4975,7 +4864,7 @@ class Reservation(TypedDict):
     """
     The id, a UUIDv7.
     """
-    state: State
+    state: ReservationState
     """
     The state.
     """
@@ -5092,22 +4981,56 @@ class RunbookResult(TypedDict):
     """
 
 
-class ScheduleDefinition(TypedDict):
+class SearchItem(ProductItem):
     """
-    Times and job of a schedule, at most 4 KiB.
+    A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants.
     """
 
-    cron: str
+    availability: Availability
     """
-    Cron expression: minute, hour, day of the month, month and day of the week.
+    Best availability among the matching variants.
     """
-    time_zone: NotRequired[str]
+
+
+class SearchPage(TypedDict):
     """
-    IANA time zone of the expression; default `UTC`.
+    A page of a search.
     """
-    job: JobInput
+
+    items: list[SearchItem]
     """
-    Job to enqueue, as for `POST /v1/jobs` but without `run_at`.
+    Products in order.
+    """
+    total: int
+    """
+    Number of items on all pages.
+    """
+    similar: list[SearchItem]
+    """
+    Products that meet the filters but lack one of the words in `q`, or match less well than the items, for example only in their
+    description. They fill the first page up to `limit`, best first, and are not counted in `total` or the facets.
+    """
+    category: NotRequired[SearchedCategory | None]
+    unmatched_filters: list[UnmatchedFilter]
+    """
+    Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters.
+    """
+    facets: list[Facet]
+    """
+    The requested facets. One for an attribute that no match has is empty.
+    """
+    price_range: NotRequired[PriceRange | None]
+    corrected_words: list[Correction]
+    """
+    Words of `q` that look like typos, with the words that were used instead. Both are in lower case and without accents.
+    """
+    dropped_words: list[str]
+    """
+    Words of `q` that were left out, because no product has all words. Small words such as `for` are optional, and are not listed.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    `cursor` for the next page; `null` on the last page.
     """
 
 
@@ -5151,6 +5074,19 @@ class ShopFileReport(TypedDict):
     ignored_columns: list[str]
     """
     Headers of the columns that have values and are not imported.
+    """
+
+
+class SkippedJob(TypedDict):
+    """
+    Job that was not changed.
+    """
+
+    id: str
+    reason: SkippedReason
+    duplicate_of: NotRequired[str | None]
+    """
+    Id of the job with the same unique key.
     """
 
 
@@ -5277,86 +5213,6 @@ class StockPage(TypedDict):
     """
 
 
-class Subscription(TypedDict):
-    """
-    A subscription.
-    """
-
-    name: str
-    """
-    Name in the configuration, or in the path of the request that created it.
-    """
-    url: str
-    """
-    URL without its password. For a webhook, only the origin is shown.
-    """
-    header_names: list[str]
-    """
-    Names of its custom headers, in lowercase.
-    """
-    types: list[EventPattern]
-    """
-    Event types that it gets.
-    """
-    window: NotRequired[int | None]
-    """
-    Maximum number of concurrent requests; `null` for a broker.
-    """
-    created_by: NotRequired[str | None]
-    """
-    Credentials that created it; `null` for a subscription from the configuration, which the API cannot change.
-    """
-    updated_by: NotRequired[str | None]
-    """
-    Credentials that last changed it or rotated its secret; `null` for a subscription from the configuration.
-    """
-    url_set_by: NotRequired[str | None]
-    """
-    Credentials that chose its current URL; `null` for a subscription from the configuration.
-    """
-    secret_set_by: NotRequired[str | None]
-    """
-    Credentials that generated its current signing secret, and so have seen it; `null` for a subscription from the configuration.
-    """
-    paused: bool
-    """
-    Whether the switch `subscription.NAME` or `subscriptions` is disabled.
-    """
-    gone: bool
-    """
-    Whether the receiver has responded with `410 Gone`. Events then wait until the subscription is resumed or gets another URL.
-    """
-    retry_at: NotRequired[str | None]
-    """
-    End of the pause that the receiver has asked for with `Retry-After`.
-    """
-    connection: ConnectionState
-    """
-    Result of the last attempt to send.
-    """
-    backlog: int
-    """
-    Number of events after the saved cursor. Only the next 10,000 changes are counted.
-    """
-    lag_seconds: NotRequired[float | None]
-    """
-    Age of the oldest of these events; `null` if they have left the change feed.
-    """
-    failed_events: int
-    """
-    Number of undelivered events that were set aside because they kept failing, counted up to 10,000. They are not in `backlog`.
-    """
-    last_error: NotRequired[LastError | None]
-
-
-class SubscriptionList(TypedDict):
-    """
-    Subscriptions, by name.
-    """
-
-    items: list[Subscription]
-
-
 class Suggestion(TypedDict):
     """
     A mitigation for the cause.
@@ -5396,12 +5252,19 @@ class Suggestion(TypedDict):
     """
 
 
-class SwitchList(TypedDict):
+class UniqueInput(TypedDict):
     """
-    Switches of one server.
+    Unique key. While a job is in scope, a second job with the same queue, kind and key is not enqueued.
     """
 
-    items: list[SwitchView]
+    key: str
+    """
+    Key that is unique among the jobs of this kind in this queue.
+    """
+    scope: NotRequired[UniqueScope]
+    """
+    States in which the job prevents duplicates; default `unfinished`.
+    """
 
 
 class VariantItem(Variant):
@@ -5431,6 +5294,78 @@ class VariantList(TypedDict):
     """
 
 
+class Webhook(TypedDict):
+    """
+    A destination of events. A webhook in the configuration can send to a broker instead of an HTTP endpoint.
+    """
+
+    name: str
+    """
+    Name in the configuration, or in the path of the request that created it.
+    """
+    url: str
+    """
+    URL without its password. For an HTTP endpoint, only the origin is shown.
+    """
+    header_names: list[str]
+    """
+    Names of its custom headers, in lowercase.
+    """
+    types: list[EventPattern]
+    """
+    Event types that it gets.
+    """
+    window: NotRequired[int | None]
+    """
+    Maximum number of concurrent requests; `null` for a broker.
+    """
+    created_by: NotRequired[str | None]
+    """
+    Credentials that created it; `null` for a webhook from the configuration, which the API cannot change.
+    """
+    updated_by: NotRequired[str | None]
+    """
+    Credentials that last changed it or rotated its secret; `null` for a webhook from the configuration.
+    """
+    url_set_by: NotRequired[str | None]
+    """
+    Credentials that chose its current URL; `null` for a webhook from the configuration.
+    """
+    secret_set_by: NotRequired[str | None]
+    """
+    Credentials that generated its current signing secret, and so have seen it; `null` for a webhook from the configuration.
+    """
+    paused: bool
+    """
+    Whether the switch `webhook.NAME` or `webhooks` is disabled.
+    """
+    gone: bool
+    """
+    Whether the receiver has responded with `410 Gone`. Events then wait until the webhook is resumed or gets another URL.
+    """
+    retry_at: NotRequired[str | None]
+    """
+    End of the pause that the receiver has asked for with `Retry-After`.
+    """
+    connection: ConnectionState
+    """
+    Result of the last attempt to send.
+    """
+    backlog: int
+    """
+    Number of events after the saved cursor. Only the next 10,000 changes are counted.
+    """
+    lag_seconds: NotRequired[float | None]
+    """
+    Age of the oldest of these events; `null` if they have left the change feed.
+    """
+    failed_events: int
+    """
+    Number of undelivered events that were set aside because they kept failing, counted up to 10,000. They are not in `backlog`.
+    """
+    last_error: NotRequired[LastError | None]
+
+
 class WebhookInput(TypedDict):
     """
     A webhook.
@@ -5438,7 +5373,7 @@ class WebhookInput(TypedDict):
 
     url: NotRequired[str]
     """
-    URL that gets the events. Its address must be public, or in `webhooks.allowed_networks`. Responses show only its origin.
+    URL that gets the events. Its address must be public, or in `events.allowed_networks`. Responses show only its origin.
     It is required for a new webhook; without it, an existing one keeps its URL.
     """
     types: list[EventPattern]
@@ -5454,6 +5389,14 @@ class WebhookInput(TypedDict):
     Up to five headers for every request, such as a gateway's token. Responses show only their names. Without this field, a webhook
     keeps its headers; `{}` removes them. If it has any, a change of the URL requires this field.
     """
+
+
+class WebhookList(TypedDict):
+    """
+    Webhooks, by name.
+    """
+
+    items: list[Webhook]
 
 
 class RejectedItem(TypedDict):
@@ -5515,18 +5458,26 @@ class ImportReport(TypedDict):
     """
 
 
-class ChangePage(TypedDict):
+class ChangedJobs(TypedDict):
     """
-    Page of changes.
+    Result of one batch.
     """
 
-    items: list[ChangeView]
+    dry_run: bool
     """
-    Up to 500 changes. Changes with the same `key` are in commit order. The list is empty if nothing changed during the wait.
+    Whether the request was a dry run.
     """
-    next_cursor: str
+    jobs: list[str]
     """
-    `after` for the next request. It is never `null`.
+    Jobs that this batch changes, oldest first. The list can be empty even if more batches follow.
+    """
+    left: list[SkippedJob]
+    """
+    Selected jobs that stay as they are.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    `cursor` for the next batch; `null` after the last one.
     """
 
 
@@ -5653,6 +5604,171 @@ class Incident(TypedDict):
     exemplar: NotRequired[Exemplar | None]
 
 
+class Job(TypedDict):
+    """
+    Job in any state.
+    """
+
+    id: str
+    kind: str
+    """
+    Kind of the job, which selects the handler.
+    """
+    queue: str
+    """
+    Name of the queue.
+    """
+    priority: int
+    """
+    Priority from 0 (highest) to 9.
+    """
+    state: JobState
+    args: Any
+    """
+    Arguments of the job.
+    """
+    result: Any
+    """
+    Result that the worker returned with the completion; otherwise `null`.
+    """
+    producer: NotRequired[str | None]
+    """
+    Credentials that enqueued the job or created its schedule, such as `key:ID`, or `role:NAME` for the SQL function; `null` for
+    other jobs.
+    """
+    input: str
+    """
+    Hash of the job's input, which is the unit of quarantine. Only jobs that process the same content, such as an image, share it.
+    """
+    policy: Policy
+    attempt: int
+    """
+    Number of the last attempt; 0 before the first.
+    """
+    failures: int
+    """
+    Number of failed attempts.
+    """
+    lost_leases: int
+    """
+    Number of expired leases.
+    """
+    alone: bool
+    """
+    Whether the job runs alone or in a smaller group, because a process died on its input.
+    """
+    cancel_requested: bool
+    """
+    Whether the job is to be cancelled.
+    """
+    progress: NotRequired[Progress | None]
+    traceparent: NotRequired[str | None]
+    """
+    W3C trace context of the request that enqueued the job.
+    """
+    worker: NotRequired[str | None]
+    """
+    Name of the current or last worker.
+    """
+    created_at: str
+    run_at: str
+    """
+    Earliest start.
+    """
+    started_at: NotRequired[str | None]
+    """
+    Start of the last attempt.
+    """
+    leased_until: NotRequired[str | None]
+    """
+    Expiry of the lease.
+    """
+    finished_at: NotRequired[str | None]
+    reason: NotRequired[JobReason | None]
+    last_reason: NotRequired[JobReason | None]
+    message: NotRequired[str | None]
+    """
+    Error message of a dead letter or a cancelled job.
+    """
+    attempts: list[JobAttempt]
+    """
+    Unsuccessful attempts, the oldest first. Only the last 50 are kept.
+    """
+
+
+class JobInput(TypedDict):
+    """
+    Job to enqueue.
+    """
+
+    kind: str
+    """
+    Kind of the job, which selects the handler.
+    """
+    queue: str
+    """
+    Name of the queue.
+    """
+    args: NotRequired[Any]
+    """
+    Arguments for the worker: any JSON value of at most 64 KiB. Put larger data into an object store, and send its key.
+    """
+    priority: NotRequired[int | None]
+    """
+    Priority from 0 (highest) to 9; default 4.
+    """
+    run_at: NotRequired[str | None]
+    """
+    Earliest start; default now.
+    """
+    delay_seconds: NotRequired[int | None]
+    """
+    Delay before the job starts, at most ten years. Cannot be combined with `run_at`.
+    """
+    unique: NotRequired[UniqueInput | None]
+    policy: NotRequired[PolicyInput]
+    """
+    Limits and retries.
+    """
+
+
+class JobPage(TypedDict):
+    """
+    Page of jobs.
+    """
+
+    items: list[Job]
+    """
+    Jobs, the newest first. A page can have fewer jobs than `limit`, or none, even if more pages follow.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    `cursor` for the next page; `null` on the last page.
+    """
+
+
+class JobsInput(TypedDict):
+    """
+    Jobs to enqueue.
+    """
+
+    jobs: list[JobInput]
+    """
+    Jobs, with the fields of `POST /v1/jobs`.
+    """
+
+
+class ListedProduct(ProductItem):
+    """
+    A product in a list, with all its variants on request.
+    """
+
+    variants: NotRequired[list[PageVariant]]
+    """
+    With `details=true`: all variants by position, with their private fields.
+    """
+
+
 class Offer(TypedDict):
     """
     Price and availability of a variant.
@@ -5698,179 +5814,6 @@ class OfferList(TypedDict):
     """
 
 
-class ProductDetails(ProductSummary):
-    """
-    A product without its variants.
-    """
-
-    description: str
-    """
-    Description as plain text; can be empty. Escape it before you insert it into a page.
-    """
-    description_html: NotRequired[str | None]
-    """
-    Formatted description. It is sanitized, so that a page can insert it as it is.
-    """
-    seo_title: NotRequired[str | None]
-    """
-    Title for search engines.
-    """
-    seo_description: NotRequired[str | None]
-    """
-    Summary for search engines.
-    """
-    images: list[Image]
-    """
-    Images in order. One that is not ready has no `url`.
-    """
-
-
-class ProductItem(ProductSummary):
-    """
-    A product in a list.
-    """
-
-    images: list[Image]
-    """
-    Up to two ready images, starting with those that show `variant`.
-    """
-    variant_count: int
-    """
-    Number of variants.
-    """
-    variant: Variant
-    """
-    The first variant, or in a search the best match. It has no `description`.
-    """
-    price_range: PriceRange
-    """
-    Prices of the variants.
-    """
-
-
-class ProductPage(ProductDetails):
-    """
-    A product with everything that its page shows.
-    """
-
-    availability: Availability
-    """
-    Best availability of any enabled variant.
-    """
-    breadcrumbs: list[CategoryLink]
-    """
-    The main category with its ancestors, from the top level down; empty without a category.
-    """
-    variants: list[PageVariant]
-    """
-    Variants by position, at most 2,048.
-    """
-
-
-class Schedule(TypedDict):
-    """
-    Recurring job.
-    """
-
-    name: str
-    definition: NotRequired[ScheduleDefinition | None]
-    producer: NotRequired[str | None]
-    """
-    Credentials that created the schedule; `null` for a schedule from the configuration.
-    """
-    next_run_at: NotRequired[str | None]
-    """
-    Next time at which a job is enqueued.
-    """
-
-
-class ScheduleList(TypedDict):
-    """
-    All schedules of the caller.
-    """
-
-    items: list[Schedule]
-    """
-    Schedules from the configuration, and then the others by name.
-    """
-
-
-class SearchItem(ProductItem):
-    """
-    A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants.
-    """
-
-    availability: Availability
-    """
-    Best availability among the matching variants.
-    """
-
-
-class SearchPage(TypedDict):
-    """
-    A page of a search.
-    """
-
-    items: list[SearchItem]
-    """
-    Products in order.
-    """
-    total: int
-    """
-    Number of items on all pages.
-    """
-    similar: list[SearchItem]
-    """
-    Products that meet the filters but lack one of the words in `q`, or match less well than the items, for example only in their
-    description. They fill the first page up to `limit`, best first, and are not counted in `total` or the facets.
-    """
-    category: NotRequired[SearchedCategory | None]
-    unmatched_filters: list[UnmatchedFilter]
-    """
-    Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters.
-    """
-    facets: list[Facet]
-    """
-    The requested facets. One for an attribute that no match has is empty.
-    """
-    price_range: NotRequired[PriceRange | None]
-    corrected_words: list[Correction]
-    """
-    Words of `q` that look like typos, with the words that were used instead. Both are in lower case and without accents.
-    """
-    dropped_words: list[str]
-    """
-    Words of `q` that were left out, because no product has all words. Small words such as `for` are optional, and are not listed.
-    """
-    next_cursor: NotRequired[str | None]
-    """
-    `cursor` for the next page; `null` on the last page.
-    """
-
-
-class StoredSubscription(TypedDict):
-    """
-    A subscription that was created or replaced.
-    """
-
-    subscription: Subscription
-    secret: NotRequired[str | None]
-    """
-    The secret that signs the requests. It is shown only once, so it is `null` if the subscription keeps its secret.
-    """
-
-
-class ListedProduct(ProductItem):
-    """
-    A product in a list, with all its variants on request.
-    """
-
-    variants: NotRequired[list[PageVariant]]
-    """
-    With `details=true`: all variants by position, with their private fields.
-    """
-
-
 class Product(ProductDetails):
     """
     A product with its variants.
@@ -5910,4 +5853,63 @@ class RelatedProducts(TypedDict):
     items: list[SearchItem]
     """
     Other active products in the main category: the featured ones, and then the newest.
+    """
+
+
+class ScheduleDefinition(TypedDict):
+    """
+    Times and job of a schedule, at most 4 KiB.
+    """
+
+    cron: str
+    """
+    Cron expression: minute, hour, day of the month, month and day of the week.
+    """
+    time_zone: NotRequired[str]
+    """
+    IANA time zone of the expression; default `UTC`.
+    """
+    job: JobInput
+    """
+    Job to enqueue, as for `POST /v1/jobs` but without `run_at`.
+    """
+
+
+class StoredWebhook(TypedDict):
+    """
+    A webhook that was created or updated.
+    """
+
+    webhook: Webhook
+    secret: NotRequired[str | None]
+    """
+    The secret that signs the requests. It is shown only once, so it is `null` if the webhook keeps its secret.
+    """
+
+
+class Schedule(TypedDict):
+    """
+    Recurring job.
+    """
+
+    name: str
+    definition: NotRequired[ScheduleDefinition | None]
+    producer: NotRequired[str | None]
+    """
+    Credentials that created the schedule; `null` for a schedule from the configuration.
+    """
+    next_run_at: NotRequired[str | None]
+    """
+    Next time at which a job is enqueued.
+    """
+
+
+class ScheduleList(TypedDict):
+    """
+    All schedules of the caller.
+    """
+
+    items: list[Schedule]
+    """
+    Schedules from the configuration, and then the others by name.
     """

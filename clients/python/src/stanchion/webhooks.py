@@ -17,7 +17,7 @@ class WebhookError(Exception):
 def verify_webhook(secret: str, body: bytes | str | None, headers: Mapping[str, str]) -> WebhookEvent:
     """Verify the signature and the age of a webhook request, and return its event.
 
-    `secret` is the `whsec_…` secret of the subscription, and `body` must be exactly as it was received.
+    `secret` is the `whsec_…` secret of the webhook, and `body` must be exactly as it was received.
     """
     # Mistakes in the receiver must not look like forged requests.
     if not secret or secret == "whsec_":

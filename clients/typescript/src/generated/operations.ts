@@ -163,7 +163,7 @@ export class Operations extends Transport {
    *
    * Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing.
    */
-  replaceCategory(key: string, body: schema.CategoryInput, options?: RequestOptions): Promise<schema.Category> {
+  putCategory(key: string, body: schema.CategoryInput, options?: RequestOptions): Promise<schema.Category> {
     return this.send({ method: "PUT", path: `/v1/categories/${segment(key)}`, retry: "never", returns: "json", body }, options);
   }
 
@@ -211,7 +211,7 @@ export class Operations extends Transport {
    * The server sends normal traffic to itself for 12 minutes. The fault starts once this traffic has run without a fault for 40
    * seconds, and ends after five minutes. A second request replaces the fault and extends the traffic without a gap.
    */
-  startDrill(body: schema.DrillInput, options?: RequestOptions): Promise<void> {
+  putDrill(body: schema.DrillInput, options?: RequestOptions): Promise<void> {
     return this.send({ method: "PUT", path: `/v1/drill`, retry: "never", returns: "json", body }, options);
   }
 
@@ -336,7 +336,7 @@ export class Operations extends Transport {
    * Each job has its own result. A job with an expired lease or an invalid item does not affect the others. Repeating the request is
    * safe.
    */
-  completeJobs(body: schema.Completions, options?: RequestOptions): Promise<schema.CompletionResults> {
+  completeJobs(body: schema.CompletionsInput, options?: RequestOptions): Promise<schema.CompletionResults> {
     return this.send({ method: "POST", path: `/v1/jobs/complete`, retry: "safe", returns: "json", body }, options);
   }
 
@@ -410,7 +410,7 @@ export class Operations extends Transport {
    * Requires the job's lease. The retry policy and the reason decide whether the job is retried; the response contains the decision.
    * 409 `lease-lost` means that the lease has expired or the job has ended; nothing was changed.
    */
-  failJob(id: string, body: schema.FailInput, options?: RequestOptions): Promise<schema.Failed> {
+  failJob(id: string, body: schema.FailInput, options?: RequestOptions): Promise<schema.FailedJob> {
     return this.send({ method: "POST", path: `/v1/jobs/${segment(id)}/fail`, retry: "never", returns: "json", body }, options);
   }
 
@@ -420,7 +420,7 @@ export class Operations extends Transport {
    * Requires the job's lease. Send a heartbeat well before the lease expires. A lease cannot be extended beyond the attempt's timeout:
    * the attempt then ends as a timeout, and the response is 409 `lease-lost`.
    */
-  extendJobLease(id: string, body: schema.HeartbeatInput, options?: RequestOptions): Promise<schema.HeartbeatView> {
+  extendJobLease(id: string, body: schema.HeartbeatInput, options?: RequestOptions): Promise<schema.HeartbeatResult> {
     return this.send({ method: "POST", path: `/v1/jobs/${segment(id)}/heartbeat`, retry: "safe", returns: "json", body }, options);
   }
 
@@ -431,7 +431,7 @@ export class Operations extends Transport {
    * trace, and its failures and quarantine are cleared. A job that was quarantined runs alone, with no other jobs on its worker. Only
    * dead letters accept `edit`.
    */
-  requeueJob(id: string, body?: schema.RetryInput, options?: RequestOptions): Promise<schema.Job> {
+  retryJob(id: string, body?: schema.RetryInput, options?: RequestOptions): Promise<schema.Job> {
     return this.send({ method: "POST", path: `/v1/jobs/${segment(id)}/retry`, retry: "never", returns: "json", body }, options);
   }
 
@@ -522,7 +522,7 @@ export class Operations extends Transport {
    * With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those
    * that an operator needs during an incident.
    */
-  updateLimit(name: string, body: schema.LimitInput, options?: RequestOptions & Partial<Conditional>): Promise<schema.Limit> {
+  putLimit(name: string, body: schema.LimitInput, options?: RequestOptions & Partial<Conditional>): Promise<schema.Limit> {
     return this.send(
       { method: "PUT", path: `/v1/limits/${segment(name)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
       options,
@@ -589,7 +589,7 @@ export class Operations extends Transport {
    * The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change applies to this server immediately and
    * to all others within two seconds. Limits from the configuration file can have overrides too.
    */
-  setOverride(name: string, body: schema.OverrideInput, options: RequestOptions & Query<"set_override">): Promise<void> {
+  putOverride(name: string, body: schema.OverrideInput, options: RequestOptions & Query<"put_override">): Promise<void> {
     return this.send(
       { method: "PUT", path: `/v1/limits/${segment(name)}/override`, retry: "never", returns: "json", body, options: ["key"] },
       options,
@@ -636,7 +636,7 @@ export class Operations extends Transport {
    *
    * A new priority applies to later reservations. Existing ones keep their allocations.
    */
-  replaceLocation(code: string, body: schema.LocationInput, options?: RequestOptions): Promise<schema.Location> {
+  putLocation(code: string, body: schema.LocationInput, options?: RequestOptions): Promise<schema.Location> {
     return this.send({ method: "PUT", path: `/v1/locations/${segment(code)}`, retry: "never", returns: "json", body }, options);
   }
 
@@ -652,16 +652,16 @@ export class Operations extends Transport {
   /**
    * List the history of mitigations and switches (`GET /v1/mitigation-history`).
    */
-  listAuditTrail(options?: RequestOptions & Query<"list_audit_trail">): Promise<schema.GuardChangePage> {
+  listMitigationHistory(options?: RequestOptions & Query<"list_mitigation_history">): Promise<schema.GuardChangePage> {
     return this.send(
       { method: "GET", path: `/v1/mitigation-history`, retry: "safe", returns: "json", options: ["limit", "cursor"] },
       options,
     );
   }
 
-  /** Iterates over the items of all pages of {@link listAuditTrail}. */
-  iterateAuditTrail(options?: RequestOptions & Query<"list_audit_trail">): AsyncGenerator<schema.GuardChange, void> {
-    return paginate((next) => this.listAuditTrail({ ...options, ...next }));
+  /** Iterates over the items of all pages of {@link listMitigationHistory}. */
+  iterateMitigationHistory(options?: RequestOptions & Query<"list_mitigation_history">): AsyncGenerator<schema.GuardChange, void> {
+    return paginate((next) => this.listMitigationHistory({ ...options, ...next }));
   }
 
   /**
@@ -679,10 +679,10 @@ export class Operations extends Transport {
    * The mitigation takes effect on this server immediately, even if the database is unavailable. If the database is available, all
    * other servers follow within one second. Repeating the request restarts the time to live.
    */
-  startMitigation(
+  putMitigation(
     name: string,
     body: schema.MitigationInput,
-    options?: RequestOptions & Query<"start_mitigation">,
+    options?: RequestOptions & Query<"put_mitigation">,
   ): Promise<schema.GuardResult> {
     return this.send(
       { method: "PUT", path: `/v1/mitigations/${segment(name)}`, retry: "never", returns: "json", body, options: ["dry_run"] },
@@ -695,7 +695,7 @@ export class Operations extends Transport {
    *
    * As when it started, the change applies to this server immediately and reaches the other servers through the database.
    */
-  endMitigation(name: string, options?: RequestOptions & Query<"end_mitigation">): Promise<schema.GuardResult> {
+  deleteMitigation(name: string, options?: RequestOptions & Query<"delete_mitigation">): Promise<schema.GuardResult> {
     return this.send(
       { method: "DELETE", path: `/v1/mitigations/${segment(name)}`, retry: "never", returns: "json", options: ["reason", "author"] },
       options,
@@ -776,7 +776,7 @@ export class Operations extends Transport {
    * `price` that you have not changed. And each field that it has is replaced as a whole, so an attribute that is missing from
    * `attributes` is removed. Fields and variants that the body omits stay as they are, so saving a public page loses nothing private.
    */
-  replaceProduct(product: string, body: schema.ProductPatch, options: RequestOptions & Conditional): Promise<schema.Product> {
+  putProduct(product: string, body: schema.ProductPatch, options: RequestOptions & Conditional): Promise<schema.Product> {
     return this.send(
       { method: "PUT", path: `/v1/products/${segment(product)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
       options,
@@ -960,7 +960,7 @@ export class Operations extends Transport {
    */
   confirmReservation(
     id: string,
-    body?: schema.Confirmation,
+    body?: schema.ConfirmationInput,
     options?: RequestOptions & Idempotent & Partial<Conditional>,
   ): Promise<schema.Reservation> {
     return this.send(
@@ -986,7 +986,7 @@ export class Operations extends Transport {
    */
   fulfillReservation(
     id: string,
-    body?: schema.Fulfillment,
+    body?: schema.FulfillmentInput,
     options?: RequestOptions & Idempotent & Partial<Conditional>,
   ): Promise<schema.Reservation> {
     return this.send(
@@ -1024,7 +1024,7 @@ export class Operations extends Transport {
    */
   returnReservation(
     id: string,
-    body: schema.Return,
+    body: schema.ReturnInput,
     options?: RequestOptions & Idempotent & Partial<Conditional>,
   ): Promise<schema.Reservation> {
     return this.send(
@@ -1144,7 +1144,7 @@ export class Operations extends Transport {
    * A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to avoid
    * overwriting someone else's edit.
    */
-  replaceSynonyms(body: schema.Synonyms, options?: RequestOptions & Partial<Conditional>): Promise<schema.Synonyms> {
+  putSynonyms(body: schema.Synonyms, options?: RequestOptions & Partial<Conditional>): Promise<schema.Synonyms> {
     return this.send({ method: "PUT", path: `/v1/search/synonyms`, retry: "never", returns: "json", body, options: ["ifMatch"] }, options);
   }
 
@@ -1160,7 +1160,7 @@ export class Operations extends Transport {
    *
    * All prices have this currency, so it cannot change while a product exists.
    */
-  replaceShop(body: schema.ShopInput, options?: RequestOptions): Promise<schema.Shop> {
+  putShop(body: schema.ShopInput, options?: RequestOptions): Promise<schema.Shop> {
     return this.send({ method: "PUT", path: `/v1/shop`, retry: "never", returns: "json", body }, options);
   }
 
@@ -1229,7 +1229,7 @@ export class Operations extends Transport {
    * The threshold applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the
    * response has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability changes.
    */
-  replaceStockSettings(body: schema.StockSettings, options?: RequestOptions): Promise<schema.StockSettings> {
+  putStockSettings(body: schema.StockSettings, options?: RequestOptions): Promise<schema.StockSettings> {
     return this.send({ method: "PUT", path: `/v1/stock-settings`, retry: "never", returns: "json", body }, options);
   }
 
@@ -1262,7 +1262,11 @@ export class Operations extends Transport {
    * the stock is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response and changes
    * nothing.
    */
-  adjustStock(sku: string, body: schema.Adjustment, options?: RequestOptions & Idempotent & Partial<Conditional>): Promise<schema.Stock> {
+  adjustStock(
+    sku: string,
+    body: schema.AdjustmentInput,
+    options?: RequestOptions & Idempotent & Partial<Conditional>,
+  ): Promise<schema.Stock> {
     return this.send(
       { method: "POST", path: `/v1/stock/${segment(sku)}/adjustments`, retry: "keyed", returns: "json", body, options: ["ifMatch"] },
       options,
@@ -1283,7 +1287,7 @@ export class Operations extends Transport {
   }
 
   /** Iterates over the items of all pages of {@link listMovements}. */
-  iterateMovements(sku: string, options?: RequestOptions & Query<"list_movements">): AsyncGenerator<schema.LedgerEntry, void> {
+  iterateMovements(sku: string, options?: RequestOptions & Query<"list_movements">): AsyncGenerator<schema.Movement, void> {
     return paginate((next) => this.listMovements(sku, { ...options, ...next }));
   }
 
@@ -1293,7 +1297,11 @@ export class Operations extends Transport {
    * Reservations keep their locations, so moving promised units leaves the first location short. Both movements are stored together or
    * not at all. With an `Idempotency-Key`, a retry returns the first response and changes nothing.
    */
-  transferStock(sku: string, body: schema.Transfer, options?: RequestOptions & Idempotent & Partial<Conditional>): Promise<schema.Stock> {
+  transferStock(
+    sku: string,
+    body: schema.TransferInput,
+    options?: RequestOptions & Idempotent & Partial<Conditional>,
+  ): Promise<schema.Stock> {
     return this.send(
       { method: "POST", path: `/v1/stock/${segment(sku)}/transfers`, retry: "keyed", returns: "json", body, options: ["ifMatch"] },
       options,
@@ -1301,143 +1309,10 @@ export class Operations extends Transport {
   }
 
   /**
-   * List the subscriptions (`GET /v1/subscriptions`).
-   *
-   * Without `ops`, you see a subscription only if you have the scopes for its event types. To pause a subscription, disable the switch
-   * `subscription.NAME`. Its events then wait in the change feed.
-   */
-  listSubscriptions(options?: RequestOptions): Promise<schema.SubscriptionList> {
-    return this.send({ method: "GET", path: `/v1/subscriptions`, retry: "safe", returns: "json" }, options);
-  }
-
-  /**
-   * Get a subscription (`GET /v1/subscriptions/{name}`).
-   *
-   * Without `ops`, you also need the scopes for the event types.
-   */
-  getSubscription(name: string, options?: RequestOptions): Promise<schema.Subscription> {
-    return this.send({ method: "GET", path: `/v1/subscriptions/${segment(name)}`, retry: "safe", returns: "json" }, options);
-  }
-
-  /**
-   * Create or replace a webhook (`PUT /v1/subscriptions/{name}`).
-   *
-   * A new subscription gets all changes after this request. A replaced one keeps its secret and its waiting events. The caller also
-   * needs the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories,
-   * `stock:read` for stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the
-   * response with the secret was lost, rotate the secret.
-   *
-   * Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a webhook
-   * requires that scope too.
-   */
-  putSubscription(name: string, body: schema.WebhookInput, options?: RequestOptions): Promise<schema.StoredSubscription> {
-    return this.send({ method: "PUT", path: `/v1/subscriptions/${segment(name)}`, retry: "never", returns: "json", body }, options);
-  }
-
-  /**
-   * Delete a webhook (`DELETE /v1/subscriptions/{name}`).
-   *
-   * Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the event types.
-   */
-  deleteSubscription(name: string, options?: RequestOptions): Promise<void> {
-    return this.send({ method: "DELETE", path: `/v1/subscriptions/${segment(name)}`, retry: "never", returns: "json" }, options);
-  }
-
-  /**
-   * List a webhook's recent delivery attempts (`GET /v1/subscriptions/{name}/attempts`).
-   *
-   * An attempt appears within about a second. Broker subscriptions have no such log. You also need the scopes for the subscription's
-   * event types.
-   */
-  listSubscriptionAttempts(name: string, options?: RequestOptions): Promise<schema.DeliveryAttemptList> {
-    return this.send({ method: "GET", path: `/v1/subscriptions/${segment(name)}/attempts`, retry: "safe", returns: "json" }, options);
-  }
-
-  /**
-   * List a subscription's failed events (`GET /v1/subscriptions/{name}/failed-events`).
-   *
-   * These events kept failing while others were delivered. They are retried for a day. Resume the subscription to send them again.
-   * Once the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the scopes for
-   * the subscription's event types.
-   */
-  listFailedEvents(name: string, options?: RequestOptions & Query<"list_failed_events">): Promise<schema.FailedEventPage> {
-    return this.send(
-      {
-        method: "GET",
-        path: `/v1/subscriptions/${segment(name)}/failed-events`,
-        retry: "safe",
-        returns: "json",
-        options: ["limit", "cursor"],
-      },
-      options,
-    );
-  }
-
-  /** Iterates over the items of all pages of {@link listFailedEvents}. */
-  iterateFailedEvents(name: string, options?: RequestOptions & Query<"list_failed_events">): AsyncGenerator<schema.FailedEvent, void> {
-    return paginate((next) => this.listFailedEvents(name, { ...options, ...next }));
-  }
-
-  /**
-   * Replay events (`POST /v1/subscriptions/{name}/replay`).
-   *
-   * Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are still
-   * waiting are never skipped. You also need the scopes for the event types, and `ops` if the subscription is defined in the
-   * configuration.
-   */
-  replayEvents(name: string, body: schema.EventReplayInput, options?: RequestOptions): Promise<schema.Subscription> {
-    return this.send({ method: "POST", path: `/v1/subscriptions/${segment(name)}/replay`, retry: "never", returns: "json", body }, options);
-  }
-
-  /**
-   * Resume a subscription (`POST /v1/subscriptions/{name}/resume`).
-   *
-   * Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those whose
-   * automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you also need
-   * the scopes for the event types.
-   */
-  resumeSubscription(name: string, options?: RequestOptions): Promise<schema.Subscription> {
-    return this.send({ method: "POST", path: `/v1/subscriptions/${segment(name)}/resume`, retry: "never", returns: "json" }, options);
-  }
-
-  /**
-   * Rotate a webhook's secret (`POST /v1/subscriptions/{name}/rotate-secret`).
-   *
-   * During the overlap, each request is signed with both the new secret and the earlier ones, so the receiver can switch at any time.
-   * You also need the scopes for the event types.
-   */
-  rotateSubscriptionSecret(name: string, body?: schema.RotationInput, options?: RequestOptions): Promise<schema.WebhookSecret> {
-    return this.send(
-      { method: "POST", path: `/v1/subscriptions/${segment(name)}/rotate-secret`, retry: "never", returns: "json", body },
-      options,
-    );
-  }
-
-  /**
-   * Skip a subscription's waiting events (`POST /v1/subscriptions/{name}/skip`).
-   *
-   * The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A
-   * paused subscription stays paused.
-   */
-  skipEvents(name: string, options?: RequestOptions): Promise<schema.Subscription> {
-    return this.send({ method: "POST", path: `/v1/subscriptions/${segment(name)}/skip`, retry: "never", returns: "json" }, options);
-  }
-
-  /**
-   * Send a test event (`POST /v1/subscriptions/{name}/test`).
-   *
-   * Sends one `subscription.test` event and returns the result, even if the receiver fails. The event is not retried. You also need
-   * the scopes for the event types, and `ops` if the webhook is defined in the configuration.
-   */
-  testSubscription(name: string, options?: RequestOptions): Promise<schema.DeliveryAttempt> {
-    return this.send({ method: "POST", path: `/v1/subscriptions/${segment(name)}/test`, retry: "never", returns: "json" }, options);
-  }
-
-  /**
    * List the switches (`GET /v1/switches`).
    *
-   * Each job queue has a switch named `queue.NAME`. The list includes the switches for the image queues, sources and subscriptions,
-   * and every switch that has been set. This endpoint works while the database is unavailable.
+   * Each job queue has a switch named `queue.NAME`. The list includes the switches for the image queues, sources and webhooks, and
+   * every switch that has been set. This endpoint works while the database is unavailable.
    */
   listSwitches(options?: RequestOptions): Promise<schema.SwitchList> {
     return this.send({ method: "GET", path: `/v1/switches`, retry: "safe", returns: "json" }, options);
@@ -1449,7 +1324,7 @@ export class Operations extends Transport {
    * The value reaches the other servers in the same way as a mitigation. A mitigation that sets the same switch takes precedence until
    * it ends.
    */
-  updateSwitch(name: string, body: schema.SwitchInput, options?: RequestOptions): Promise<schema.GuardResult> {
+  putSwitch(name: string, body: schema.SwitchInput, options?: RequestOptions): Promise<schema.GuardResult> {
     return this.send({ method: "PUT", path: `/v1/switches/${segment(name)}`, retry: "never", returns: "json", body }, options);
   }
 
@@ -1487,7 +1362,7 @@ export class Operations extends Transport {
    * Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored, and so is a `price` that you have
    * not changed. Each field that the body has is replaced as a whole, and the others stay as they are.
    */
-  replaceVariant(id: string, body: schema.VariantPatch, options: RequestOptions & Conditional): Promise<schema.Variant> {
+  putVariant(id: string, body: schema.VariantPatch, options: RequestOptions & Conditional): Promise<schema.Variant> {
     return this.send(
       { method: "PUT", path: `/v1/variants/${segment(id)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
       options,
@@ -1538,5 +1413,131 @@ export class Operations extends Transport {
   /** Iterates over the items of all pages of {@link listPriceChanges}. */
   iteratePriceChanges(id: string, options?: RequestOptions & Query<"list_price_changes">): AsyncGenerator<schema.PriceChange, void> {
     return paginate((next) => this.listPriceChanges(id, { ...options, ...next }));
+  }
+
+  /**
+   * List the webhooks (`GET /v1/webhooks`).
+   *
+   * Without `ops`, you see a webhook only if you have the scopes for its event types. To pause a webhook, disable the switch
+   * `webhook.NAME`. Its events then wait in the change feed.
+   */
+  listWebhooks(options?: RequestOptions): Promise<schema.WebhookList> {
+    return this.send({ method: "GET", path: `/v1/webhooks`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Get a webhook (`GET /v1/webhooks/{name}`).
+   *
+   * Without `ops`, you also need the scopes for the event types.
+   */
+  getWebhook(name: string, options?: RequestOptions): Promise<schema.Webhook> {
+    return this.send({ method: "GET", path: `/v1/webhooks/${segment(name)}`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * Create or update a webhook (`PUT /v1/webhooks/{name}`).
+   *
+   * A new webhook gets all changes after this request. An existing one keeps its secret and its waiting events. The caller also needs
+   * the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories,
+   * `stock:read` for stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the
+   * response with the secret was lost, rotate the secret.
+   *
+   * Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a webhook
+   * requires that scope too.
+   */
+  putWebhook(name: string, body: schema.WebhookInput, options?: RequestOptions): Promise<schema.StoredWebhook> {
+    return this.send({ method: "PUT", path: `/v1/webhooks/${segment(name)}`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * Delete a webhook (`DELETE /v1/webhooks/{name}`).
+   *
+   * Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the event types.
+   */
+  deleteWebhook(name: string, options?: RequestOptions): Promise<void> {
+    return this.send({ method: "DELETE", path: `/v1/webhooks/${segment(name)}`, retry: "never", returns: "json" }, options);
+  }
+
+  /**
+   * List a webhook's recent delivery attempts (`GET /v1/webhooks/{name}/attempts`).
+   *
+   * An attempt appears within about a second. Deliveries to a broker are not logged. You also need the scopes for the webhook's event
+   * types.
+   */
+  listWebhookAttempts(name: string, options?: RequestOptions): Promise<schema.DeliveryAttemptList> {
+    return this.send({ method: "GET", path: `/v1/webhooks/${segment(name)}/attempts`, retry: "safe", returns: "json" }, options);
+  }
+
+  /**
+   * List a webhook's failed events (`GET /v1/webhooks/{name}/failed-events`).
+   *
+   * These events kept failing while others were delivered. They are retried for a day. Resume the webhook to send them again. Once the
+   * oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the scopes for the
+   * webhook's event types.
+   */
+  listFailedEvents(name: string, options?: RequestOptions & Query<"list_failed_events">): Promise<schema.FailedEventPage> {
+    return this.send(
+      { method: "GET", path: `/v1/webhooks/${segment(name)}/failed-events`, retry: "safe", returns: "json", options: ["limit", "cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link listFailedEvents}. */
+  iterateFailedEvents(name: string, options?: RequestOptions & Query<"list_failed_events">): AsyncGenerator<schema.FailedEvent, void> {
+    return paginate((next) => this.listFailedEvents(name, { ...options, ...next }));
+  }
+
+  /**
+   * Replay events (`POST /v1/webhooks/{name}/replay`).
+   *
+   * Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are still
+   * waiting are never skipped. You also need the scopes for the event types, and `ops` if the webhook is defined in the configuration.
+   */
+  replayEvents(name: string, body: schema.EventReplayInput, options?: RequestOptions): Promise<schema.Webhook> {
+    return this.send({ method: "POST", path: `/v1/webhooks/${segment(name)}/replay`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
+   * Resume a webhook (`POST /v1/webhooks/{name}/resume`).
+   *
+   * Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those whose
+   * automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you also need
+   * the scopes for the event types.
+   */
+  resumeWebhook(name: string, options?: RequestOptions): Promise<schema.Webhook> {
+    return this.send({ method: "POST", path: `/v1/webhooks/${segment(name)}/resume`, retry: "never", returns: "json" }, options);
+  }
+
+  /**
+   * Rotate a webhook's secret (`POST /v1/webhooks/{name}/rotate-secret`).
+   *
+   * During the overlap, each request is signed with both the new secret and the earlier ones, so the receiver can switch at any time.
+   * You also need the scopes for the event types.
+   */
+  rotateWebhookSecret(name: string, body?: schema.RotationInput, options?: RequestOptions): Promise<schema.WebhookSecret> {
+    return this.send(
+      { method: "POST", path: `/v1/webhooks/${segment(name)}/rotate-secret`, retry: "never", returns: "json", body },
+      options,
+    );
+  }
+
+  /**
+   * Skip a webhook's waiting events (`POST /v1/webhooks/{name}/skip`).
+   *
+   * The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A
+   * paused webhook stays paused.
+   */
+  skipEvents(name: string, options?: RequestOptions): Promise<schema.Webhook> {
+    return this.send({ method: "POST", path: `/v1/webhooks/${segment(name)}/skip`, retry: "never", returns: "json" }, options);
+  }
+
+  /**
+   * Send a test event (`POST /v1/webhooks/{name}/test`).
+   *
+   * Sends one `webhook.test` event and returns the result, even if the receiver fails. The event is not retried. You also need the
+   * scopes for the event types, and `ops` if the webhook is defined in the configuration.
+   */
+  testWebhook(name: string, options?: RequestOptions): Promise<schema.DeliveryAttempt> {
+    return this.send({ method: "POST", path: `/v1/webhooks/${segment(name)}/test`, retry: "never", returns: "json" }, options);
   }
 }

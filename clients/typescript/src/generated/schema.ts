@@ -243,7 +243,7 @@ export interface paths {
          * Create or update a category
          * @description Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing.
          */
-        put: operations["replace_category"];
+        put: operations["put_category"];
         post?: never;
         /**
          * Delete an empty category
@@ -294,7 +294,7 @@ export interface paths {
          * @description The server sends normal traffic to itself for 12 minutes. The fault starts once this traffic has run without a fault for 40 seconds, and
          *     ends after five minutes. A second request replaces the fault and extends the traffic without a gap.
          */
-        put: operations["start_drill"];
+        put: operations["put_drill"];
         post?: never;
         delete?: never;
         options?: never;
@@ -662,7 +662,7 @@ export interface paths {
          *     its failures and quarantine are cleared. A job that was quarantined runs alone, with no other jobs on its worker. Only dead letters
          *     accept `edit`.
          */
-        post: operations["requeue_job"];
+        post: operations["retry_job"];
         delete?: never;
         options?: never;
         head?: never;
@@ -799,7 +799,7 @@ export interface paths {
          *     With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those that an
          *     operator needs during an incident.
          */
-        put: operations["update_limit"];
+        put: operations["put_limit"];
         post?: never;
         /**
          * Delete a rate limit
@@ -886,7 +886,7 @@ export interface paths {
          * @description The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change applies to this server immediately and to all
          *     others within two seconds. Limits from the configuration file can have overrides too.
          */
-        put: operations["set_override"];
+        put: operations["put_override"];
         post?: never;
         /**
          * Delete a bucket key's override
@@ -948,7 +948,7 @@ export interface paths {
          * Create or update a location
          * @description A new priority applies to later reservations. Existing ones keep their allocations.
          */
-        put: operations["replace_location"];
+        put: operations["put_location"];
         post?: never;
         /**
          * Delete an empty location
@@ -968,7 +968,7 @@ export interface paths {
             cookie?: never;
         };
         /** List the history of mitigations and switches */
-        get: operations["list_audit_trail"];
+        get: operations["list_mitigation_history"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1010,13 +1010,13 @@ export interface paths {
          * @description The mitigation takes effect on this server immediately, even if the database is unavailable. If the database is available, all other
          *     servers follow within one second. Repeating the request restarts the time to live.
          */
-        put: operations["start_mitigation"];
+        put: operations["put_mitigation"];
         post?: never;
         /**
          * End a mitigation early
          * @description As when it started, the change applies to this server immediately and reaches the other servers through the database.
          */
-        delete: operations["end_mitigation"];
+        delete: operations["delete_mitigation"];
         options?: never;
         head?: never;
         patch?: never;
@@ -1098,7 +1098,7 @@ export interface paths {
          *     that you have not changed. And each field that it has is replaced as a whole, so an attribute that is missing from `attributes` is
          *     removed. Fields and variants that the body omits stay as they are, so saving a public page loses nothing private.
          */
-        put: operations["replace_product"];
+        put: operations["put_product"];
         post?: never;
         /**
          * Delete a product
@@ -1478,7 +1478,7 @@ export interface paths {
          * @description A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to avoid
          *     overwriting someone else's edit.
          */
-        put: operations["replace_synonyms"];
+        put: operations["put_synonyms"];
         post?: never;
         delete?: never;
         options?: never;
@@ -1499,7 +1499,7 @@ export interface paths {
          * Set the shop's currency
          * @description All prices have this currency, so it cannot change while a product exists.
          */
-        put: operations["replace_shop"];
+        put: operations["put_shop"];
         post?: never;
         delete?: never;
         options?: never;
@@ -1591,7 +1591,7 @@ export interface paths {
          * @description The threshold applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the response
          *     has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability changes.
          */
-        put: operations["replace_stock_settings"];
+        put: operations["put_stock_settings"];
         post?: never;
         delete?: never;
         options?: never;
@@ -1686,210 +1686,6 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/subscriptions": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List the subscriptions
-         * @description Without `ops`, you see a subscription only if you have the scopes for its event types. To pause a subscription, disable the switch
-         *     `subscription.NAME`. Its events then wait in the change feed.
-         */
-        get: operations["list_subscriptions"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/subscriptions/{name}": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * Get a subscription
-         * @description Without `ops`, you also need the scopes for the event types.
-         */
-        get: operations["get_subscription"];
-        /**
-         * Create or replace a webhook
-         * @description A new subscription gets all changes after this request. A replaced one keeps its secret and its waiting events. The caller also needs
-         *     the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories, `stock:read` for
-         *     stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the response with the secret
-         *     was lost, rotate the secret.
-         *
-         *     Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a webhook
-         *     requires that scope too.
-         */
-        put: operations["put_subscription"];
-        post?: never;
-        /**
-         * Delete a webhook
-         * @description Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the event types.
-         */
-        delete: operations["delete_subscription"];
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/subscriptions/{name}/attempts": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List a webhook's recent delivery attempts
-         * @description An attempt appears within about a second. Broker subscriptions have no such log. You also need the scopes for the subscription's event
-         *     types.
-         */
-        get: operations["list_subscription_attempts"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/subscriptions/{name}/failed-events": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        /**
-         * List a subscription's failed events
-         * @description These events kept failing while others were delivered. They are retried for a day. Resume the subscription to send them again. Once
-         *     the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the scopes for the
-         *     subscription's event types.
-         */
-        get: operations["list_failed_events"];
-        put?: never;
-        post?: never;
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/subscriptions/{name}/replay": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Replay events
-         * @description Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are still
-         *     waiting are never skipped. You also need the scopes for the event types, and `ops` if the subscription is defined in the configuration.
-         */
-        post: operations["replay_events"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/subscriptions/{name}/resume": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Resume a subscription
-         * @description Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those whose
-         *     automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you also need the
-         *     scopes for the event types.
-         */
-        post: operations["resume_subscription"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/subscriptions/{name}/rotate-secret": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Rotate a webhook's secret
-         * @description During the overlap, each request is signed with both the new secret and the earlier ones, so the receiver can switch at any time. You
-         *     also need the scopes for the event types.
-         */
-        post: operations["rotate_subscription_secret"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/subscriptions/{name}/skip": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Skip a subscription's waiting events
-         * @description The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
-         *     subscription stays paused.
-         */
-        post: operations["skip_events"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
-    "/v1/subscriptions/{name}/test": {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        get?: never;
-        put?: never;
-        /**
-         * Send a test event
-         * @description Sends one `subscription.test` event and returns the result, even if the receiver fails. The event is not retried. You also need the
-         *     scopes for the event types, and `ops` if the webhook is defined in the configuration.
-         */
-        post: operations["test_subscription"];
-        delete?: never;
-        options?: never;
-        head?: never;
-        patch?: never;
-        trace?: never;
-    };
     "/v1/switches": {
         parameters: {
             query?: never;
@@ -1899,7 +1695,7 @@ export interface paths {
         };
         /**
          * List the switches
-         * @description Each job queue has a switch named `queue.NAME`. The list includes the switches for the image queues, sources and subscriptions, and
+         * @description Each job queue has a switch named `queue.NAME`. The list includes the switches for the image queues, sources and webhooks, and
          *     every switch that has been set. This endpoint works while the database is unavailable.
          */
         get: operations["list_switches"];
@@ -1924,7 +1720,7 @@ export interface paths {
          * @description The value reaches the other servers in the same way as a mitigation. A mitigation that sets the same switch takes precedence until it
          *     ends.
          */
-        put: operations["update_switch"];
+        put: operations["put_switch"];
         post?: never;
         delete?: never;
         options?: never;
@@ -1971,7 +1767,7 @@ export interface paths {
          * @description Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored, and so is a `price` that you have not
          *     changed. Each field that the body has is replaced as a whole, and the others stay as they are.
          */
-        put: operations["replace_variant"];
+        put: operations["put_variant"];
         post?: never;
         /**
          * Delete a variant
@@ -2005,6 +1801,210 @@ export interface paths {
         get: operations["list_price_changes"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/webhooks": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the webhooks
+         * @description Without `ops`, you see a webhook only if you have the scopes for its event types. To pause a webhook, disable the switch
+         *     `webhook.NAME`. Its events then wait in the change feed.
+         */
+        get: operations["list_webhooks"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/webhooks/{name}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Get a webhook
+         * @description Without `ops`, you also need the scopes for the event types.
+         */
+        get: operations["get_webhook"];
+        /**
+         * Create or update a webhook
+         * @description A new webhook gets all changes after this request. An existing one keeps its secret and its waiting events. The caller also needs
+         *     the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories, `stock:read` for
+         *     stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the response with the secret
+         *     was lost, rotate the secret.
+         *
+         *     Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a webhook
+         *     requires that scope too.
+         */
+        put: operations["put_webhook"];
+        post?: never;
+        /**
+         * Delete a webhook
+         * @description Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the event types.
+         */
+        delete: operations["delete_webhook"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/webhooks/{name}/attempts": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List a webhook's recent delivery attempts
+         * @description An attempt appears within about a second. Deliveries to a broker are not logged. You also need the scopes for the webhook's event
+         *     types.
+         */
+        get: operations["list_webhook_attempts"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/webhooks/{name}/failed-events": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List a webhook's failed events
+         * @description These events kept failing while others were delivered. They are retried for a day. Resume the webhook to send them again. Once
+         *     the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the scopes for the
+         *     webhook's event types.
+         */
+        get: operations["list_failed_events"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/webhooks/{name}/replay": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Replay events
+         * @description Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are still
+         *     waiting are never skipped. You also need the scopes for the event types, and `ops` if the webhook is defined in the configuration.
+         */
+        post: operations["replay_events"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/webhooks/{name}/resume": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Resume a webhook
+         * @description Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those whose
+         *     automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you also need the
+         *     scopes for the event types.
+         */
+        post: operations["resume_webhook"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/webhooks/{name}/rotate-secret": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Rotate a webhook's secret
+         * @description During the overlap, each request is signed with both the new secret and the earlier ones, so the receiver can switch at any time. You
+         *     also need the scopes for the event types.
+         */
+        post: operations["rotate_webhook_secret"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/webhooks/{name}/skip": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Skip a webhook's waiting events
+         * @description The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
+         *     webhook stays paused.
+         */
+        post: operations["skip_events"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/webhooks/{name}/test": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Send a test event
+         * @description Sends one `webhook.test` event and returns the result, even if the receiver fails. The event is not retried. You also need the
+         *     scopes for the event types, and `ops` if the webhook is defined in the configuration.
+         */
+        post: operations["test_webhook"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2083,7 +2083,7 @@ export interface components {
             queue_depth?: number | null;
         };
         /** @description A change of the quantity on hand. */
-        Adjustment: {
+        AdjustmentInput: {
             /**
              * Format: int64
              * @description Units to add, or to remove if negative; not 0.
@@ -2162,26 +2162,6 @@ export interface components {
              */
             fulfilled: number;
         };
-        /** @description Unsuccessful attempt. */
-        Attempt: {
-            /**
-             * Format: int32
-             * @description Number of the attempt, starting with 1.
-             */
-            number: number;
-            /** @description Name of the worker. */
-            worker: string;
-            /**
-             * Format: date-time
-             * @description Start; `null` if the job was claimed but not started.
-             */
-            started_at?: string | null;
-            /** Format: date-time */
-            ended_at: string;
-            reason: components["schemas"]["ReasonName"];
-            /** @description Error message. */
-            message: string;
-        };
         /**
          * @description Properties of a product or a variant, sorted by name. A value is a string, a number, a boolean, or an array of up to 64 of these.
          * @example {
@@ -2205,7 +2185,7 @@ export interface components {
              */
             line: number;
             /** @description Reason. */
-            reason: components["schemas"]["Reason"];
+            reason: components["schemas"]["ImportReason"];
         };
         /** @description Speed at which the error budget is used. At a rate of 1 it lasts exactly 30 days. */
         BurnRate: {
@@ -2343,6 +2323,8 @@ export interface components {
          * @enum {string}
          */
         CauseKind: "queueing" | "traffic-drop" | "stalled-consumer" | "client-errors" | "errors" | "slowdown" | "failed-calls" | "related-change" | "repeated-calls" | "slow-dependency" | "pool-exhaustion" | "slow-statement" | "queue-backlog" | "lock-pile-up" | "cold-cache" | "network-delay" | "io-saturation" | "cpu-load" | "garbage-collection" | "memory-pressure" | "log-storm" | "poison-jobs" | "traffic-surge" | "expensive-feature" | "greedy-client" | "hot-sku" | "database-down";
+        /** @description Change of a resource. */
+        Change: components["schemas"]["ProductFeedChange"] | components["schemas"]["StockFeedChange"] | components["schemas"]["ImageFeedChange"] | components["schemas"]["JobFeedChange"] | components["schemas"]["ReservationFeedChange"] | components["schemas"]["CategoryFeedChange"] | components["schemas"]["ShortageFeedChange"];
         /**
          * @description Kind of a change.
          * @enum {string}
@@ -2351,12 +2333,10 @@ export interface components {
         /** @description Page of changes. */
         ChangePage: {
             /** @description Up to 500 changes. Changes with the same `key` are in commit order. The list is empty if nothing changed during the wait. */
-            items: components["schemas"]["ChangeView"][];
+            items: components["schemas"]["Change"][];
             /** @description `after` for the next request. It is never `null`. */
             next_cursor: string;
         };
-        /** @description Change of a resource. */
-        ChangeView: components["schemas"]["ProductFeedChange"] | components["schemas"]["StockFeedChange"] | components["schemas"]["ImageFeedChange"] | components["schemas"]["JobFeedChange"] | components["schemas"]["ReservationFeedChange"] | components["schemas"]["CategoryFeedChange"] | components["schemas"]["ShortageFeedChange"];
         /** @description Result of one batch. */
         ChangedJobs: {
             /** @description Whether the request was a dry run. */
@@ -2364,7 +2344,7 @@ export interface components {
             /** @description Jobs that this batch changes, oldest first. The list can be empty even if more batches follow. */
             jobs: string[];
             /** @description Selected jobs that stay as they are. */
-            left: components["schemas"]["SkippedView"][];
+            left: components["schemas"]["SkippedJob"][];
             /**
              * Format: uuid
              * @description `cursor` for the next batch; `null` after the last one.
@@ -2420,11 +2400,11 @@ export interface components {
             checks?: components["schemas"]["Check"][] | null;
         };
         /** @description Decision of one limit, or the decisions of several limits. */
-        CheckResponse: components["schemas"]["DecisionView"] | {
+        CheckResponse: components["schemas"]["LimitDecision"] | {
             /** @description Whether all tokens were taken. Otherwise only postpaid costs were. */
             allowed: boolean;
             /** @description Decisions in the order of the checks. */
-            decisions: components["schemas"]["DecisionView"][];
+            decisions: components["schemas"]["LimitDecision"][];
         };
         /** @description Request for jobs. */
         ClaimInput: {
@@ -2456,7 +2436,7 @@ export interface components {
             kinds?: string[];
         };
         /** @description Claimed job. */
-        ClaimedView: {
+        ClaimedJob: {
             /**
              * Format: uuid
              * @description Id of the job. It is the same for all attempts, so it can be used as an idempotency key for other services.
@@ -2517,7 +2497,7 @@ export interface components {
         /** @description Claimed jobs. */
         Claims: {
             /** @description Empty if no job was available. */
-            jobs: components["schemas"]["ClaimedView"][];
+            jobs: components["schemas"]["ClaimedJob"][];
         };
         /** @description Load of a class of requests. */
         ClassLoad: {
@@ -2557,7 +2537,7 @@ export interface components {
              */
             id: string;
             /** @description Always `completed`. */
-            state: components["schemas"]["StateName"];
+            state: components["schemas"]["JobState"];
         };
         /** @description Job to complete, with the proof that the worker has its lease. */
         Completion: {
@@ -2597,7 +2577,7 @@ export interface components {
             results: components["schemas"]["CompletionResult"][];
         };
         /** @description Jobs to complete. */
-        Completions: {
+        CompletionsInput: {
             /** @description Jobs to complete, each with its `attempt` and `lease`. */
             jobs: components["schemas"]["Completion"][];
         };
@@ -2621,7 +2601,7 @@ export interface components {
          */
         ConfidenceLevel: "high" | "medium" | "low";
         /** @description The paid units of a reservation. */
-        Confirmation: {
+        ConfirmationInput: {
             /** @description The paid lines, with at most the reserved quantity of each. The rest is released. Omit the field to confirm all lines. */
             lines?: components["schemas"]["Line"][];
         };
@@ -2724,33 +2704,6 @@ export interface components {
              */
             queues?: string[] | null;
         };
-        /** @description Decision of a limit. */
-        DecisionView: {
-            /** @description Whether the call is allowed. It is the same for all checks of a request. */
-            allowed: boolean;
-            /** @description Name of the limit. */
-            limit: string;
-            /**
-             * Format: int64
-             * @description Number of whole tokens left.
-             */
-            remaining: number;
-            /**
-             * Format: double
-             * @description Seconds until the next attempt can succeed; 0 if this limit did not deny the call.
-             */
-            retry_after: number;
-            /**
-             * Format: double
-             * @description Seconds until the bucket is full.
-             */
-            reset_after: number;
-            /**
-             * Format: int64
-             * @description Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
-             */
-            bound: number;
-        };
         /** @description A request to a webhook. */
         DeliveryAttempt: {
             /**
@@ -2776,7 +2729,7 @@ export interface components {
             duration_ms: number;
             /** @description Reason why there was no response. */
             error?: string | null;
-            /** @description The first 500 characters of the response. Always `null` for a subscription from the configuration, or with custom headers. */
+            /** @description The first 500 characters of the response. Always `null` for a webhook from the configuration, or with custom headers. */
             response?: string | null;
         };
         /** @description Recent requests to a webhook. */
@@ -2965,27 +2918,6 @@ export interface components {
              */
             retry_after_seconds?: number | null;
         };
-        /** @description State of a job after a failed attempt. */
-        Failed: {
-            /**
-             * Format: uuid
-             * @description Id of the job.
-             */
-            id: string;
-            /** @description `waiting` if the job is retried; otherwise `parked`, `dead` or `cancelled`. */
-            state: components["schemas"]["StateName"];
-            /**
-             * Format: date-time
-             * @description Earliest start of the next attempt.
-             */
-            run_at: string;
-            /**
-             * Format: int32
-             * @description Number of failed attempts.
-             */
-            failures: number;
-            reason?: components["schemas"]["ReasonName"] | null;
-        };
         /** @description An event that was set aside because it kept failing while others were delivered. */
         FailedEvent: {
             /** @description Id of the event. */
@@ -3003,7 +2935,7 @@ export interface components {
             failed_at: string;
             /**
              * Format: date-time
-             * @description Time of the next attempt; `null` if the automatic retries have ended. Resume the subscription to send it again.
+             * @description Time of the next attempt; `null` if the automatic retries have ended. Resume the webhook to send it again.
              */
             retry_at?: string | null;
         };
@@ -3013,6 +2945,27 @@ export interface components {
             items: components["schemas"]["FailedEvent"][];
             /** @description `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
+        };
+        /** @description State of a job after a failed attempt. */
+        FailedJob: {
+            /**
+             * Format: uuid
+             * @description Id of the job.
+             */
+            id: string;
+            /** @description `waiting` if the job is retried; otherwise `parked`, `dead` or `cancelled`. */
+            state: components["schemas"]["JobState"];
+            /**
+             * Format: date-time
+             * @description Earliest start of the next attempt.
+             */
+            run_at: string;
+            /**
+             * Format: int32
+             * @description Number of failed attempts.
+             */
+            failures: number;
+            reason?: components["schemas"]["JobReason"] | null;
         };
         /** @description Failures that start in the same service with the same message. */
         FailureGroup: {
@@ -3096,7 +3049,7 @@ export interface components {
             cursor: string;
         };
         /** @description A shipment. */
-        Fulfillment: {
+        FulfillmentInput: {
             /** @description The shipped units. Omit the field to ship all unshipped units that are on the shelf. */
             lines?: components["schemas"]["Line"][];
             /**
@@ -3194,7 +3147,7 @@ export interface components {
             progress?: components["schemas"]["ProgressInput"] | null;
         };
         /** @description Response to a heartbeat. */
-        HeartbeatView: {
+        HeartbeatResult: {
             /** @description Whether the job is to be cancelled. If so, stop it and send `fail` with the reason `given_back`. */
             cancel_requested: boolean;
         };
@@ -3343,6 +3296,17 @@ export interface components {
             /** @description The variant's SKU, unless the whole product is missing. */
             sku?: string | null;
         };
+        /** @description Reason why a line is rejected. */
+        ImportReason: "too_long" | "not_utf8" | {
+            /** @description The line is not a JSON object. Contains the reason. */
+            not_a_product: string;
+        } | {
+            /** @description The product has invalid fields. */
+            invalid: components["schemas"]["FieldError"][];
+        } | {
+            /** @description An earlier line has the same SKU. */
+            duplicate_sku: components["schemas"]["EarlierLine"];
+        } | "too_many_skus";
         /** @description Counts of an import. They count variants, except that a line or row without an accepted variant counts once. */
         ImportSummary: {
             /**
@@ -3505,7 +3469,7 @@ export interface components {
             end_reason?: components["schemas"]["MitigationEnd"] | null;
             /**
              * Format: int32
-             * @description `data.version` of the event that announces this entry to subscriptions; `null` if it is not announced.
+             * @description `data.version` of the event that announces this entry to webhooks; `null` if it is not announced.
              */
             announcement?: number | null;
         };
@@ -3578,7 +3542,7 @@ export interface components {
          * @description Random part of a delay.
          * @enum {string}
          */
-        JitterName: "full" | "equal" | "none";
+        Jitter: "full" | "equal" | "none";
         /** @description Job in any state. */
         Job: {
             /** Format: uuid */
@@ -3592,7 +3556,7 @@ export interface components {
              * @description Priority from 0 (highest) to 9.
              */
             priority: number;
-            state: components["schemas"]["StateName"];
+            state: components["schemas"]["JobState"];
             /** @description Arguments of the job. */
             args: unknown;
             /** @description Result that the worker returned with the completion; otherwise `null`. */
@@ -3604,7 +3568,7 @@ export interface components {
             producer?: string | null;
             /** @description Hash of the job's input, which is the unit of quarantine. Only jobs that process the same content, such as an image, share it. */
             input: string;
-            policy: components["schemas"]["PolicyView"];
+            policy: components["schemas"]["Policy"];
             /**
              * Format: int32
              * @description Number of the last attempt; 0 before the first.
@@ -3648,23 +3612,43 @@ export interface components {
             leased_until?: string | null;
             /** Format: date-time */
             finished_at?: string | null;
-            reason?: components["schemas"]["ReasonName"] | null;
-            last_reason?: components["schemas"]["ReasonName"] | null;
+            reason?: components["schemas"]["JobReason"] | null;
+            last_reason?: components["schemas"]["JobReason"] | null;
             /** @description Error message of a dead letter or a cancelled job. */
             message?: string | null;
             /** @description Unsuccessful attempts, the oldest first. Only the last 50 are kept. */
-            attempts: components["schemas"]["Attempt"][];
+            attempts: components["schemas"]["JobAttempt"][];
+        };
+        /** @description Unsuccessful attempt. */
+        JobAttempt: {
+            /**
+             * Format: int32
+             * @description Number of the attempt, starting with 1.
+             */
+            number: number;
+            /** @description Name of the worker. */
+            worker: string;
+            /**
+             * Format: date-time
+             * @description Start; `null` if the job was claimed but not started.
+             */
+            started_at?: string | null;
+            /** Format: date-time */
+            ended_at: string;
+            reason: components["schemas"]["JobReason"];
+            /** @description Error message. */
+            message: string;
         };
         /** @description Filter for jobs. A missing field matches all. */
         JobFilter: {
             /** @description State of the job. The default is `dead`, except that a cancellation takes all unfinished jobs. */
-            state?: components["schemas"]["StateName"];
+            state?: components["schemas"]["JobState"];
             /** @description Name of the queue. */
             queue?: string;
             /** @description Kind of the job. */
             kind?: string;
             /** @description Reason why the job became a dead letter. */
-            reason?: components["schemas"]["ReasonName"];
+            reason?: components["schemas"]["JobReason"];
             /** @description `input` of the job. */
             input?: string;
         };
@@ -3711,6 +3695,8 @@ export interface components {
              */
             next_cursor?: string | null;
         };
+        /** @enum {string} */
+        JobReason: "error" | "permanent" | "arguments" | "panic" | "timeout" | "out_of_memory" | "crash" | "lost_lease" | "poison" | "cancelled" | "given_back" | "snoozed" | "unknown_kind";
         /** @description Selection of jobs, by either `ids` or a `filter`. */
         JobSelection: {
             /** @description Ids of the jobs. */
@@ -3729,6 +3715,8 @@ export interface components {
             /** @description Whether to return the selected jobs without changing them. */
             dry_run?: boolean;
         };
+        /** @enum {string} */
+        JobState: "waiting" | "running" | "parked" | "completed" | "dead" | "cancelled";
         /** @description Jobs to enqueue. */
         JobsInput: {
             /** @description Jobs, with the fields of `POST /v1/jobs`. */
@@ -3831,45 +3819,6 @@ export interface components {
             /** @description Description of the failure, with the next step if there is one. */
             message: string;
         };
-        /** @description A stored movement of a SKU. */
-        LedgerEntry: {
-            /**
-             * Format: int64
-             * @description The version of the stock level after the movement.
-             */
-            version: number;
-            /** @description The kind of the movement. */
-            kind: components["schemas"]["MovementKind"];
-            /** @description Code of the location whose units changed; `null` for backordered units. */
-            location?: string | null;
-            /**
-             * Format: int64
-             * @description The change of `on_hand`.
-             */
-            on_hand_delta: number;
-            /**
-             * Format: int64
-             * @description The change of `reserved`.
-             */
-            reserved_delta: number;
-            /**
-             * Format: int64
-             * @description The change of `confirmed`.
-             */
-            confirmed_delta: number;
-            /**
-             * Format: uuid
-             * @description The reservation that caused the movement.
-             */
-            reservation_id?: string | null;
-            /** @description Human-readable reason. */
-            reason?: string | null;
-            /**
-             * Format: date-time
-             * @description Time of the movement, by the database's clock.
-             */
-            at: string;
-        };
         /** @description Rate limit. */
         Limit: {
             /** @description Name of the limit. */
@@ -3940,18 +3889,45 @@ export interface components {
              * Format: double
              * @description Seconds until the bucket has a token.
              */
-            retry_after: number;
+            retry_after_seconds: number;
             /**
              * Format: double
              * @description Seconds until the bucket is full.
              */
-            reset_after: number;
+            reset_after_seconds: number;
         };
         /**
          * @description Callers that are limited.
          * @enum {string}
          */
         LimitCallers: "anonymous" | "authenticated" | "all";
+        /** @description Decision of a limit. */
+        LimitDecision: {
+            /** @description Whether the call is allowed. It is the same for all checks of a request. */
+            allowed: boolean;
+            /** @description Name of the limit. */
+            limit: string;
+            /**
+             * Format: int64
+             * @description Number of whole tokens left.
+             */
+            remaining: number;
+            /**
+             * Format: double
+             * @description Seconds until the next attempt can succeed; 0 if this limit did not deny the call.
+             */
+            retry_after_seconds: number;
+            /**
+             * Format: double
+             * @description Seconds until the bucket is full.
+             */
+            reset_after_seconds: number;
+            /**
+             * Format: int64
+             * @description Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
+             */
+            bound: number;
+        };
         /** @description Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep their values. */
         LimitInput: {
             rate: components["schemas"]["Rate"];
@@ -4180,6 +4156,45 @@ export interface components {
              */
             decimal: string;
         };
+        /** @description A stored movement of a SKU. */
+        Movement: {
+            /**
+             * Format: int64
+             * @description The version of the stock level after the movement.
+             */
+            version: number;
+            /** @description The kind of the movement. */
+            kind: components["schemas"]["MovementKind"];
+            /** @description Code of the location whose units changed; `null` for backordered units. */
+            location?: string | null;
+            /**
+             * Format: int64
+             * @description The change of `on_hand`.
+             */
+            on_hand_delta: number;
+            /**
+             * Format: int64
+             * @description The change of `reserved`.
+             */
+            reserved_delta: number;
+            /**
+             * Format: int64
+             * @description The change of `confirmed`.
+             */
+            confirmed_delta: number;
+            /**
+             * Format: uuid
+             * @description The reservation that caused the movement.
+             */
+            reservation_id?: string | null;
+            /** @description Human-readable reason. */
+            reason?: string | null;
+            /**
+             * Format: date-time
+             * @description Time of the movement, by the database's clock.
+             */
+            at: string;
+        };
         /**
          * @description The kinds of movements.
          * @enum {string}
@@ -4188,7 +4203,7 @@ export interface components {
         /** @description Page of the ledger of a SKU. */
         MovementPage: {
             /** @description Movements, newest first. */
-            items: components["schemas"]["LedgerEntry"][];
+            items: components["schemas"]["Movement"][];
             /** @description Totals by location of the older movements that `stock.retention_days` has removed; only on the last page. */
             opening_balances?: components["schemas"]["OpeningBalance"][];
             /** @description The SKUs that the variant had before it was renamed, the latest first; only on the last page. */
@@ -4291,6 +4306,35 @@ export interface components {
             /** @description With `details=true` and the scope `stock:read`: the sellable locations that have units. */
             locations?: components["schemas"]["VariantStock"][];
         };
+        /** @description Limits and retries of a job. */
+        Policy: {
+            /**
+             * Format: int32
+             * @description Maximum number of failed attempts.
+             */
+            max_attempts: number;
+            /**
+             * Format: int32
+             * @description Maximum number of expired leases.
+             */
+            max_lost_leases: number;
+            /**
+             * Format: double
+             * @description Timeout of an attempt.
+             */
+            timeout_seconds: number;
+            /**
+             * Format: int64
+             * @description Maximum delay after the first failure.
+             */
+            backoff_base_ms: number;
+            /**
+             * Format: int64
+             * @description Maximum delay after any failure.
+             */
+            backoff_cap_ms: number;
+            jitter: components["schemas"]["Jitter"];
+        };
         /** @description Limits and retries of a job. Missing fields have the default of the kind. */
         PolicyInput: {
             /**
@@ -4318,36 +4362,7 @@ export interface components {
              * @description Maximum delay after any failure, at least `backoff_base_ms`.
              */
             backoff_cap_ms?: number | null;
-            jitter?: components["schemas"]["JitterName"] | null;
-        };
-        /** @description Limits and retries of a job. */
-        PolicyView: {
-            /**
-             * Format: int32
-             * @description Maximum number of failed attempts.
-             */
-            max_attempts: number;
-            /**
-             * Format: int32
-             * @description Maximum number of expired leases.
-             */
-            max_lost_leases: number;
-            /**
-             * Format: double
-             * @description Timeout of an attempt.
-             */
-            timeout_seconds: number;
-            /**
-             * Format: int64
-             * @description Maximum delay after the first failure.
-             */
-            backoff_base_ms: number;
-            /**
-             * Format: int64
-             * @description Maximum delay after any failure.
-             */
-            backoff_cap_ms: number;
-            jitter: components["schemas"]["JitterName"];
+            jitter?: components["schemas"]["Jitter"] | null;
         };
         /** @description Current stock that differs from a count's expected quantity. */
         PresentStock: {
@@ -4495,7 +4510,7 @@ export interface components {
             /** @description Summary for search engines: 1 to 1,000 characters. */
             seo_description?: string | null;
             /** @description Status; the default is `draft`. */
-            status?: components["schemas"]["Status"];
+            status?: components["schemas"]["ProductStatus"];
             /**
              * @description Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
              *     and `Men/Tops` also creates its parent `Men`.
@@ -4581,7 +4596,7 @@ export interface components {
             /** @description Its name. */
             name: string;
             /** @description Its status. */
-            status: components["schemas"]["Status"];
+            status: components["schemas"]["ProductStatus"];
         };
         /** @description A page of products. */
         ProductList: {
@@ -4647,7 +4662,7 @@ export interface components {
             /** @description Summary for search engines: 1 to 1,000 characters. */
             seo_description?: string | null;
             /** @description Status; the default is `draft`. */
-            status?: components["schemas"]["Status"];
+            status?: components["schemas"]["ProductStatus"];
             /**
              * @description Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
              *     and `Men/Tops` also creates its parent `Men`.
@@ -4719,6 +4734,11 @@ export interface components {
             components?: components["schemas"]["Component"][] | null;
             stock?: components["schemas"]["VariantCount"];
         };
+        /**
+         * @description Status of a product.
+         * @enum {string}
+         */
+        ProductStatus: "draft" | "active" | "archived";
         /** @description The fields that a product has both on its page and in a list. */
         ProductSummary: {
             /**
@@ -4734,7 +4754,7 @@ export interface components {
             /** @description Name. */
             name: string;
             /** @description Status; only active products are public. */
-            status: components["schemas"]["Status"];
+            status: components["schemas"]["ProductStatus"];
             /** @description Keys of its categories. The first one is the main category. */
             categories: string[];
             /** @description The options that tell its variants apart, in order. */
@@ -4833,11 +4853,11 @@ export interface components {
             parked: number;
             /**
              * Format: int32
-             * @description Number of completed jobs that `wait` and `run` are calculated from, at most 1,000.
+             * @description Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most 1,000.
              */
             samples: number;
-            wait?: components["schemas"]["Quantiles"] | null;
-            run?: components["schemas"]["Quantiles"] | null;
+            wait_seconds?: components["schemas"]["Quantiles"] | null;
+            run_seconds?: components["schemas"]["Quantiles"] | null;
         };
         /** @description State of the queues. */
         QueueList: {
@@ -4875,19 +4895,6 @@ export interface components {
              */
             period_seconds: number;
         };
-        /** @description Reason why a line is rejected. */
-        Reason: "too_long" | "not_utf8" | {
-            /** @description The line is not a JSON object. Contains the reason. */
-            not_a_product: string;
-        } | {
-            /** @description The product has invalid fields. */
-            invalid: components["schemas"]["FieldError"][];
-        } | {
-            /** @description An earlier line has the same SKU. */
-            duplicate_sku: components["schemas"]["EarlierLine"];
-        } | "too_many_skus";
-        /** @enum {string} */
-        ReasonName: "error" | "permanent" | "arguments" | "panic" | "timeout" | "out_of_memory" | "crash" | "lost_lease" | "poison" | "cancelled" | "given_back" | "snoozed" | "unknown_kind";
         /** @description A condition of the recovery. */
         RecoveryCheck: {
             /** @description The condition, with its current value. */
@@ -4910,7 +4917,7 @@ export interface components {
             items: components["schemas"]["SearchItem"][];
         };
         /** @description An empty object. */
-        Release: Record<string, unknown>;
+        ReleaseInput: Record<string, unknown>;
         /** @description An image in one size and format. */
         Rendition: {
             /**
@@ -4961,7 +4968,7 @@ export interface components {
              */
             id: string;
             /** @description The state. */
-            state: components["schemas"]["State"];
+            state: components["schemas"]["ReservationState"];
             /**
              * Format: int64
              * @description The version. It starts at 1, and increases with each change.
@@ -5050,6 +5057,11 @@ export interface components {
              */
             ttl_seconds?: number | null;
         };
+        /**
+         * @description The state of a reservation.
+         * @enum {string}
+         */
+        ReservationState: "held" | "confirmed" | "fulfilled" | "released" | "expired";
         /** @description Changes of a dead letter before it is requeued. */
         RetryInput: {
             /** @description JSON Merge Patch (RFC 7396) for the arguments. */
@@ -5081,7 +5093,7 @@ export interface components {
             per_second?: number | null;
         };
         /** @description Shipped units that came back. It has either a `location` or `"restock": false`. */
-        Return: {
+        ReturnInput: {
             /** @description The returned units. A bundle comes back with the components that it was sold with. */
             lines: components["schemas"]["Line"][];
             /**
@@ -5185,12 +5197,7 @@ export interface components {
             items: components["schemas"]["Schedule"][];
         };
         /** @enum {string} */
-        Scope: "catalog:read" | "catalog:write" | "stock:read" | "stock:write" | "jobs:read" | "jobs:enqueue" | "jobs:work" | "jobs:admin" | "limits:check" | "limits:admin" | "changes:read" | "subscriptions:admin" | "metrics:read" | "telemetry:write" | "telemetry:peer" | "ops";
-        /**
-         * @description States in which a job prevents duplicates.
-         * @enum {string}
-         */
-        ScopeName: "unstarted" | "unfinished" | "unfinished_or_dead" | "remembered";
+        Scope: "catalog:read" | "catalog:write" | "stock:read" | "stock:write" | "jobs:read" | "jobs:enqueue" | "jobs:work" | "jobs:admin" | "limits:check" | "limits:admin" | "changes:read" | "webhooks:admin" | "metrics:read" | "telemetry:write" | "telemetry:peer" | "ops";
         /** @description A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants. */
         SearchItem: components["schemas"]["ProductItem"] & {
             /** @description Best availability among the matching variants. */
@@ -5344,22 +5351,22 @@ export interface components {
              */
             decimals?: number | null;
         };
-        /**
-         * @description Reason why a job was not changed.
-         * @enum {string}
-         */
-        SkippedReason: "duplicate" | "args_too_large" | "no_match" | "busy";
         /** @description Job that was not changed. */
-        SkippedView: {
+        SkippedJob: {
             /** Format: uuid */
             id: string;
-            why: components["schemas"]["SkippedReason"];
+            reason: components["schemas"]["SkippedReason"];
             /**
              * Format: uuid
              * @description Id of the job with the same unique key.
              */
             duplicate_of?: string | null;
         };
+        /**
+         * @description Reason why a job was not changed.
+         * @enum {string}
+         */
+        SkippedReason: "duplicate" | "args_too_large" | "no_match" | "busy";
         /** @description A source, as one server sees it. */
         Source: {
             /** @description Name in the configuration. */
@@ -5393,18 +5400,6 @@ export interface components {
         SourceList: {
             items: components["schemas"]["Source"][];
         };
-        /**
-         * @description The state of a reservation.
-         * @enum {string}
-         */
-        State: "held" | "confirmed" | "fulfilled" | "released" | "expired";
-        /** @enum {string} */
-        StateName: "waiting" | "running" | "parked" | "completed" | "dead" | "cancelled";
-        /**
-         * @description Status of a product.
-         * @enum {string}
-         */
-        Status: "draft" | "active" | "archived";
         /** @description The stock level of a SKU. */
         Stock: {
             /** @description The SKU. */
@@ -5539,66 +5534,11 @@ export interface components {
             /** @description Whether some SKUs may still have the previous threshold. It is ignored in requests. */
             applying?: boolean;
         };
-        /** @description A subscription that was created or replaced. */
-        StoredSubscription: {
-            subscription: components["schemas"]["Subscription"];
-            /** @description The secret that signs the requests. It is shown only once, so it is `null` if the subscription keeps its secret. */
+        /** @description A webhook that was created or updated. */
+        StoredWebhook: {
+            webhook: components["schemas"]["Webhook"];
+            /** @description The secret that signs the requests. It is shown only once, so it is `null` if the webhook keeps its secret. */
             secret?: string | null;
-        };
-        /** @description A subscription. */
-        Subscription: {
-            /** @description Name in the configuration, or in the path of the request that created it. */
-            name: string;
-            /** @description URL without its password. For a webhook, only the origin is shown. */
-            url: string;
-            /** @description Names of its custom headers, in lowercase. */
-            header_names: string[];
-            /** @description Event types that it gets. */
-            types: components["schemas"]["EventPattern"][];
-            /**
-             * Format: int32
-             * @description Maximum number of concurrent requests; `null` for a broker.
-             */
-            window?: number | null;
-            /** @description Credentials that created it; `null` for a subscription from the configuration, which the API cannot change. */
-            created_by?: string | null;
-            /** @description Credentials that last changed it or rotated its secret; `null` for a subscription from the configuration. */
-            updated_by?: string | null;
-            /** @description Credentials that chose its current URL; `null` for a subscription from the configuration. */
-            url_set_by?: string | null;
-            /** @description Credentials that generated its current signing secret, and so have seen it; `null` for a subscription from the configuration. */
-            secret_set_by?: string | null;
-            /** @description Whether the switch `subscription.NAME` or `subscriptions` is disabled. */
-            paused: boolean;
-            /** @description Whether the receiver has responded with `410 Gone`. Events then wait until the subscription is resumed or gets another URL. */
-            gone: boolean;
-            /**
-             * Format: date-time
-             * @description End of the pause that the receiver has asked for with `Retry-After`.
-             */
-            retry_at?: string | null;
-            /** @description Result of the last attempt to send. */
-            connection: components["schemas"]["ConnectionState"];
-            /**
-             * Format: int64
-             * @description Number of events after the saved cursor. Only the next 10,000 changes are counted.
-             */
-            backlog: number;
-            /**
-             * Format: double
-             * @description Age of the oldest of these events; `null` if they have left the change feed.
-             */
-            lag_seconds?: number | null;
-            /**
-             * Format: int64
-             * @description Number of undelivered events that were set aside because they kept failing, counted up to 10,000. They are not in `backlog`.
-             */
-            failed_events: number;
-            last_error?: components["schemas"]["LastError"] | null;
-        };
-        /** @description Subscriptions, by name. */
-        SubscriptionList: {
-            items: components["schemas"]["Subscription"][];
         };
         /** @description A mitigation for the cause. */
         Suggestion: {
@@ -5633,6 +5573,16 @@ export interface components {
          * @enum {string}
          */
         SuggestionKind: "shed" | "limit" | "disable" | "pause" | "degrade";
+        /** @description A switch. */
+        Switch: {
+            name: string;
+            /** @description Value in effect. */
+            enabled: boolean;
+            /** @description Value without mitigations. */
+            permanently_enabled: boolean;
+            /** @description Name of the mitigation that sets the switch. */
+            mitigation?: string | null;
+        };
         /** @description Permanent value of a switch. */
         SwitchInput: {
             enabled: boolean;
@@ -5643,17 +5593,7 @@ export interface components {
         };
         /** @description Switches of one server. */
         SwitchList: {
-            items: components["schemas"]["SwitchView"][];
-        };
-        /** @description A switch. */
-        SwitchView: {
-            name: string;
-            /** @description Value in effect. */
-            enabled: boolean;
-            /** @description Value without mitigations. */
-            permanently_enabled: boolean;
-            /** @description Name of the mitigation that sets the switch. */
-            mitigation?: string | null;
+            items: components["schemas"]["Switch"][];
         };
         /** @description All synonyms of the shop. */
         Synonyms: {
@@ -5679,7 +5619,7 @@ export interface components {
          */
         Topic: "product" | "stock" | "image" | "job" | "reservation" | "category" | "shortage";
         /** @description A move of units from one location to another. */
-        Transfer: {
+        TransferInput: {
             /**
              * @description Code of the location that loses the units.
              * @example default
@@ -5710,8 +5650,13 @@ export interface components {
              */
             key: string;
             /** @description States in which the job prevents duplicates; default `unfinished`. */
-            scope?: components["schemas"]["ScopeName"];
+            scope?: components["schemas"]["UniqueScope"];
         };
+        /**
+         * @description States in which a job prevents duplicates.
+         * @enum {string}
+         */
+        UniqueScope: "unstarted" | "unfinished" | "unfinished_or_dead" | "remembered";
         /** @description A filter that matches nothing, whatever the rest of the request. */
         UnmatchedFilter: {
             /** @description Name of the query parameter, such as `category`. */
@@ -5983,10 +5928,61 @@ export interface components {
              */
             reserved: number;
         };
+        /** @description A destination of events. A webhook in the configuration can send to a broker instead of an HTTP endpoint. */
+        Webhook: {
+            /** @description Name in the configuration, or in the path of the request that created it. */
+            name: string;
+            /** @description URL without its password. For an HTTP endpoint, only the origin is shown. */
+            url: string;
+            /** @description Names of its custom headers, in lowercase. */
+            header_names: string[];
+            /** @description Event types that it gets. */
+            types: components["schemas"]["EventPattern"][];
+            /**
+             * Format: int32
+             * @description Maximum number of concurrent requests; `null` for a broker.
+             */
+            window?: number | null;
+            /** @description Credentials that created it; `null` for a webhook from the configuration, which the API cannot change. */
+            created_by?: string | null;
+            /** @description Credentials that last changed it or rotated its secret; `null` for a webhook from the configuration. */
+            updated_by?: string | null;
+            /** @description Credentials that chose its current URL; `null` for a webhook from the configuration. */
+            url_set_by?: string | null;
+            /** @description Credentials that generated its current signing secret, and so have seen it; `null` for a webhook from the configuration. */
+            secret_set_by?: string | null;
+            /** @description Whether the switch `webhook.NAME` or `webhooks` is disabled. */
+            paused: boolean;
+            /** @description Whether the receiver has responded with `410 Gone`. Events then wait until the webhook is resumed or gets another URL. */
+            gone: boolean;
+            /**
+             * Format: date-time
+             * @description End of the pause that the receiver has asked for with `Retry-After`.
+             */
+            retry_at?: string | null;
+            /** @description Result of the last attempt to send. */
+            connection: components["schemas"]["ConnectionState"];
+            /**
+             * Format: int64
+             * @description Number of events after the saved cursor. Only the next 10,000 changes are counted.
+             */
+            backlog: number;
+            /**
+             * Format: double
+             * @description Age of the oldest of these events; `null` if they have left the change feed.
+             */
+            lag_seconds?: number | null;
+            /**
+             * Format: int64
+             * @description Number of undelivered events that were set aside because they kept failing, counted up to 10,000. They are not in `backlog`.
+             */
+            failed_events: number;
+            last_error?: components["schemas"]["LastError"] | null;
+        };
         /** @description A webhook. */
         WebhookInput: {
             /**
-             * @description URL that gets the events. Its address must be public, or in `webhooks.allowed_networks`. Responses show only its origin.
+             * @description URL that gets the events. Its address must be public, or in `events.allowed_networks`. Responses show only its origin.
              *     It is required for a new webhook; without it, an existing one keeps its URL.
              * @example https://erp.example/hooks/stanchion
              */
@@ -6014,6 +6010,10 @@ export interface components {
             headers?: {
                 [key: string]: string;
             };
+        };
+        /** @description Webhooks, by name. */
+        WebhookList: {
+            items: components["schemas"]["Webhook"][];
         };
         /** @description A new secret. */
         WebhookSecret: {
@@ -6141,7 +6141,7 @@ export interface components {
         };
         NoticeWebhookEvent: {
             /** @enum {string} */
-            type: "feed.gap" | "subscription.test";
+            type: "feed.gap" | "webhook.test";
             specversion: string;
             /** @description The same for each delivery of the event, so use it to drop duplicates. */
             id: string;
@@ -6401,14 +6401,13 @@ export interface components {
 export type AcceptedImage = components['schemas']['AcceptedImage'];
 export type ActiveMitigation = components['schemas']['ActiveMitigation'];
 export type Activity = components['schemas']['Activity'];
-export type Adjustment = components['schemas']['Adjustment'];
+export type AdjustmentInput = components['schemas']['AdjustmentInput'];
 export type AlertInput = components['schemas']['AlertInput'];
 export type AlertNotification = components['schemas']['AlertNotification'];
 export type AlertOutcome = components['schemas']['AlertOutcome'];
 export type AlertResult = components['schemas']['AlertResult'];
 export type AlertResults = components['schemas']['AlertResults'];
 export type Allocation = components['schemas']['Allocation'];
-export type Attempt = components['schemas']['Attempt'];
 export type Attributes = components['schemas']['Attributes'];
 export type Availability = components['schemas']['Availability'];
 export type BadLine = components['schemas']['BadLine'];
@@ -6418,15 +6417,15 @@ export type CategoryInput = components['schemas']['CategoryInput'];
 export type CategoryLink = components['schemas']['CategoryLink'];
 export type CategoryList = components['schemas']['CategoryList'];
 export type CauseKind = components['schemas']['CauseKind'];
+export type Change = components['schemas']['Change'];
 export type ChangeKind = components['schemas']['ChangeKind'];
 export type ChangePage = components['schemas']['ChangePage'];
-export type ChangeView = components['schemas']['ChangeView'];
 export type ChangedJobs = components['schemas']['ChangedJobs'];
 export type Check = components['schemas']['Check'];
 export type CheckInput = components['schemas']['CheckInput'];
 export type CheckResponse = components['schemas']['CheckResponse'];
 export type ClaimInput = components['schemas']['ClaimInput'];
-export type ClaimedView = components['schemas']['ClaimedView'];
+export type ClaimedJob = components['schemas']['ClaimedJob'];
 export type Claims = components['schemas']['Claims'];
 export type ClassLoad = components['schemas']['ClassLoad'];
 export type CompleteInput = components['schemas']['CompleteInput'];
@@ -6434,10 +6433,10 @@ export type CompletedJob = components['schemas']['CompletedJob'];
 export type Completion = components['schemas']['Completion'];
 export type CompletionResult = components['schemas']['CompletionResult'];
 export type CompletionResults = components['schemas']['CompletionResults'];
-export type Completions = components['schemas']['Completions'];
+export type CompletionsInput = components['schemas']['CompletionsInput'];
 export type Component = components['schemas']['Component'];
 export type ConfidenceLevel = components['schemas']['ConfidenceLevel'];
-export type Confirmation = components['schemas']['Confirmation'];
+export type ConfirmationInput = components['schemas']['ConfirmationInput'];
 export type ConnectionState = components['schemas']['ConnectionState'];
 export type Correction = components['schemas']['Correction'];
 export type CountLine = components['schemas']['CountLine'];
@@ -6446,7 +6445,6 @@ export type CountSummary = components['schemas']['CountSummary'];
 export type CountWarning = components['schemas']['CountWarning'];
 export type CreatedKey = components['schemas']['CreatedKey'];
 export type CurrentKey = components['schemas']['CurrentKey'];
-export type DecisionView = components['schemas']['DecisionView'];
 export type DeliveryAttempt = components['schemas']['DeliveryAttempt'];
 export type DeliveryAttemptList = components['schemas']['DeliveryAttemptList'];
 export type DependencyState = components['schemas']['DependencyState'];
@@ -6467,9 +6465,9 @@ export type ExemplarSpan = components['schemas']['ExemplarSpan'];
 export type Facet = components['schemas']['Facet'];
 export type FacetValue = components['schemas']['FacetValue'];
 export type FailInput = components['schemas']['FailInput'];
-export type Failed = components['schemas']['Failed'];
 export type FailedEvent = components['schemas']['FailedEvent'];
 export type FailedEventPage = components['schemas']['FailedEventPage'];
+export type FailedJob = components['schemas']['FailedJob'];
 export type FailureGroup = components['schemas']['FailureGroup'];
 export type FailureReason = components['schemas']['FailureReason'];
 export type Fallback = components['schemas']['Fallback'];
@@ -6477,13 +6475,13 @@ export type FieldChange = components['schemas']['FieldChange'];
 export type FieldError = components['schemas']['FieldError'];
 export type FieldProblem = components['schemas']['FieldProblem'];
 export type FormerSku = components['schemas']['FormerSku'];
-export type Fulfillment = components['schemas']['Fulfillment'];
+export type FulfillmentInput = components['schemas']['FulfillmentInput'];
 export type GuardAction = components['schemas']['GuardAction'];
 export type GuardChange = components['schemas']['GuardChange'];
 export type GuardChangePage = components['schemas']['GuardChangePage'];
 export type GuardResult = components['schemas']['GuardResult'];
 export type HeartbeatInput = components['schemas']['HeartbeatInput'];
-export type HeartbeatView = components['schemas']['HeartbeatView'];
+export type HeartbeatResult = components['schemas']['HeartbeatResult'];
 export type HeldLine = components['schemas']['HeldLine'];
 export type Image = components['schemas']['Image'];
 export type ImageFile = components['schemas']['ImageFile'];
@@ -6494,6 +6492,7 @@ export type ImportForm = components['schemas']['ImportForm'];
 export type ImportLine = components['schemas']['ImportLine'];
 export type ImportMissing = components['schemas']['ImportMissing'];
 export type ImportMissingItem = components['schemas']['ImportMissingItem'];
+export type ImportReason = components['schemas']['ImportReason'];
 export type ImportSummary = components['schemas']['ImportSummary'];
 export type ImportedImages = components['schemas']['ImportedImages'];
 export type ImportedStock = components['schemas']['ImportedStock'];
@@ -6507,22 +6506,25 @@ export type IncidentPage = components['schemas']['IncidentPage'];
 export type IncidentStatus = components['schemas']['IncidentStatus'];
 export type IncidentSummary = components['schemas']['IncidentSummary'];
 export type InitialTokens = components['schemas']['InitialTokens'];
-export type JitterName = components['schemas']['JitterName'];
+export type Jitter = components['schemas']['Jitter'];
 export type Job = components['schemas']['Job'];
+export type JobAttempt = components['schemas']['JobAttempt'];
 export type JobFilter = components['schemas']['JobFilter'];
 export type JobInput = components['schemas']['JobInput'];
 export type JobPage = components['schemas']['JobPage'];
+export type JobReason = components['schemas']['JobReason'];
 export type JobSelection = components['schemas']['JobSelection'];
+export type JobState = components['schemas']['JobState'];
 export type JobsInput = components['schemas']['JobsInput'];
 export type JsonLines = components['schemas']['JsonLines'];
 export type Key = components['schemas']['Key'];
 export type KeyInput = components['schemas']['KeyInput'];
 export type KeyPage = components['schemas']['KeyPage'];
 export type LastError = components['schemas']['LastError'];
-export type LedgerEntry = components['schemas']['LedgerEntry'];
 export type Limit = components['schemas']['Limit'];
 export type LimitBucket = components['schemas']['LimitBucket'];
 export type LimitCallers = components['schemas']['LimitCallers'];
+export type LimitDecision = components['schemas']['LimitDecision'];
 export type LimitInput = components['schemas']['LimitInput'];
 export type LimitList = components['schemas']['LimitList'];
 export type LimitOverride = components['schemas']['LimitOverride'];
@@ -6539,6 +6541,7 @@ export type MitigationEnd = components['schemas']['MitigationEnd'];
 export type MitigationInput = components['schemas']['MitigationInput'];
 export type MitigationList = components['schemas']['MitigationList'];
 export type Money = components['schemas']['Money'];
+export type Movement = components['schemas']['Movement'];
 export type MovementKind = components['schemas']['MovementKind'];
 export type MovementPage = components['schemas']['MovementPage'];
 export type Offer = components['schemas']['Offer'];
@@ -6548,8 +6551,8 @@ export type OverrideInput = components['schemas']['OverrideInput'];
 export type OverrideList = components['schemas']['OverrideList'];
 export type Overview = components['schemas']['Overview'];
 export type PageVariant = components['schemas']['PageVariant'];
+export type Policy = components['schemas']['Policy'];
 export type PolicyInput = components['schemas']['PolicyInput'];
-export type PolicyView = components['schemas']['PolicyView'];
 export type PresentStock = components['schemas']['PresentStock'];
 export type Price = components['schemas']['Price'];
 export type PriceChange = components['schemas']['PriceChange'];
@@ -6566,6 +6569,7 @@ export type ProductList = components['schemas']['ProductList'];
 export type ProductOption = components['schemas']['ProductOption'];
 export type ProductPage = components['schemas']['ProductPage'];
 export type ProductPatch = components['schemas']['ProductPatch'];
+export type ProductStatus = components['schemas']['ProductStatus'];
 export type ProductSummary = components['schemas']['ProductSummary'];
 export type Progress = components['schemas']['Progress'];
 export type ProgressInput = components['schemas']['ProgressInput'];
@@ -6573,12 +6577,10 @@ export type Quantiles = components['schemas']['Quantiles'];
 export type Queue = components['schemas']['Queue'];
 export type QueueList = components['schemas']['QueueList'];
 export type Rate = components['schemas']['Rate'];
-export type Reason = components['schemas']['Reason'];
-export type ReasonName = components['schemas']['ReasonName'];
 export type RecoveryCheck = components['schemas']['RecoveryCheck'];
 export type RefundInput = components['schemas']['RefundInput'];
 export type RelatedProducts = components['schemas']['RelatedProducts'];
-export type Release = components['schemas']['Release'];
+export type ReleaseInput = components['schemas']['ReleaseInput'];
 export type Rendition = components['schemas']['Rendition'];
 export type RenditionFile = components['schemas']['RenditionFile'];
 export type RequestCount = components['schemas']['RequestCount'];
@@ -6586,9 +6588,10 @@ export type Reservation = components['schemas']['Reservation'];
 export type ReservationInput = components['schemas']['ReservationInput'];
 export type ReservationPage = components['schemas']['ReservationPage'];
 export type ReservationPatch = components['schemas']['ReservationPatch'];
+export type ReservationState = components['schemas']['ReservationState'];
 export type RetryInput = components['schemas']['RetryInput'];
 export type RetrySelection = components['schemas']['RetrySelection'];
-export type Return = components['schemas']['Return'];
+export type ReturnInput = components['schemas']['ReturnInput'];
 export type RotationInput = components['schemas']['RotationInput'];
 export type RunbookResult = components['schemas']['RunbookResult'];
 export type RunbookStep = components['schemas']['RunbookStep'];
@@ -6598,7 +6601,6 @@ export type Schedule = components['schemas']['Schedule'];
 export type ScheduleDefinition = components['schemas']['ScheduleDefinition'];
 export type ScheduleList = components['schemas']['ScheduleList'];
 export type Scope = components['schemas']['Scope'];
-export type ScopeName = components['schemas']['ScopeName'];
 export type SearchItem = components['schemas']['SearchItem'];
 export type SearchMiss = components['schemas']['SearchMiss'];
 export type SearchMissList = components['schemas']['SearchMissList'];
@@ -6610,29 +6612,25 @@ export type ShopFileFormat = components['schemas']['ShopFileFormat'];
 export type ShopFileReport = components['schemas']['ShopFileReport'];
 export type ShopFileWarning = components['schemas']['ShopFileWarning'];
 export type ShopInput = components['schemas']['ShopInput'];
+export type SkippedJob = components['schemas']['SkippedJob'];
 export type SkippedReason = components['schemas']['SkippedReason'];
-export type SkippedView = components['schemas']['SkippedView'];
 export type Source = components['schemas']['Source'];
 export type SourceList = components['schemas']['SourceList'];
-export type State = components['schemas']['State'];
-export type StateName = components['schemas']['StateName'];
-export type Status = components['schemas']['Status'];
 export type Stock = components['schemas']['Stock'];
 export type StockPage = components['schemas']['StockPage'];
 export type StockPatch = components['schemas']['StockPatch'];
 export type StockSettings = components['schemas']['StockSettings'];
-export type StoredSubscription = components['schemas']['StoredSubscription'];
-export type Subscription = components['schemas']['Subscription'];
-export type SubscriptionList = components['schemas']['SubscriptionList'];
+export type StoredWebhook = components['schemas']['StoredWebhook'];
 export type Suggestion = components['schemas']['Suggestion'];
 export type SuggestionKind = components['schemas']['SuggestionKind'];
+export type Switch = components['schemas']['Switch'];
 export type SwitchInput = components['schemas']['SwitchInput'];
 export type SwitchList = components['schemas']['SwitchList'];
-export type SwitchView = components['schemas']['SwitchView'];
 export type Synonyms = components['schemas']['Synonyms'];
 export type Topic = components['schemas']['Topic'];
-export type Transfer = components['schemas']['Transfer'];
+export type TransferInput = components['schemas']['TransferInput'];
 export type UniqueInput = components['schemas']['UniqueInput'];
+export type UniqueScope = components['schemas']['UniqueScope'];
 export type UnmatchedFilter = components['schemas']['UnmatchedFilter'];
 export type ValidDescendants = components['schemas']['ValidDescendants'];
 export type Variant = components['schemas']['Variant'];
@@ -6642,7 +6640,9 @@ export type VariantItem = components['schemas']['VariantItem'];
 export type VariantList = components['schemas']['VariantList'];
 export type VariantPatch = components['schemas']['VariantPatch'];
 export type VariantStock = components['schemas']['VariantStock'];
+export type Webhook = components['schemas']['Webhook'];
 export type WebhookInput = components['schemas']['WebhookInput'];
+export type WebhookList = components['schemas']['WebhookList'];
 export type WebhookSecret = components['schemas']['WebhookSecret'];
 export type CountReport = components['schemas']['CountReport'];
 export type ImportReport = components['schemas']['ImportReport'];
@@ -7710,7 +7710,7 @@ export interface operations {
             };
         };
     };
-    replace_category: {
+    put_category: {
         parameters: {
             query?: never;
             header?: never;
@@ -8315,7 +8315,7 @@ export interface operations {
             };
         };
     };
-    start_drill: {
+    put_drill: {
         parameters: {
             query?: never;
             header?: never;
@@ -9617,7 +9617,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["Completions"];
+                "application/json": components["schemas"]["CompletionsInput"];
             };
         };
         responses: {
@@ -10473,7 +10473,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["Failed"];
+                    "application/json": components["schemas"]["FailedJob"];
                 };
             };
             /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
@@ -10617,7 +10617,7 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content: {
-                    "application/json": components["schemas"]["HeartbeatView"];
+                    "application/json": components["schemas"]["HeartbeatResult"];
                 };
             };
             /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
@@ -10739,7 +10739,7 @@ export interface operations {
             };
         };
     };
-    requeue_job: {
+    retry_job: {
         parameters: {
             query?: never;
             header?: never;
@@ -11645,7 +11645,7 @@ export interface operations {
             };
         };
     };
-    update_limit: {
+    put_limit: {
         parameters: {
             query?: never;
             header?: {
@@ -12292,7 +12292,7 @@ export interface operations {
             };
         };
     };
-    set_override: {
+    put_override: {
         parameters: {
             query: {
                 /** @description Key of the bucket */
@@ -12845,7 +12845,7 @@ export interface operations {
             };
         };
     };
-    replace_location: {
+    put_location: {
         parameters: {
             query?: never;
             header?: never;
@@ -13115,7 +13115,7 @@ export interface operations {
             };
         };
     };
-    list_audit_trail: {
+    list_mitigation_history: {
         parameters: {
             query?: {
                 /** @description Maximum number of changes; default 50 */
@@ -13304,7 +13304,7 @@ export interface operations {
             };
         };
     };
-    start_mitigation: {
+    put_mitigation: {
         parameters: {
             query?: {
                 /** @description Only check the mitigation and count the affected requests */
@@ -13451,7 +13451,7 @@ export interface operations {
             };
         };
     };
-    end_mitigation: {
+    delete_mitigation: {
         parameters: {
             query?: {
                 /** @description Reason for the audit trail */
@@ -13668,7 +13668,7 @@ export interface operations {
                 /** @description Up to 20 category keys or slugs; each includes its descendants */
                 category?: string[];
                 /** @description One or more product statuses */
-                status?: components["schemas"]["Status"][];
+                status?: components["schemas"]["ProductStatus"][];
                 /** @description Sort order; default `newest` */
                 sort?: "newest" | "name" | "-name" | "popular";
                 /**
@@ -14052,7 +14052,7 @@ export interface operations {
             };
         };
     };
-    replace_product: {
+    put_product: {
         parameters: {
             query?: never;
             header: {
@@ -15145,7 +15145,7 @@ export interface operations {
                 /** @description Only reservations with this reference */
                 reference?: string;
                 /** @description Only reservations in this state */
-                state?: components["schemas"]["State"];
+                state?: components["schemas"]["ReservationState"];
                 /** @description `true` for only those with unshipped units at a location that is short, or with backorders beyond the limit */
                 short?: boolean;
                 /** @description `true` for only those that stand for the unshipped orders of another shop system */
@@ -15668,7 +15668,7 @@ export interface operations {
         };
         requestBody?: {
             content: {
-                "application/json": components["schemas"]["Confirmation"];
+                "application/json": components["schemas"]["ConfirmationInput"];
             };
         };
         responses: {
@@ -15828,7 +15828,7 @@ export interface operations {
         };
         requestBody?: {
             content: {
-                "application/json": components["schemas"]["Fulfillment"];
+                "application/json": components["schemas"]["FulfillmentInput"];
             };
         };
         responses: {
@@ -15988,7 +15988,7 @@ export interface operations {
         };
         requestBody?: {
             content: {
-                "application/json": components["schemas"]["Release"];
+                "application/json": components["schemas"]["ReleaseInput"];
             };
         };
         responses: {
@@ -16148,7 +16148,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["Return"];
+                "application/json": components["schemas"]["ReturnInput"];
             };
         };
         responses: {
@@ -16650,7 +16650,7 @@ export interface operations {
                 /** @description Up to 100 exact SKUs, combined with OR. Variants of one product share an item */
                 sku?: string[];
                 /** @description Product statuses, combined with OR. Without `catalog:write`, only `active` matches anything */
-                status?: components["schemas"]["Status"][];
+                status?: components["schemas"]["ProductStatus"][];
                 /** @description Attributes or options, each as `NAME:VALUE`. Values of one name combine with OR, different names with AND, and case is ignored; at most 8 names and 100 values */
                 attribute?: string[];
                 /** @description Lowest price in minor units */
@@ -17064,7 +17064,7 @@ export interface operations {
             };
         };
     };
-    replace_synonyms: {
+    put_synonyms: {
         parameters: {
             query?: never;
             header?: {
@@ -17293,7 +17293,7 @@ export interface operations {
             };
         };
     };
-    replace_shop: {
+    put_shop: {
         parameters: {
             query?: never;
             header?: never;
@@ -17523,7 +17523,7 @@ export interface operations {
                 /** @description Only SKUs with this availability */
                 state?: components["schemas"]["Availability"];
                 /** @description Only variants whose product has this status. A disabled variant of an active product counts as `draft` */
-                status?: components["schemas"]["Status"];
+                status?: components["schemas"]["ProductStatus"];
                 /** @description Whether to list only SKUs with a `shortage`, at any of their locations */
                 short?: boolean;
                 /** @description Search words; each must occur in the name, the SKU or the barcode */
@@ -17860,7 +17860,7 @@ export interface operations {
             };
         };
     };
-    replace_stock_settings: {
+    put_stock_settings: {
         parameters: {
             query?: never;
             header?: never;
@@ -18266,7 +18266,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["Adjustment"];
+                "application/json": components["schemas"]["AdjustmentInput"];
             };
         };
         responses: {
@@ -18535,7 +18535,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["Transfer"];
+                "application/json": components["schemas"]["TransferInput"];
             };
         };
         responses: {
@@ -18678,1309 +18678,6 @@ export interface operations {
             };
         };
     };
-    list_subscriptions: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path?: never;
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The subscriptions */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["SubscriptionList"];
-                };
-            };
-            /** @description Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    get_subscription: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /**
-                 * @description Name of the subscription
-                 * @example storefront
-                 */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The subscription */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Subscription"];
-                };
-            };
-            /** @description Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    put_subscription: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /**
-                 * @description Name of the subscription
-                 * @example storefront
-                 */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["WebhookInput"];
-            };
-        };
-        responses: {
-            /** @description Replaced */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["StoredSubscription"];
-                };
-            };
-            /** @description Created */
-            201: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["StoredSubscription"];
-                };
-            };
-            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Subscription does not allow this (`subscription-conflict`) */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Payload too large (`payload-too-large`) */
-            413: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Unsupported media type (`unsupported-media-type`) */
-            415: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Validation failed (`validation`) */
-            422: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    delete_subscription: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /**
-                 * @description Name of the subscription
-                 * @example storefront
-                 */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description Deleted */
-            204: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content?: never;
-            };
-            /** @description Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Subscription does not allow this (`subscription-conflict`) */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    list_subscription_attempts: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /**
-                 * @description Name of the subscription
-                 * @example storefront
-                 */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The attempts */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["DeliveryAttemptList"];
-                };
-            };
-            /** @description Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    list_failed_events: {
-        parameters: {
-            query?: {
-                /** @description Maximum number of events; default 50 */
-                limit?: number;
-                /** @description `next_cursor` of the previous page */
-                cursor?: string;
-            };
-            header?: never;
-            path: {
-                /**
-                 * @description Name of the subscription
-                 * @example storefront
-                 */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description Page of results */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["FailedEventPage"];
-                };
-            };
-            /** @description Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    replay_events: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /**
-                 * @description Name of the subscription
-                 * @example storefront
-                 */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody: {
-            content: {
-                "application/json": components["schemas"]["EventReplayInput"];
-            };
-        };
-        responses: {
-            /** @description The subscription */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Subscription"];
-                };
-            };
-            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Payload too large (`payload-too-large`) */
-            413: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Unsupported media type (`unsupported-media-type`) */
-            415: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Validation failed (`validation`) */
-            422: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    resume_subscription: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /**
-                 * @description Name of the subscription
-                 * @example storefront
-                 */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The subscription */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Subscription"];
-                };
-            };
-            /** @description Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    rotate_subscription_secret: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /**
-                 * @description Name of the subscription
-                 * @example storefront
-                 */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: {
-            content: {
-                "application/json": components["schemas"]["RotationInput"];
-            };
-        };
-        responses: {
-            /** @description The new secret */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["WebhookSecret"];
-                };
-            };
-            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Subscription does not allow this (`subscription-conflict`) */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Payload too large (`payload-too-large`) */
-            413: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Unsupported media type (`unsupported-media-type`) */
-            415: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Validation failed (`validation`) */
-            422: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    skip_events: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /**
-                 * @description Name of the subscription
-                 * @example storefront
-                 */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The subscription */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["Subscription"];
-                };
-            };
-            /** @description Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
-    test_subscription: {
-        parameters: {
-            query?: never;
-            header?: never;
-            path: {
-                /**
-                 * @description Name of the subscription
-                 * @example storefront
-                 */
-                name: string;
-            };
-            cookie?: never;
-        };
-        requestBody?: never;
-        responses: {
-            /** @description The attempt */
-            200: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/json": components["schemas"]["DeliveryAttempt"];
-                };
-            };
-            /** @description Invalid request (`bad-request`) */
-            400: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Missing or invalid credentials (`unauthenticated`) */
-            401: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Insufficient scope (`forbidden`) */
-            403: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Not found (`not-found`) */
-            404: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Request timeout (`request-timeout`) */
-            408: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Subscription does not allow this (`subscription-conflict`) */
-            409: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Rate limit exceeded (`quota-exceeded`) */
-            429: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Internal server error (`internal`) */
-            500: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
-            503: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-            /** @description Storage full (`storage-full`) */
-            507: {
-                headers: {
-                    [name: string]: unknown;
-                };
-                content: {
-                    "application/problem+json": components["schemas"]["Problem"];
-                };
-            };
-        };
-    };
     list_switches: {
         parameters: {
             query?: never;
@@ -20073,7 +18770,7 @@ export interface operations {
             };
         };
     };
-    update_switch: {
+    put_switch: {
         parameters: {
             query?: never;
             header?: never;
@@ -20452,7 +19149,7 @@ export interface operations {
             };
         };
     };
-    replace_variant: {
+    put_variant: {
         parameters: {
             query?: never;
             header: {
@@ -20991,6 +19688,1309 @@ export interface operations {
             };
             /** @description Request timeout (`request-timeout`) */
             408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_webhooks: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The webhooks */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["WebhookList"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    get_webhook: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description Name of the webhook
+                 * @example storefront
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The webhook */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Webhook"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    put_webhook: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description Name of the webhook
+                 * @example storefront
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["WebhookInput"];
+            };
+        };
+        responses: {
+            /** @description Updated */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["StoredWebhook"];
+                };
+            };
+            /** @description Created */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["StoredWebhook"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Webhook does not allow this (`webhook-conflict`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    delete_webhook: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description Name of the webhook
+                 * @example storefront
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Deleted */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Webhook does not allow this (`webhook-conflict`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_webhook_attempts: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description Name of the webhook
+                 * @example storefront
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The attempts */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DeliveryAttemptList"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_failed_events: {
+        parameters: {
+            query?: {
+                /** @description Maximum number of events; default 50 */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path: {
+                /**
+                 * @description Name of the webhook
+                 * @example storefront
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FailedEventPage"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    replay_events: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description Name of the webhook
+                 * @example storefront
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["EventReplayInput"];
+            };
+        };
+        responses: {
+            /** @description The webhook */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Webhook"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    resume_webhook: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description Name of the webhook
+                 * @example storefront
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The webhook */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Webhook"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    rotate_webhook_secret: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description Name of the webhook
+                 * @example storefront
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["RotationInput"];
+            };
+        };
+        responses: {
+            /** @description The new secret */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["WebhookSecret"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Webhook does not allow this (`webhook-conflict`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    skip_events: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description Name of the webhook
+                 * @example storefront
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The webhook */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Webhook"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    test_webhook: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description Name of the webhook
+                 * @example storefront
+                 */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The attempt */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DeliveryAttempt"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Webhook does not allow this (`webhook-conflict`) */
+            409: {
                 headers: {
                     [name: string]: unknown;
                 };

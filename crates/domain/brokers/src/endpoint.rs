@@ -5,7 +5,7 @@ use std::fmt;
 use stanchion_http_client::AddressPolicy;
 use stanchion_kernel::settings::redact;
 
-use crate::{BrokerError, Receiver, Sender, Settings, Webhook, webhook};
+use crate::{BrokerError, Receiver, Sender, Settings, WebhookClient, webhook};
 
 /// A queue, exchange, topic or webhook. Its `Display` and `Debug` forms contain no secret.
 #[derive(Clone)]
@@ -52,8 +52,8 @@ impl Endpoint {
         Ok(Self { address, shown })
     }
 
-    /// Whether this is a webhook, which cannot be received from.
-    pub fn is_webhook(&self) -> bool {
+    /// Whether this is an HTTP endpoint, which cannot be received from.
+    pub fn is_http(&self) -> bool {
         matches!(self.address, Address::Webhook(_))
     }
 
@@ -100,10 +100,10 @@ impl Endpoint {
         &self,
         settings: &Settings,
         policy: Option<&AddressPolicy>,
-    ) -> Result<Webhook, BrokerError> {
+    ) -> Result<WebhookClient, BrokerError> {
         policy.map_or(Ok(()), |policy| self.check_address(policy))?;
         match &self.address {
-            Address::Webhook(url) => Webhook::new(url, settings, policy),
+            Address::Webhook(url) => WebhookClient::new(url, settings, policy),
             #[cfg(any(feature = "amqp", feature = "kafka", feature = "sqs"))]
             _ => Err(BrokerError::Config(format!(
                 "`{}` needs the URL of a webhook",
@@ -141,7 +141,7 @@ impl Endpoint {
     /// Checks a destination without sending an event. A webhook gets a `HEAD` request, and may respond with any status.
     pub async fn check_destination(&self, settings: &Settings) -> Result<(), BrokerError> {
         match &self.address {
-            Address::Webhook(url) => Webhook::new(url, settings, None)?.reach().await,
+            Address::Webhook(url) => WebhookClient::new(url, settings, None)?.reach().await,
             #[cfg(any(feature = "amqp", feature = "kafka", feature = "sqs"))]
             _ => self.sender(settings).await.map(drop),
         }

@@ -199,7 +199,7 @@ fn explain(action: &str, error: &KrafkaError) -> BrokerError {
             ErrorCode::TopicAuthorizationFailed
             | ErrorCode::GroupAuthorizationFailed
             | ErrorCode::ClusterAuthorizationFailed => {
-                fix("allow a source to read the topic and the group, and a subscription to write")
+                fix("allow a source to read the topic and the group, and a webhook to write")
             }
             ErrorCode::MessageTooLarge
             | ErrorCode::RecordListTooLarge

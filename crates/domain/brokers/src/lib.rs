@@ -14,4 +14,4 @@ mod webhook;
 pub use endpoint::Endpoint;
 pub use model::{BrokerError, CONTENT_TYPE, Event, MAX_BATCH, Message, Receiver, Sender};
 pub use settings::{Settings, SigningKey};
-pub use webhook::{Reply, Webhook};
+pub use webhook::{Reply, WebhookClient};

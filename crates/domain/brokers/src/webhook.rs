@@ -23,7 +23,7 @@ pub(crate) fn parse(url: &str) -> Result<Url, BrokerError> {
 }
 
 /// An HTTP endpoint for events. Any number of requests can run at once, and share its connections.
-pub struct Webhook {
+pub struct WebhookClient {
     client: Client,
     url: Url,
     keys: Vec<SigningKey>,
@@ -54,7 +54,7 @@ impl Reply {
     }
 }
 
-impl Webhook {
+impl WebhookClient {
     /// Time in which an endpoint should respond.
     pub const TIMEOUT: Duration = Duration::from_secs(15);
 

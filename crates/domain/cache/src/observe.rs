@@ -24,7 +24,7 @@ pub(crate) struct Observed {
 
 impl Observed {
     pub(crate) fn new(cache: &'static str) -> Self {
-        let reads = |result: &'static str| counter!("stanchion_cache_reads_total", "cache" => cache, "result" => result);
+        let reads = |outcome: &'static str| counter!("stanchion_cache_reads_total", "cache" => cache, "outcome" => outcome);
         let loads = |outcome: &'static str| counter!("stanchion_cache_loads_total", "cache" => cache, "outcome" => outcome);
         Self {
             hits: reads("hit"),
@@ -74,7 +74,7 @@ impl Observed {
     }
 }
 
-/// `stanchion_cache_redis_reads_total`: reads of Redis by result.
+/// `stanchion_cache_redis_reads_total`: reads of Redis by outcome.
 pub(crate) struct SharedReads {
     hits: Counter,
     missing: Counter,
@@ -85,7 +85,7 @@ pub(crate) struct SharedReads {
 
 impl SharedReads {
     pub(crate) fn new(cache: &'static str) -> Self {
-        let reads = |result: &'static str| counter!("stanchion_cache_redis_reads_total", "cache" => cache, "result" => result);
+        let reads = |outcome: &'static str| counter!("stanchion_cache_redis_reads_total", "cache" => cache, "outcome" => outcome);
         Self {
             hits: reads("hit"),
             missing: reads("missing"),

@@ -35,7 +35,7 @@ impl Catalog {
     ///
     /// # Errors
     /// [`CatalogError::SynonymsChanged`] unless they are at `required_version`.
-    pub async fn replace_synonyms(
+    pub async fn put_synonyms(
         &self,
         groups: &[Vec<String>],
         required_version: Option<i64>,

@@ -95,7 +95,7 @@ pub(crate) const SIGNALS: &[Signal] = &[
     signal("locked_skus", ("Locked stock", ("SKUs", 1.0)),
         LockPileUp, 1.0, Formula::Gauge, "stanchion_stock_locked_skus", ""),
     signal("cache_miss_share", ("Cache miss ratio", PERCENT),
-        ColdCache, 0.1, Formula::Share("result=\"miss\""), "stanchion_cache_reads_total", "cache"),
+        ColdCache, 0.1, Formula::Share("outcome=\"miss\""), "stanchion_cache_reads_total", "cache"),
     signal(BACKLOG, ("Backlog", ("jobs", 1.0)),
         QueueBacklog, 20.0, Formula::Gauge, "stanchion_jobs_backlog", "queue"),
     signal("oldest_job_seconds", ("Age of the oldest job", MILLIS),

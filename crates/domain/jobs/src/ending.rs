@@ -39,7 +39,7 @@ pub(crate) enum StopReason {
 }
 
 /// Next step in the message of a dead letter with the reason `poison`.
-pub(crate) const QUARANTINE_ADVICE: &str = "to clear the quarantine, requeue this job: `stanchion jobs requeue ID` or `POST /v1/jobs/{id}/retry`";
+pub(crate) const QUARANTINE_ADVICE: &str = "to clear the quarantine, requeue this job: `stanchion jobs retry ID` or `POST /v1/jobs/{id}/retry`";
 
 /// Longest delay that a handler can ask for.
 const MAX_DELAY: Duration = Duration::from_hours(30 * 24);

@@ -70,7 +70,7 @@ pub(crate) fn claimed(took: Duration, jobs: &[Claimed]) {
     }
 }
 
-/// `stanchion_jobs_ended_total`: ended attempts by event; `stanchion_jobs_retries_total` and `stanchion_jobs_dead_total`: failures
+/// `stanchion_jobs_ended_total`: ended attempts by outcome; `stanchion_jobs_retries_total` and `stanchion_jobs_dead_total`: failures
 /// by reason; `stanchion_jobs_run_seconds`: run time of the handler; `stanchion_jobs_end_to_end_seconds`: time from the enqueue to
 /// the completion; `stanchion_jobs_publish_to_completion_seconds`: the same with the time in a broker;
 /// `stanchion_jobs_attempts_total`: ended attempts by queue.
@@ -82,7 +82,7 @@ pub(crate) fn settled(
     in_broker: Option<Duration>,
 ) {
     let labels = labels(queue, priority);
-    counter!("stanchion_jobs_ended_total", "event" => outcome.event().as_str()).increment(1);
+    counter!("stanchion_jobs_ended_total", "outcome" => outcome.event().as_str()).increment(1);
     let has_failed = matches!(outcome, Outcome::Retry { .. } | Outcome::Dead { .. });
     counter!("stanchion_jobs_attempts_total", "queue" => LABELS.label(queue), "failed" => if has_failed { "true" } else { "false" }).increment(1);
     if let Some(ran) = ran {
@@ -146,15 +146,15 @@ pub(crate) fn fleet() {
     for call in ["throughput", "holders"] {
         counter!("stanchion_jobs_failures_total", "call" => call).increment(0);
     }
-    for how in ["died", "killed", "not_started"] {
-        counter!("stanchion_jobs_worker_deaths_total", "how" => how).increment(0);
+    for outcome in ["died", "killed", "not_started"] {
+        counter!("stanchion_jobs_worker_deaths_total", "outcome" => outcome).increment(0);
     }
 }
 
 /// `stanchion_jobs_worker_deaths_total`: worker processes that died, were killed because they did not stop, or could not be
 /// started.
-pub(crate) fn died(how: &'static str) {
-    counter!("stanchion_jobs_worker_deaths_total", "how" => how).increment(1);
+pub(crate) fn died(outcome: &'static str) {
+    counter!("stanchion_jobs_worker_deaths_total", "outcome" => outcome).increment(1);
 }
 
 /// `stanchion_jobs_workers`: worker processes of this fleet, by state.

@@ -42,9 +42,9 @@ pub(crate) fn bucket_losses(count: u64) {
     counter!("stanchion_limiter_bucket_losses_total").increment(count);
 }
 
-/// `stanchion_limiter_checks_total`: checks by `way`: decided from a `lease`, or by the `store`.
-pub(crate) fn checks(way: &'static str, count: u64) {
-    counter!("stanchion_limiter_checks_total", "way" => way).increment(count);
+/// `stanchion_limiter_checks_total`: checks that were `decided_by` a `lease` or the `store`.
+pub(crate) fn checks(decided_by: &'static str, count: u64) {
+    counter!("stanchion_limiter_checks_total", "decided_by" => decided_by).increment(count);
 }
 
 /// `stanchion_limiter_lends_total`: requests for leases, by outcome.

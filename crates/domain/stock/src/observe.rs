@@ -31,9 +31,9 @@ pub(crate) fn locked_rows(count: usize) {
     gauge!("stanchion_stock_locked_skus").set(number(count));
 }
 
-/// `stanchion_stock_refused_total`: refused commands by reason.
+/// `stanchion_stock_rejected_total`: rejected commands by reason.
 pub(crate) fn refused(refusal: &Refusal) {
-    counter!("stanchion_stock_refused_total", "reason" => refusal.name()).increment(1);
+    counter!("stanchion_stock_rejected_total", "reason" => refusal.name()).increment(1);
 }
 
 /// `stanchion_stock_expired_total`: reservations that the sweeper ended.

@@ -71,7 +71,7 @@ const SCREENS = [
   {
     name: "webhooks",
     title: "Webhooks",
-    scopes: ["subscriptions:admin", "ops"],
+    scopes: ["webhooks:admin", "ops"],
     load: () => import("./screens/webhooks.js"),
   },
   {
@@ -94,7 +94,7 @@ const SCREENS = [
   },
 ];
 const CREATE_KEY = `stanchion key create --name admin \\
-  --scopes catalog:write,stock:write,jobs:admin,subscriptions:admin,limits:admin,limits:check,metrics:read,ops`;
+  --scopes catalog:write,stock:write,jobs:admin,webhooks:admin,limits:admin,limits:check,metrics:read,ops`;
 
 const [sidebar, outlet, offline] = ["sidebar", "view", "offline"].map(
   (id) => /** @type {HTMLElement} */ (document.getElementById(id)),

@@ -18,7 +18,7 @@ use crate::{EventFormat, slack};
 
 const JOB_DEAD: &str = "job.dead";
 const GAP: &str = "feed.gap";
-const TEST: &str = "subscription.test";
+const TEST: &str = "webhook.test";
 
 /// The condition under which a change of a topic is an event of a type.
 enum When {
@@ -109,7 +109,7 @@ impl PartialSchema for EventType {
 
 impl ToSchema for EventType {}
 
-/// The event types of a subscription.
+/// The event types of a webhook.
 pub(crate) struct Types(Vec<&'static str>);
 
 impl Types {
@@ -179,7 +179,7 @@ impl Types {
         Err(forbidden(*first).detail(format!("the event types also require the scopes {names}")))
     }
 
-    /// Like [`Types::authorize`], for actions that reveal no event. An operator must be able to see and stop every subscription.
+    /// Like [`Types::authorize`], for actions that reveal no event. An operator must be able to see and stop every webhook.
     pub(crate) fn authorize_unless_operator(&self, caller: &Caller) -> Result<(), Problem> {
         if caller.scopes.allows(Scope::Ops) {
             Ok(())
@@ -202,7 +202,7 @@ impl Types {
     }
 }
 
-/// Creates the events of a subscription in its format.
+/// Creates the events of a webhook in its format.
 pub(crate) struct Encoder {
     pub(crate) format: EventFormat,
     /// URL of the console, without a final slash.
@@ -259,8 +259,8 @@ impl Encoder {
     }
 
     /// Creates the event with which a caller tries a webhook.
-    pub(crate) fn test(&self, id: Uuid, subscription: &str, at: Timestamp) -> Event {
-        self.event(format!("test-{id}"), TEST, subscription, at, &json!({}))
+    pub(crate) fn test(&self, id: Uuid, webhook: &str, at: Timestamp) -> Event {
+        self.event(format!("test-{id}"), TEST, webhook, at, &json!({}))
     }
 
     fn event(&self, id: String, r#type: &str, key: &str, at: Timestamp, data: &Value) -> Event {

@@ -1,4 +1,4 @@
-//! All sources and subscriptions of a server.
+//! All sources and webhooks of a server.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,32 +24,31 @@ use crate::handlers::EVENTS_QUEUE;
 use crate::registry::{Registry, Rules};
 use crate::settings::{DEFAULT_WINDOW, endpoint};
 use crate::source::Source;
-use crate::subscription::Spec;
+use crate::webhook::Spec;
 use crate::{
-    Decoder, EventFormat, SettingsError, SourceSection, SourceStatus, SubscriptionSection,
-    WebhooksSection,
+    Decoder, EventFormat, EventsSection, SettingsError, SourceSection, SourceStatus, WebhookSection,
 };
 
 /// Interval at which loops read their switches, which are in memory.
 pub(crate) const PAUSE_POLL: Duration = Duration::from_millis(100);
-/// Time after a stop in which a source may acknowledge its last batch, and a subscription may save its cursor.
+/// Time after a stop in which a source may acknowledge its last batch, and a webhook may save its cursor.
 const STOP_GRACE: Duration = Duration::from_secs(3);
 
-/// Sources and subscriptions whose settings are valid.
+/// Sources and webhooks whose settings are valid.
 pub struct Plan {
     sources: Vec<Source>,
-    subscriptions: Vec<Arc<Spec>>,
+    webhooks: Vec<Arc<Spec>>,
     rules: Rules,
 }
 
 /// The settings that a [`Plan`] depends on.
 pub struct PlanConfig<'a> {
-    /// `[sources]`.
+    /// `[sources.NAME]`.
     pub sources: &'a BTreeMap<String, SourceSection>,
-    /// `[subscriptions]`.
-    pub subscriptions: &'a BTreeMap<String, SubscriptionSection>,
-    /// `[webhooks]`.
-    pub webhooks: &'a WebhooksSection,
+    /// `[webhooks.NAME]`.
+    pub webhooks: &'a BTreeMap<String, WebhookSection>,
+    /// `[events]`.
+    pub events: &'a EventsSection,
     /// The URL in `media.inbox`.
     pub inbox: Option<&'a str>,
     /// The URL in `incident.console_url`.
@@ -79,12 +78,12 @@ impl Plan {
                 "it must not contain credentials, a query, a fragment or spaces",
             ));
         }
-        let allowed = &config.webhooks.allowed_networks;
+        let allowed = &config.events.allowed_networks;
         let mut plan = Self {
             sources: Vec::new(),
-            subscriptions: Vec::new(),
+            webhooks: Vec::new(),
             rules: Rules {
-                policy: AddressPolicy::new(allowed, "webhooks.allowed_networks"),
+                policy: AddressPolicy::new(allowed, "events.allowed_networks"),
                 own_receivers: Vec::new(),
                 console: config
                     .console
@@ -96,10 +95,10 @@ impl Plan {
             plan.sources
                 .push(source.map_err(|error| error.within("sources", name))?);
         }
-        for (name, section) in config.subscriptions {
-            let subscription = subscription(section, settings(name), plan.rules.console.clone());
-            let subscription = subscription.map_err(|error| error.within("subscriptions", name))?;
-            plan.subscriptions.push(Arc::new(subscription));
+        for (name, section) in config.webhooks {
+            let webhook = webhook(section, settings(name), plan.rules.console.clone());
+            let webhook = webhook.map_err(|error| error.within("webhooks", name))?;
+            plan.webhooks.push(Arc::new(webhook));
         }
         Ok(plan)
     }
@@ -125,18 +124,15 @@ impl Plan {
                 .map(|backlog| format!("{} has {backlog} waiting messages", source.endpoint));
             (format!("sources.{}", source.name), result)
         });
-        let subscriptions = self.subscriptions.iter().map(async |subscription| {
-            let result = subscription
-                .endpoint
-                .check_destination(&subscription.settings)
-                .await;
+        let webhooks = self.webhooks.iter().map(async |webhook| {
+            let result = webhook.endpoint.check_destination(&webhook.settings).await;
             (
-                format!("subscriptions.{}", subscription.name),
-                result.map(|()| format!("{} can be reached", subscription.endpoint)),
+                format!("webhooks.{}", webhook.name),
+                result.map(|()| format!("{} can be reached", webhook.endpoint)),
             )
         });
-        let (mut sources, subscriptions) = tokio::join!(join_all(sources), join_all(subscriptions));
-        sources.extend(subscriptions);
+        let (mut sources, webhooks) = tokio::join!(join_all(sources), join_all(webhooks));
+        sources.extend(webhooks);
         sources
     }
 }
@@ -172,25 +168,25 @@ fn source(
     })
 }
 
-fn subscription(
-    section: &SubscriptionSection,
+fn webhook(
+    section: &WebhookSection,
     settings: Settings,
     console: Option<String>,
 ) -> Result<Spec, SettingsError> {
     let endpoint = endpoint(section.url.as_ref().map(|url| &url.0))?;
     let is_slack = section.format == EventFormat::Slack;
-    if is_slack && !(endpoint.is_webhook() && section.secrets.is_empty()) {
+    if is_slack && !(endpoint.is_http() && section.secrets.is_empty()) {
         return Err(SettingsError::new(
             "format",
-            "`slack` needs a webhook URL, and does not accept `secrets`",
+            "`slack` needs an HTTP URL, and does not accept `secrets`",
         ));
     }
-    if !is_slack && endpoint.is_webhook() == section.secrets.is_empty() {
-        let reason = "a webhook needs a secret, and a broker has none; create one with `echo whsec_$(openssl rand -base64 32)`";
+    if !is_slack && endpoint.is_http() == section.secrets.is_empty() {
+        let reason = "an HTTP endpoint needs a secret, and a broker has none; create one with `echo whsec_$(openssl rand -base64 32)`";
         return Err(SettingsError::new("secrets", reason));
     }
-    if section.window != DEFAULT_WINDOW && !endpoint.is_webhook() {
-        let reason = "only a webhook has a window; a broker gets batches";
+    if section.window != DEFAULT_WINDOW && !endpoint.is_http() {
+        let reason = "only an HTTP endpoint has a window; a broker gets batches";
         return Err(SettingsError::new("window", reason));
     }
     if section.drop_unroutable && !endpoint.is_exchange() {
@@ -230,7 +226,7 @@ fn subscription(
     })
 }
 
-/// The parts of the server that sources and subscriptions use.
+/// The parts of the server that sources and webhooks use.
 pub(crate) struct Services {
     pub(crate) host: Host,
     pub(crate) jobs_api: Arc<JobsApi>,
@@ -257,7 +253,7 @@ impl Services {
     }
 }
 
-/// The sources and subscriptions of a server. Cheap to clone.
+/// The sources and webhooks of a server. Cheap to clone.
 #[derive(Clone)]
 pub struct Events {
     plan: Arc<Plan>,
@@ -266,7 +262,7 @@ pub struct Events {
 }
 
 impl Events {
-    /// Stores the cursors of new subscriptions. Call it before the server accepts writes, so that they miss none.
+    /// Stores the cursors of new webhooks. Call it before the server accepts writes, so that they miss none.
     pub async fn open(
         host: &Host,
         jobs_api: &Arc<JobsApi>,
@@ -279,7 +275,7 @@ impl Events {
             process: jobs_api.worker_name("serve"),
         };
         let services = Arc::new(services);
-        let registry = Registry::open(&services, &plan.subscriptions, plan.rules.clone()).await?;
+        let registry = Registry::open(&services, &plan.webhooks, plan.rules.clone()).await?;
         Ok(Self {
             plan: Arc::new(plan),
             registry: Arc::new(registry),
@@ -287,7 +283,7 @@ impl Events {
         })
     }
 
-    /// Whether there is neither a source nor a subscription.
+    /// Whether there is neither a source nor a webhook.
     pub(crate) fn is_empty(&self) -> bool {
         self.plan.sources.is_empty() && self.registry.all().is_empty()
     }
@@ -305,7 +301,7 @@ impl Events {
         jobs_api.start_in_background("events", Duty::Work, work)
     }
 
-    /// Runs each source and subscription in a task of its own. Returns within three seconds of `stop`, even if a broker hangs.
+    /// Runs each source and webhook in a task of its own. Returns within three seconds of `stop`, even if a broker hangs.
     pub(crate) async fn run(self, stop: CancellationToken) {
         let mut tasks = JoinSet::new();
         for index in 0..self.plan.sources.len() {
@@ -338,17 +334,15 @@ impl Events {
             .collect()
     }
 
-    /// Returns the switches of the single sources and subscriptions.
+    /// Returns the switches of the single sources and webhooks.
     pub fn switches(&self) -> impl Iterator<Item = Switch> {
         let sources = self
             .plan
             .sources
             .iter()
             .map(|source| Switch::Source(source.name.clone()));
-        let subscriptions = self.registry.all().into_iter();
-        sources.chain(
-            subscriptions.map(|subscription| Switch::Subscription(subscription.spec.name.clone())),
-        )
+        let webhooks = self.registry.all().into_iter();
+        sources.chain(webhooks.map(|webhook| Switch::Webhook(webhook.spec.name.clone())))
     }
 
     pub(crate) fn source(&self, name: &str) -> Option<&Source> {

@@ -13,7 +13,7 @@ mod settings;
 mod slack;
 mod source;
 mod status;
-mod subscription;
+mod webhook;
 
 pub use decoder::Decoder;
 pub(crate) use events::Services;
@@ -22,10 +22,7 @@ pub use handlers::job_kinds;
 pub use problems::EventProblem;
 pub use restore::{ALL_SWITCHES, pause_restored};
 pub use settings::{
-    Destination, EventFormat, Format, SettingsError, SourceSection, SubscriptionSection,
-    WebhooksSection,
+    Destination, EventFormat, EventsSection, Format, SettingsError, SourceSection, WebhookSection,
 };
-pub use status::{
-    Attempt, ConnectionState, FailedEvent, LastError, SourceStatus, SubscriptionStatus,
-};
-pub use subscription::{MIGRATIONS, is_stored, resume};
+pub use status::{Attempt, ConnectionState, FailedEvent, LastError, SourceStatus, WebhookStatus};
+pub use webhook::{MIGRATIONS, is_stored, resume};

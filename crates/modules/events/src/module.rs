@@ -19,13 +19,13 @@ impl Module for Events {
         &self.services.host
     }
 
-    /// Starts the sources and subscriptions, with a worker for their own jobs.
+    /// Starts the sources and webhooks, with a worker for their own jobs.
     async fn start(&self) -> anyhow::Result<()> {
         let host = self.host();
         if !self.is_empty() {
             for switch in self.switches().chain(ALL_SWITCHES) {
                 if !host.guard.mitigations.switch(&switch).is_enabled {
-                    tracing::warn!(%switch, "a source or subscription is paused; see `stanchion events resume --help`");
+                    tracing::warn!(%switch, "a source or webhook is paused; see `stanchion events resume --help`");
                 }
             }
             self.start_worker()?;

@@ -1,26 +1,26 @@
-//! The problem types of subscriptions.
+//! The problem types of webhooks.
 
 use stanchion_web::{Problem, ProblemKind, problem_kinds, problem_sets};
 
-/// The problem types of subscriptions.
+/// The problem types of webhooks.
 #[derive(Debug)]
 pub struct EventProblem;
 
 problem_kinds! {
     impl EventProblem;
-    /// The subscription is configured or paused, or there are too many subscriptions or secrets.
-    SUBSCRIPTION_CONFLICT = "subscription-conflict", CONFLICT, "Subscription does not allow this";
+    /// The webhook is configured or paused, or there are too many webhooks or secrets.
+    WEBHOOK_CONFLICT = "webhook-conflict", CONFLICT, "Webhook does not allow this";
 }
 
 problem_sets! {
     pub(crate) struct;
-    /// Problems of finding a subscription.
+    /// Problems of finding a webhook.
     FindProblems = [ProblemKind::NOT_FOUND];
-    /// Problems of deleting or testing a subscription.
-    ActionProblems = [ProblemKind::NOT_FOUND, EventProblem::SUBSCRIPTION_CONFLICT];
-    /// Problems of storing a subscription or rotating its secret.
+    /// Problems of deleting or testing a webhook.
+    ActionProblems = [ProblemKind::NOT_FOUND, EventProblem::WEBHOOK_CONFLICT];
+    /// Problems of storing a webhook or rotating its secret.
     ChangeProblems = [
-        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, EventProblem::SUBSCRIPTION_CONFLICT, ProblemKind::PAYLOAD_TOO_LARGE,
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, EventProblem::WEBHOOK_CONFLICT, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
     ];
     /// Problems of a replay.
@@ -31,5 +31,5 @@ problem_sets! {
 }
 
 pub(crate) fn conflict(detail: impl Into<String>) -> Problem {
-    Problem::new(EventProblem::SUBSCRIPTION_CONFLICT).detail(detail)
+    Problem::new(EventProblem::WEBHOOK_CONFLICT).detail(detail)
 }

@@ -1,6 +1,6 @@
-//! The subscriptions of a server: those of its configuration, and those that API callers have stored in the database.
+//! The webhooks of a server: those of its configuration, and those that API callers have stored in the database.
 //!
-//! Every server reads the table once a second, and replaces a subscription whose revision has changed. The table has a few dozen rows at
+//! Every server reads the table once a second, and replaces a webhook whose revision has changed. The table has a few dozen rows at
 //! most, and polling needs no special case for a restore or a failover.
 
 mod changes;
@@ -20,17 +20,17 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::cloud_event::{Encoder, Types};
-use crate::subscription::{Definition, Record, Spec, Subscription};
+use crate::webhook::{Definition, Record, Spec, Webhook};
 use crate::{EventFormat, Services};
 pub(crate) use changes::{MAX_OVERLAP, WebhookInput};
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
-/// Largest number of names from the API in the metrics. A label stays in memory after its subscription is deleted.
+/// Largest number of names from the API in the metrics. A label stays in memory after its webhook is deleted.
 const MAX_LABELS: usize = 500;
 const UNREADABLE: &str = "cannot decrypt the URL and the secret, usually because `auth.secret` has changed; send \
-    this subscription's PUT request again to get a new secret";
+    this webhook's PUT request again to get a new secret";
 
-/// The settings of all subscriptions of the API.
+/// The settings of all webhooks of the API.
 #[derive(Clone)]
 pub(crate) struct Rules {
     pub(crate) policy: AddressPolicy,
@@ -68,14 +68,14 @@ pub(crate) struct Registry {
     services: Arc<Services>,
     configured: BTreeMap<String, Arc<Spec>>,
     rules: Rules,
-    current: RwLock<BTreeMap<String, Arc<Subscription>>>,
+    current: RwLock<BTreeMap<String, Arc<Webhook>>>,
     /// Held during a refresh, which also keeps an older reading of the table from replacing a newer one.
     labels: Mutex<Labels>,
     changed: Notify,
 }
 
 impl Registry {
-    /// Loads the subscriptions, and stores the cursors of the newly configured ones.
+    /// Loads the webhooks, and stores the cursors of the newly configured ones.
     pub(crate) async fn open(
         services: &Arc<Services>,
         configured: &[Arc<Spec>],
@@ -83,7 +83,7 @@ impl Registry {
     ) -> Result<Self, StoreError> {
         for spec in configured {
             match Record::configure(&services.host, &spec.settings.name).await {
-                // On a standby, the subscription starts after the promotion, with `feed.gap`.
+                // On a standby, the webhook starts after the promotion, with `feed.gap`.
                 Ok(()) | Err(StoreError::ReadOnly(_)) => {}
                 Err(error) => return Err(error),
             }
@@ -101,19 +101,19 @@ impl Registry {
         Ok(registry)
     }
 
-    /// Returns the subscriptions of the last refresh, by name.
-    pub(crate) fn all(&self) -> Vec<Arc<Subscription>> {
+    /// Returns the webhooks of the last refresh, by name.
+    pub(crate) fn all(&self) -> Vec<Arc<Webhook>> {
         let current = self.current.read().unwrap_or_else(PoisonError::into_inner);
         current.values().cloned().collect()
     }
 
-    /// Returns a subscription of the last refresh.
-    pub(crate) fn get(&self, name: &str) -> Option<Arc<Subscription>> {
+    /// Returns a webhook of the last refresh.
+    pub(crate) fn get(&self, name: &str) -> Option<Arc<Webhook>> {
         let current = self.current.read().unwrap_or_else(PoisonError::into_inner);
         current.get(name).cloned()
     }
 
-    /// Reads the table, and retires the subscriptions that were changed or deleted.
+    /// Reads the table, and retires the webhooks that were changed or deleted.
     pub(crate) async fn refresh(&self) -> Result<(), StoreError> {
         let mut labels = self.labels.lock().await;
         let mut records = Record::all(&self.services.host.store).await?;
@@ -138,12 +138,12 @@ impl Registry {
         Ok(())
     }
 
-    /// Returns the subscription of a row; `None` for one that only another configuration has.
-    fn load(&self, record: &Record, labels: &mut Labels) -> Option<Arc<Subscription>> {
+    /// Returns the webhook of a row; `None` for one that only another configuration has.
+    fn load(&self, record: &Record, labels: &mut Labels) -> Option<Arc<Webhook>> {
         let known = self
             .get(&record.name)
-            .filter(|subscription| subscription.is_at(record));
-        let subscription = known.or_else(|| {
+            .filter(|webhook| webhook.is_at(record));
+        let webhook = known.or_else(|| {
             let spec = match record.definition() {
                 Some(definition) => Arc::new(self.spec(record, definition)?),
                 None => Arc::clone(self.configured.get(&record.name)?),
@@ -154,13 +154,13 @@ impl Registry {
             } else {
                 labels.of(&record.name)
             };
-            let subscription = Subscription::new(spec, label, record, &self.services);
-            Some(Arc::new(subscription))
+            let webhook = Webhook::new(spec, label, record, &self.services);
+            Some(Arc::new(webhook))
         })?;
         if let Some(wait) = record.wait {
-            subscription.wait_for(wait);
+            webhook.wait_for(wait);
         }
-        Some(subscription)
+        Some(webhook)
     }
 
     fn spec(&self, record: &Record, definition: Definition) -> Option<Spec> {
@@ -175,7 +175,7 @@ impl Registry {
         let defect = usable.is_none().then(|| UNREADABLE.to_owned());
         let (url, signing_keys, headers) =
             usable.unwrap_or((definition.origin, Vec::new(), HeaderMap::new()));
-        let endpoint = Endpoint::parse(&url).ok().filter(Endpoint::is_webhook);
+        let endpoint = Endpoint::parse(&url).ok().filter(Endpoint::is_http);
         Some(Spec {
             name: record.name.parse().ok()?,
             endpoint: endpoint.or_else(|| Endpoint::parse("https://unreadable.invalid").ok())?,
@@ -203,28 +203,25 @@ impl Registry {
         })
     }
 
-    /// Runs each subscription in a task of its own, and returns when they have ended after `stop`.
+    /// Runs each webhook in a task of its own, and returns when they have ended after `stop`.
     pub(crate) async fn run(&self, stop: &CancellationToken) {
         let mut tasks = JoinSet::new();
-        let mut started = Vec::<Arc<Subscription>>::new();
+        let mut started = Vec::<Arc<Webhook>>::new();
         let follow = async {
             loop {
-                started.retain(|subscription| !subscription.retired.is_cancelled());
+                started.retain(|webhook| !webhook.retired.is_cancelled());
                 while tasks.try_join_next().is_some() {}
-                for subscription in self.all() {
-                    if !started
-                        .iter()
-                        .any(|other| Arc::ptr_eq(other, &subscription))
-                    {
-                        started.push(Arc::clone(&subscription));
-                        tasks.spawn(subscription.run(Arc::clone(&self.services), stop.clone()));
+                for webhook in self.all() {
+                    if !started.iter().any(|other| Arc::ptr_eq(other, &webhook)) {
+                        started.push(Arc::clone(&webhook));
+                        tasks.spawn(webhook.run(Arc::clone(&self.services), stop.clone()));
                     }
                 }
                 let changed = timeout(REFRESH_INTERVAL, self.changed.notified()).await;
                 if changed.is_err()
                     && let Err(error) = self.refresh().await
                 {
-                    tracing::debug!(%error, "cannot read the subscriptions");
+                    tracing::debug!(%error, "cannot read the webhooks");
                 }
             }
         };

@@ -5,8 +5,8 @@ use stanchion_guard::{Action, Entry, Origin, Switch};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 
-/// The switches that pause all sources and subscriptions.
-pub const ALL_SWITCHES: [Switch; 2] = [Switch::Sources, Switch::Subscriptions];
+/// The switches that pause all sources and webhooks.
+pub const ALL_SWITCHES: [Switch; 2] = [Switch::Sources, Switch::Webhooks];
 
 /// Pauses everything in a backup that is being restored, so that a staging copy neither takes the messages of production nor calls its
 /// webhooks. The pause is part of the restored data, so no crash can separate the two.

@@ -1,6 +1,6 @@
-//! The routes of sources and subscriptions.
+//! The routes of sources and webhooks.
 
-mod subscriptions;
+mod webhooks;
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use axum::extract::State;
 use serde::Serialize;
 use stanchion_guard::Class::{Control, Lists, Reads, Writes};
 use stanchion_web::auth::Access::{Either, Key, Operator};
-use stanchion_web::auth::Scope::{Ops, SubscriptionsAdmin};
+use stanchion_web::auth::Scope::{Ops, WebhooksAdmin};
 use stanchion_web::{Route, RouteKind};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
@@ -17,30 +17,21 @@ use utoipa_axum::routes;
 use crate::{Events, SourceStatus};
 
 pub(crate) fn all() -> Vec<Route<Arc<Events>>> {
-    let admin = Key(SubscriptionsAdmin);
-    let either = Either(Ops, SubscriptionsAdmin);
+    let admin = Key(WebhooksAdmin);
+    let either = Either(Ops, WebhooksAdmin);
     vec![
         Route::new(routes!(list_sources), Operator, Control),
-        Route::new(routes!(subscriptions::list_subscriptions), either, Lists),
-        Route::new(routes!(subscriptions::get_subscription), either, Lists),
-        Route::new(routes!(subscriptions::put_subscription), admin, Writes),
-        Route::new(routes!(subscriptions::delete_subscription), either, Writes),
-        Route::new(
-            routes!(subscriptions::rotate_subscription_secret),
-            admin,
-            Writes,
-        ),
-        Route::new(routes!(subscriptions::test_subscription), admin, Writes)
-            .kind(RouteKind::LongPoll),
-        Route::new(
-            routes!(subscriptions::list_subscription_attempts),
-            admin,
-            Reads,
-        ),
-        Route::new(routes!(subscriptions::list_failed_events), admin, Lists),
-        Route::new(routes!(subscriptions::replay_events), admin, Lists),
-        Route::new(routes!(subscriptions::resume_subscription), either, Writes),
-        Route::new(routes!(subscriptions::skip_events), Operator, Control),
+        Route::new(routes!(webhooks::list_webhooks), either, Lists),
+        Route::new(routes!(webhooks::get_webhook), either, Lists),
+        Route::new(routes!(webhooks::put_webhook), admin, Writes),
+        Route::new(routes!(webhooks::delete_webhook), either, Writes),
+        Route::new(routes!(webhooks::rotate_webhook_secret), admin, Writes),
+        Route::new(routes!(webhooks::test_webhook), admin, Writes).kind(RouteKind::LongPoll),
+        Route::new(routes!(webhooks::list_webhook_attempts), admin, Reads),
+        Route::new(routes!(webhooks::list_failed_events), admin, Lists),
+        Route::new(routes!(webhooks::replay_events), admin, Lists),
+        Route::new(routes!(webhooks::resume_webhook), either, Writes),
+        Route::new(routes!(webhooks::skip_events), Operator, Control),
     ]
 }
 

@@ -1,4 +1,4 @@
-//! The sections `[sources.NAME]`, `[subscriptions.NAME]` and `[webhooks]`.
+//! The sections `[sources.NAME]`, `[webhooks.NAME]` and `[events]`.
 
 use std::fmt;
 
@@ -38,18 +38,18 @@ pub(crate) const DEFAULT_WINDOW: u16 = 8;
 pub(crate) const MAX_WINDOW: u16 = 128;
 
 section! {
-    /// `[subscriptions.NAME]`: a destination for events.
-    [subscriptions.NAME] SubscriptionSection {
-        /// Webhook, exchange, queue or topic. Required.
+    /// `[webhooks.NAME]`: a destination for events.
+    [webhooks.NAME] WebhookSection {
+        /// HTTP endpoint, or a broker's exchange, queue or topic. Required.
         url: Option<Destination> = None, Url(&["https://", "http://", "amqp://", "amqps://", "kafka://", "sqs://"]);
         /// Event types, such as `stock.out` or `product.*`. `feed.gap` is always sent.
         types: Vec<String> = vec!["*".to_owned()], Strings;
         /// Format of the events: CloudEvents, or messages for a Slack-compatible webhook.
         format: EventFormat = EventFormat::CloudEvents, Choice(&["cloudevents", "slack"]);
-        /// Secrets (`whsec_…`) that sign webhooks; a webhook for CloudEvents needs at least one. With two, each request has both
+        /// Secrets (`whsec_…`) that sign the requests; CloudEvents over HTTP need at least one. With two, each request has both
         /// signatures, so that you can rotate them.
         secrets: Vec<Secret> = Vec::new(), Secrets;
-        /// Maximum number of concurrent requests to a webhook. Events with the same subject are still sent one after another.
+        /// Maximum number of concurrent HTTP requests. Events with the same subject are still sent one after another.
         window: u16 = DEFAULT_WINDOW, Integer(1..=MAX_WINDOW as u64);
         /// Whether an event is dropped and counted if the RabbitMQ exchange has no binding for it. Otherwise it counts as rejected.
         drop_unroutable: bool = false, Boolean;
@@ -57,8 +57,8 @@ section! {
 }
 
 section! {
-    /// `[webhooks]`: the subscriptions that are created through the API.
-    [webhooks] WebhooksSection {
+    /// `[events]`: rules for the webhooks that are created through the API.
+    [events] EventsSection {
         /// Private networks that webhooks created through the API may call, for example `10.1.2.0/24`. Public addresses are always allowed.
         allowed_networks: Vec<IpNet> = Vec::new(), Networks;
     }
@@ -77,7 +77,7 @@ pub enum Format {
     S3,
 }
 
-/// Format of the events of a subscription.
+/// Format of the events of a webhook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum EventFormat {
@@ -87,7 +87,7 @@ pub enum EventFormat {
     Slack,
 }
 
-/// URL of a subscription. It is printed without its password, and a webhook also without its path.
+/// URL of a webhook. It is printed without its password, and an HTTP URL also without its path.
 #[derive(Clone, PartialEq, Eq, Deserialize)]
 #[serde(transparent)]
 pub struct Destination(pub ServerUrl);
@@ -107,7 +107,7 @@ impl Serialize for Destination {
     }
 }
 
-/// A setting of a source or subscription that cannot work.
+/// A setting of a source or webhook that cannot work.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{key}`: {reason}")]
 pub struct SettingsError {

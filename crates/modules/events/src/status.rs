@@ -1,4 +1,4 @@
-//! The status of sources and subscriptions, for operators.
+//! The status of sources and webhooks, for operators.
 
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
@@ -34,13 +34,13 @@ pub struct SourceStatus {
     pub last_error: Option<LastError>,
 }
 
-/// A subscription.
+/// A destination of events. A webhook in the configuration can send to a broker instead of an HTTP endpoint.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-#[schema(as = Subscription)]
-pub struct SubscriptionStatus {
+#[schema(as = Webhook)]
+pub struct WebhookStatus {
     /// Name in the configuration, or in the path of the request that created it.
     pub name: String,
-    /// URL without its password. For a webhook, only the origin is shown.
+    /// URL without its password. For an HTTP endpoint, only the origin is shown.
     pub url: String,
     /// Names of its custom headers, in lowercase.
     pub header_names: Vec<String>,
@@ -49,17 +49,17 @@ pub struct SubscriptionStatus {
     pub types: Vec<String>,
     /// Maximum number of concurrent requests; `null` for a broker.
     pub window: Option<u16>,
-    /// Credentials that created it; `null` for a subscription from the configuration, which the API cannot change.
+    /// Credentials that created it; `null` for a webhook from the configuration, which the API cannot change.
     pub created_by: Option<String>,
-    /// Credentials that last changed it or rotated its secret; `null` for a subscription from the configuration.
+    /// Credentials that last changed it or rotated its secret; `null` for a webhook from the configuration.
     pub updated_by: Option<String>,
-    /// Credentials that chose its current URL; `null` for a subscription from the configuration.
+    /// Credentials that chose its current URL; `null` for a webhook from the configuration.
     pub url_set_by: Option<String>,
-    /// Credentials that generated its current signing secret, and so have seen it; `null` for a subscription from the configuration.
+    /// Credentials that generated its current signing secret, and so have seen it; `null` for a webhook from the configuration.
     pub secret_set_by: Option<String>,
-    /// Whether the switch `subscription.NAME` or `subscriptions` is disabled.
+    /// Whether the switch `webhook.NAME` or `webhooks` is disabled.
     pub paused: bool,
-    /// Whether the receiver has responded with `410 Gone`. Events then wait until the subscription is resumed or gets another URL.
+    /// Whether the receiver has responded with `410 Gone`. Events then wait until the webhook is resumed or gets another URL.
     pub gone: bool,
     /// End of the pause that the receiver has asked for with `Retry-After`.
     #[schema(value_type = Option<String>, format = DateTime)]
@@ -90,7 +90,7 @@ pub struct FailedEvent {
     /// Time at which it was set aside.
     #[schema(value_type = String, format = DateTime)]
     pub failed_at: Timestamp,
-    /// Time of the next attempt; `null` if the automatic retries have ended. Resume the subscription to send it again.
+    /// Time of the next attempt; `null` if the automatic retries have ended. Resume the webhook to send it again.
     #[schema(value_type = Option<String>, format = DateTime)]
     pub retry_at: Option<Timestamp>,
 }
@@ -114,7 +114,7 @@ pub struct Attempt {
     pub duration_ms: u64,
     /// Reason why there was no response.
     pub error: Option<String>,
-    /// The first 500 characters of the response. Always `null` for a subscription from the configuration, or with custom headers.
+    /// The first 500 characters of the response. Always `null` for a webhook from the configuration, or with custom headers.
     pub response: Option<String>,
 }
 

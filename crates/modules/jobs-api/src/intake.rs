@@ -241,6 +241,7 @@ pub struct PolicyInput {
 /// Random part of a delay.
 #[derive(Clone, Copy, Debug, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
+#[schema(as = Jitter)]
 pub(crate) enum JitterName {
     /// From 0 to the maximum delay.
     Full,

@@ -63,6 +63,7 @@ pub(crate) struct UniqueInput {
 /// States in which a job prevents duplicates.
 #[derive(Clone, Copy, Default, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
+#[schema(as = UniqueScope)]
 pub(crate) enum ScopeName {
     /// Until its first attempt starts.
     Unstarted,

@@ -43,7 +43,7 @@ pub(crate) fn all() -> Vec<Route<Arc<JobsApi>>> {
         Route::new(routes!(schedules::delete_schedule), OWN, Writes),
         Route::new(routes!(jobs::list::list_jobs), ADMIN, Bulk).compressed(),
         Route::new(routes!(jobs::cancel::cancel_job), OWN, Writes).repeatable(),
-        Route::new(routes!(jobs::retry::requeue_job), ADMIN, Bulk),
+        Route::new(routes!(jobs::retry::retry_job), ADMIN, Bulk),
         Route::new(routes!(jobs::discard::discard_job), ADMIN, Bulk).repeatable(),
         Route::new(routes!(jobs::cleanup::retry_jobs), ADMIN, Bulk),
         Route::new(routes!(jobs::cleanup::cancel_jobs), ADMIN, Bulk),

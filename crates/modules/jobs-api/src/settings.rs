@@ -32,9 +32,9 @@ stanchion_kernel::section! {
         /// Time for running jobs to finish when a worker stops. Jobs that are still running then are released.
         grace_ms: u64 = millis(worker().grace), Integer(0..=600_000);
         /// How long completed and cancelled jobs are kept.
-        keep_done_seconds: u64 = Retention::default().done.as_secs(), Integer(60..=31_536_000);
+        retention_seconds: u64 = Retention::default().done.as_secs(), Integer(60..=31_536_000);
         /// How long dead letters are kept.
-        keep_dead_seconds: u64 = Retention::default().dead.as_secs(), Integer(60..=31_536_000);
+        dead_retention_seconds: u64 = Retention::default().dead.as_secs(), Integer(60..=31_536_000);
         /// Maximum waiting time of a claim over HTTP. It is limited to three quarters of `server.request_timeout_ms`.
         claim_wait_ms: u64 = millis(RemoteConfig::default().longest_wait), Integer(0..=60_000);
         /// Maximum number of waiting claims over HTTP. Further claims get 503 with `Retry-After`. A single API key can use at most three
@@ -112,8 +112,8 @@ impl JobsSection {
             poll: Duration::from_millis(self.poll_ms),
             grace: Duration::from_millis(self.grace_ms),
             retention: Retention {
-                done: Duration::from_secs(self.keep_done_seconds),
-                dead: Duration::from_secs(self.keep_dead_seconds),
+                done: Duration::from_secs(self.retention_seconds),
+                dead: Duration::from_secs(self.dead_retention_seconds),
                 ..Retention::default()
             },
             ..defaults

@@ -217,7 +217,11 @@ async fn started_redis(host: &Host, section: &LimiterSection) -> Result<Redis, L
 /// Settings of the buckets in Redis.
 pub fn redis_config(section: &LimiterSection) -> RedisConfig {
     let is_cluster = section.backend == BackendWord::RedisCluster;
-    let place = RedisAddress::new(&section.urls, section.sentinel.as_deref(), is_cluster);
+    let place = RedisAddress::new(
+        &section.redis_urls,
+        section.redis_sentinel.as_deref(),
+        is_cluster,
+    );
     let may_fail_over = !matches!(place, RedisAddress::Single(_));
     let longest_lease = if section.leases {
         LeasedConfig::default().terms.lifetime
@@ -225,9 +229,9 @@ pub fn redis_config(section: &LimiterSection) -> RedisConfig {
         Duration::ZERO
     };
     let config = RedisConfig {
-        prefix: section.prefix.clone(),
+        prefix: section.redis_prefix.clone(),
         acknowledged_by: section.acknowledged_by,
-        reply_within: Duration::from_millis(section.reply_ms),
+        reply_within: Duration::from_millis(section.redis_timeout_ms),
         longest_lease,
         ..RedisConfig::new(place)
     };

@@ -23,7 +23,7 @@ pub(crate) fn all() -> Vec<Route<Arc<LimitsApi>>> {
     vec![
         // Checks are as important as sales, because they protect other services.
         Route::new(routes!(check::check_limits), Key(LimitsCheck), Sales).volatile(),
-        Route::new(routes!(put::update_limit), Key(LimitsAdmin), Control),
+        Route::new(routes!(put::put_limit), Key(LimitsAdmin), Control),
         Route::new(routes!(list::list_limits), Key(LimitsAdmin), Bulk).compressed(),
         Route::new(routes!(get::get_limit), Key(LimitsAdmin), Bulk),
         Route::new(routes!(delete::delete_limit), Key(LimitsAdmin), Bulk),
@@ -31,7 +31,7 @@ pub(crate) fn all() -> Vec<Route<Arc<LimitsApi>>> {
         Route::new(routes!(bucket::reset_bucket), Key(LimitsAdmin), Control).volatile(),
         Route::new(routes!(bucket::refund_tokens), Key(LimitsAdmin), Sales).volatile(),
         Route::new(routes!(overrides::list_overrides), Key(LimitsAdmin), Bulk).compressed(),
-        Route::new(routes!(overrides::set_override), Key(LimitsAdmin), Control),
+        Route::new(routes!(overrides::put_override), Key(LimitsAdmin), Control),
         Route::new(
             routes!(overrides::delete_override),
             Key(LimitsAdmin),

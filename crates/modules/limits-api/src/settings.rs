@@ -26,20 +26,20 @@ section! {
         buckets: usize = MemoryConfig::default().buckets, Integer(1..=100_000_000);
         /// Number of leading bits of an IPv6 address that identify a client. Providers assign 48 to 64 bits to a customer.
         ipv6_prefix: u8 = IPV6_PREFIX, Integer(16..=128);
-        /// Redis: the server's URL. With `sentinel`, list the Sentinels; with `redis-cluster`, list some of the nodes. The user and
+        /// Redis: the server's URL. With `redis_sentinel`, list the Sentinels; with `redis-cluster`, list some of the nodes. The user and
         /// password are taken from the first URL.
-        urls: Vec<ServerUrl> = Vec::new(), Urls(&["redis://", "rediss://"]);
+        redis_urls: Vec<ServerUrl> = Vec::new(), Urls(&["redis://", "rediss://"]);
         /// Redis: name under which the Sentinels monitor the primary.
-        sentinel: Option<String> = None, Text;
+        redis_sentinel: Option<String> = None, Text;
         /// Redis: prefix of all keys. Servers that share limits must use the same prefix.
-        prefix: String = "stanchion:limiter".to_owned(), Text;
+        redis_prefix: String = "stanchion:limiter".to_owned(), Text;
         /// Redis: how long buckets stay empty after a failover or a restart. If unset, it is calculated from the Redis configuration. With
         /// 0 and `acknowledged_by`, buckets keep their tokens during a failover.
         quarantine_ms: Option<u64> = None, Integer(0..=600_000);
         /// Redis: number of replicas that must acknowledge a write before a request is admitted.
         acknowledged_by: u32 = 0, Integer(0..=16);
         /// Redis: timeout for a response.
-        reply_ms: u64 = 500, Integer(10..=10_000);
+        redis_timeout_ms: u64 = 500, Integer(10..=10_000);
         /// Redis and database: whether servers lease tokens of large limits, so that most checks need no round trip.
         leases: bool = true, Boolean;
         /// Gossip: UDP address of this server. Gossip is not authenticated, so use a private network.

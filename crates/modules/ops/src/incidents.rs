@@ -191,7 +191,7 @@ impl Incidents {
         Ok(())
     }
 
-    /// Ends the stored incidents of stopped servers, so that subscriptions learn of it. Call it every minute.
+    /// Ends the stored incidents of stopped servers, so that webhooks learn of it. Call it every minute.
     ///
     /// An incident must be abandoned in two calls in a row, because after an outage of the database its server needs time to store it.
     ///

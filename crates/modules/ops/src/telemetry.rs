@@ -72,7 +72,7 @@ impl Telemetry {
         let filter: Targets = section.level.parse()?;
         // It logs malformed lines of `.pgpass`, which contain passwords.
         let filter = filter.with_target("sqlx_postgres::options", LevelFilter::OFF);
-        // Sources and subscriptions report each failure once, with its cause. These clients log every retry, and lapin its login.
+        // Sources and webhooks report each failure once, with its cause. These clients log every retry, and lapin its login.
         let filter =
             filter.with_targets(["krafka", "lapin"].map(|target| (target, LevelFilter::OFF)));
         let metrics = recorder::install()?;

@@ -76,7 +76,7 @@ impl Products {
         // A seeded generator avoids system calls. Its numbers are not secret.
         let entropy = Entropy::seeded(u64::from_le_bytes(host.entropy.bytes()));
         let stock = StockConfig {
-            keep_outcomes: Duration::from_secs(host.http.idempotency_keep_seconds),
+            keep_outcomes: Duration::from_secs(host.http.idempotency_retention_seconds),
             uncounted: Some(UncountedSkus {
                 sqlite: UNTRACKED_SQLITE,
                 postgres: UNTRACKED_POSTGRES,

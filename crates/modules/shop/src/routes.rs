@@ -77,7 +77,7 @@ fn of_products() -> Vec<Route<Arc<Shop>>> {
             .volatile()
             .kind(RouteKind::Light),
         Route::new(routes!(products::create::create_product), EDIT, Writes),
-        Route::new(routes!(products::update::replace_product), EDIT, Writes),
+        Route::new(routes!(products::update::put_product), EDIT, Writes),
         Route::new(routes!(products::update::update_product), EDIT, Writes),
         Route::new(routes!(products::delete::delete_product), EDIT, Writes),
         Route::new(routes!(catalog::import::import_catalog), EDIT, Bulk)
@@ -100,7 +100,7 @@ fn of_search_tuning() -> Vec<Route<Arc<Shop>>> {
         Route::new(routes!(search::misses::list_search_misses), EDIT, Lists),
         Route::new(routes!(search::misses::delete_search_miss), EDIT, Writes),
         Route::new(routes!(search::synonyms::get_synonyms), EDIT, Reads),
-        Route::new(routes!(search::synonyms::replace_synonyms), EDIT, Writes),
+        Route::new(routes!(search::synonyms::put_synonyms), EDIT, Writes),
     ]
 }
 
@@ -108,14 +108,14 @@ fn of_prices() -> Vec<Route<Arc<Shop>>> {
     vec![
         Route::new(routes!(variants::prices::list_price_changes), EDIT, Lists),
         Route::new(routes!(shop::get_shop), READ, Reads),
-        Route::new(routes!(shop::replace_shop), EDIT, Writes),
+        Route::new(routes!(shop::put_shop), EDIT, Writes),
     ]
 }
 
 fn of_categories() -> Vec<Route<Arc<Shop>>> {
     vec![
         Route::new(routes!(categories::get_category), READ, Lists),
-        Route::new(routes!(categories::replace_category), EDIT, Writes),
+        Route::new(routes!(categories::put_category), EDIT, Writes),
         Route::new(routes!(categories::update_category), EDIT, Writes),
         Route::new(routes!(categories::delete_category), EDIT, Writes),
     ]
@@ -126,7 +126,7 @@ fn of_variants() -> Vec<Route<Arc<Shop>>> {
         Route::new(routes!(variants::get::get_variant), READ, Reads),
         Route::new(routes!(variants::list::list_variants), READ, Lists).compressed(),
         Route::new(routes!(variants::update::update_variant), EDIT, Writes),
-        Route::new(routes!(variants::update::replace_variant), EDIT, Writes),
+        Route::new(routes!(variants::update::put_variant), EDIT, Writes),
         Route::new(routes!(variants::update::delete_variant), EDIT, Writes),
         Route::new(routes!(availability::get_availability), READ, Reads),
     ]
@@ -146,7 +146,7 @@ fn of_locations() -> Vec<Route<Arc<Shop>>> {
     vec![
         Route::new(routes!(locations::list_locations), Key(StockRead), Lists),
         Route::new(routes!(locations::get_location), Key(StockRead), Reads),
-        Route::new(routes!(locations::replace_location), SELL, Writes),
+        Route::new(routes!(locations::put_location), SELL, Writes),
         Route::new(routes!(locations::delete_location), SELL, Writes),
     ]
 }
@@ -223,10 +223,6 @@ fn of_stock_settings() -> Vec<Route<Arc<Shop>>> {
             Key(StockRead),
             Reads,
         ),
-        Route::new(
-            routes!(stock::settings::replace_stock_settings),
-            SELL,
-            Writes,
-        ),
+        Route::new(routes!(stock::settings::put_stock_settings), SELL, Writes),
     ]
 }

@@ -119,7 +119,7 @@ fn statistics(exposition: &str) -> Map<String, Value> {
             continue;
         };
         let cache = caches.entry(cache).or_insert_with(|| json!({}));
-        match label("result").or_else(|| label("outcome")) {
+        match label("outcome") {
             Some(result) => cache[kind][result] = json!(value),
             None => cache[kind] = json!(value),
         }

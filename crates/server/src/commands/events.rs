@@ -9,7 +9,7 @@ use stanchion_guard::{Action, Mitigations, Name, Origin, Switch};
 use super::{Session, print};
 use crate::database;
 
-/// Pause and resume sources and subscriptions
+/// Pause and resume sources and webhooks
 ///
 /// The command sets a switch in the database, and running servers pick it up within a second. During the pause, messages wait in the broker
 /// and events wait in the change feed. After a restore, or a pause longer than `feed.retention_seconds`, subscribers get `feed.gap`
@@ -20,16 +20,11 @@ pub(crate) struct Arguments {
     #[command(subcommand)]
     verb: Verb,
     /// Only this source
-    #[arg(
-        long,
-        global = true,
-        value_name = "NAME",
-        conflicts_with = "subscription"
-    )]
+    #[arg(long, global = true, value_name = "NAME", conflicts_with = "webhook")]
     source: Option<Name>,
-    /// Only this subscription
+    /// Only this webhook
     #[arg(long, global = true, value_name = "NAME")]
-    subscription: Option<Name>,
+    webhook: Option<Name>,
     /// Name for the audit trail
     #[arg(long, global = true, env = "USER")]
     author: Option<String>,
@@ -37,10 +32,10 @@ pub(crate) struct Arguments {
 
 #[derive(Debug, PartialEq, Eq, Subcommand)]
 enum Verb {
-    /// Pause all sources and subscriptions, or a single one
-    #[command(after_help = "Example: stanchion events pause --subscription storefront")]
+    /// Pause all sources and webhooks, or a single one
+    #[command(after_help = "Example: stanchion events pause --webhook storefront")]
     Pause,
-    /// End the global pause, for example after a restore, or resume one source or subscription, even after `410 Gone`
+    /// End the global pause, for example after a restore, or resume one source or webhook, even after `410 Gone`
     #[command(after_help = "Example: stanchion events resume")]
     Resume,
 }
@@ -49,14 +44,14 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let config = &session.config;
     let store = database::open(session).await?;
     session.replicate_at_end(&store);
-    let (switches, is_known) = match (arguments.source, &arguments.subscription) {
+    let (switches, is_known) = match (arguments.source, &arguments.webhook) {
         (Some(name), _) => (
             vec![Switch::Source(name.clone())],
             config.sources.contains_key(&name.to_string()),
         ),
         (_, Some(name)) => (
-            vec![Switch::Subscription(name.clone())],
-            config.subscriptions.contains_key(&name.to_string())
+            vec![Switch::Webhook(name.clone())],
+            config.webhooks.contains_key(&name.to_string())
                 || stanchion_events::is_stored(&store, &name.to_string()).await?,
         ),
         (None, None) => (ALL_SWITCHES.to_vec(), true),
@@ -74,7 +69,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         reason: None,
     };
     let is_enabled = arguments.verb == Verb::Resume;
-    if let Some(name) = arguments.subscription.filter(|_| is_enabled) {
+    if let Some(name) = arguments.webhook.filter(|_| is_enabled) {
         stanchion_events::resume(&host, &name.to_string()).await?;
     }
     set(&host.guard.mitigations, switches, is_enabled, origin).await?;
@@ -100,7 +95,7 @@ async fn set(
         ))?;
     }
     for switch in mitigations.switches().into_iter().filter(|_| is_enabled) {
-        let is_ours = matches!(switch, Switch::Source(_) | Switch::Subscription(_))
+        let is_ours = matches!(switch, Switch::Source(_) | Switch::Webhook(_))
             || ALL_SWITCHES.contains(&switch);
         if is_ours && !mitigations.switch(&switch).is_enabled {
             print(format_args!("{switch}: still paused"))?;

@@ -15,7 +15,7 @@ use stanchion_jobs::{
 use super::{Session, print, print_json, printable, table};
 use crate::database;
 
-/// List, cancel and requeue jobs, and discard dead letters
+/// List, cancel and retry jobs, and discard dead letters
 #[derive(Debug, Flags)]
 #[command(after_help = "Example: stanchion jobs list --state dead --queue renditions")]
 pub(crate) struct Arguments {
@@ -51,10 +51,10 @@ enum Action {
     Cancel(SelectionFlags),
     /// Run one job now, or requeue the dead letters that match the filters; `--state waiting` selects jobs that are waiting for a retry
     #[command(
-        after_help = "Example: stanchion jobs requeue --queue renditions --reason crash --dry-run",
+        after_help = "Example: stanchion jobs retry --queue renditions --reason crash --dry-run",
         group = any_selection(),
     )]
-    Requeue {
+    Retry {
         #[command(flatten)]
         selection: SelectionFlags,
         /// Requeue all dead letters
@@ -86,7 +86,7 @@ impl Action {
         match self {
             Self::List { .. } | Self::Get { .. } => false,
             Self::Cancel(selection)
-            | Self::Requeue { selection, .. }
+            | Self::Retry { selection, .. }
             | Self::Discard { selection, .. } => !selection.dry_run,
         }
     }
@@ -159,7 +159,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             Some(id) => cancel(&jobs, id, json).await?,
             None => change_all(&jobs, cleanup::Action::Cancel, selection, MAX_PAGE, json).await?,
         },
-        Action::Requeue {
+        Action::Retry {
             selection,
             edit,
             per_second,
@@ -348,7 +348,7 @@ async fn change_all(
 fn summary(done: &Changed, dry_run: bool) -> Value {
     let left = done.left.iter();
     let left: Vec<_> = left
-        .map(|(id, reason)| json!({ "id": id, "why": describe(reason) }))
+        .map(|(id, reason)| json!({ "id": id, "reason": describe(reason) }))
         .collect();
     json!({ "dry_run": dry_run, "jobs": done.jobs, "left": left })
 }

@@ -69,7 +69,7 @@ enum Action {
 struct Start {
     /// Name of the mitigation
     name: Name,
-    /// Switch to disable: search, renditions, imports, sort-popular, queue.NAME, source.NAME or subscription.NAME
+    /// Switch to disable: search, renditions, imports, sort-popular, queue.NAME, source.NAME or webhook.NAME
     #[arg(long, value_name = "SWITCH", group = "effect")]
     disable: Option<Switch>,
     /// Switch to enable: stale-reads or read-only

@@ -19,7 +19,7 @@ use revived::{End, Revived};
 ///
 /// The database must be new: an SQLite file that does not exist, or a PostgreSQL database that no server has used. It need not be the same
 /// kind as the original. If images are missing or damaged, or products are unreadable, the command prints them and exits with 1. Sources
-/// and subscriptions stay paused until `stanchion events resume`.
+/// and webhooks stay paused until `stanchion events resume`.
 ///
 /// A restore brings back API keys and other state that may have been revoked or ended since the backup. The command lists them, and so does
 /// `--check`.
@@ -95,7 +95,7 @@ fn note_pause(session: &Session) {
         .as_ref()
         .map(|path| format!(" --config '{}'", path.display()));
     eprintln!(
-        "note: sources and subscriptions are paused, so that a copy takes no messages from production; if this database \
+        "note: sources and webhooks are paused, so that a copy takes no messages from production; if this database \
          replaces the original, run: stanchion events resume{}",
         config.unwrap_or_default()
     );

@@ -6,7 +6,7 @@ use super::{Config, keys};
 pub fn markdown() -> String {
     let defaults = Config {
         sources: [("NAME".to_owned(), Default::default())].into(),
-        subscriptions: [("NAME".to_owned(), Default::default())].into(),
+        webhooks: [("NAME".to_owned(), Default::default())].into(),
         ..Config::default()
     };
     let defaults = toml::Value::try_from(defaults).ok();

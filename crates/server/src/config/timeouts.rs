@@ -20,8 +20,16 @@ impl Config {
                 55,
             ),
             ("stock.deadline_ms", &mut self.stock.deadline_ms, 45),
-            ("limiter.reply_ms", &mut self.limiter.reply_ms, 70),
-            ("cache.redis_reply_ms", &mut self.cache.redis_reply_ms, 10),
+            (
+                "limiter.redis_timeout_ms",
+                &mut self.limiter.redis_timeout_ms,
+                70,
+            ),
+            (
+                "cache.redis_timeout_ms",
+                &mut self.cache.redis_timeout_ms,
+                10,
+            ),
             (
                 "media.store_timeout_ms",
                 &mut self.media.store_timeout_ms,
@@ -55,7 +63,7 @@ mod tests {
         config.fit_timeouts();
         let database = &config.database;
         assert!(database.acquire_timeout_ms + database.statement_timeout_ms < 400);
-        assert!(config.limiter.reply_ms < 400 && config.media.store_timeout_ms < 400);
+        assert!(config.limiter.redis_timeout_ms < 400 && config.media.store_timeout_ms < 400);
         assert_eq!(config.warnings.len(), 6);
     }
 }

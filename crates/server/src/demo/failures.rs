@@ -13,7 +13,7 @@ use tower::ServiceExt as _;
 use super::receiver;
 
 const QUEUE: &str = "invoices";
-const WEBHOOK: &str = "/v1/subscriptions/erp-demo";
+const WEBHOOK: &str = "/v1/webhooks/erp-demo";
 /// Event types that neither drills nor the demo images cause.
 const TYPES: [&str; 2] = ["product.created", "product.deleted"];
 /// The reasons and messages with which the attempts of the job fail.

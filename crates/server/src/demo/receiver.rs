@@ -1,4 +1,4 @@
-//! Webhook receivers, so that a user of the demo can try subscriptions without running a service.
+//! Webhook receivers, so that a user of the demo can try webhooks without running a service.
 
 use axum::Router;
 use axum::http::StatusCode;

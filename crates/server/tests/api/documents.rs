@@ -53,6 +53,42 @@ fn operations(document: &Value) -> Vec<(String, &Value)> {
     named.collect()
 }
 
+/// The ids become the clients' methods, so a user should be able to guess them from the route.
+#[test]
+fn the_verb_of_an_operation_id_follows_from_its_method() {
+    let document: Value = serde_json::from_str(&api(None).openapi()).unwrap();
+    let mut ids = BTreeSet::new();
+    for (route, operation) in operations(&document) {
+        let id = operation["operationId"].as_str().unwrap();
+        assert!(ids.insert(id), "two operations are called {id}");
+        let (verb, _noun) = id.split_once('_').unwrap();
+        let method = match verb {
+            "get" | "list" | "search" | "export" => "GET",
+            "put" => "PUT",
+            "update" => "PATCH",
+            // A revoked API key stays in the list, so it is not deleted.
+            "delete" | "revoke" => "DELETE",
+            _ => "POST",
+        };
+        assert!(
+            route.starts_with(method),
+            "{route} is called {id}, but `{verb}` is a verb for {method}; see STYLE.md"
+        );
+    }
+}
+
+#[test]
+fn no_schema_has_the_suffix_of_an_internal_type() {
+    let document: Value = serde_json::from_str(&api(None).openapi()).unwrap();
+    let schemas = document["components"]["schemas"].as_object().unwrap();
+    for name in schemas.keys() {
+        assert!(
+            !name.ends_with("View") && !name.ends_with("Name"),
+            "give {name} a public name with `#[schema(as = …)]`"
+        );
+    }
+}
+
 #[tokio::test]
 async fn the_document_contains_the_access_of_every_route() {
     let world = World::start().await;

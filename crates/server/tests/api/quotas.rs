@@ -263,7 +263,7 @@ async fn a_check_takes_tokens_until_the_bucket_is_empty() {
     assert_eq!(ask(Value::Null).await["remaining"], 0);
     let refused = ask(json!(1)).await;
     let expected = json!({
-        "allowed": false, "limit": "searches", "remaining": 0, "retry_after": 10.0, "reset_after": 30.0, "bound": 0,
+        "allowed": false, "limit": "searches", "remaining": 0, "retry_after_seconds": 10.0, "reset_after_seconds": 30.0, "bound": 0,
     });
     assert_eq!(refused, expected);
     server.hand.advance(Duration::from_secs(10));

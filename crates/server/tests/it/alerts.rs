@@ -203,7 +203,7 @@ async fn the_alerts_on_the_service_use_only_metrics_that_exist() {
     assert_metrics_exist("service", &shown);
 }
 
-/// A subscription sends an event to a queue, from which a source turns it into a job.
+/// A webhook sends an event to a queue, from which a source turns it into a job.
 #[cfg(feature = "sqs")]
 #[tokio::test]
 #[ignore = "needs ElasticMQ"]
@@ -215,7 +215,7 @@ async fn the_alerts_and_panels_on_events_use_only_metrics_that_exist() {
     let broker = Broker::start(BrokerKind::ElasticMq, BrokerOptions::default()).await;
     let url = broker.create("events").await;
     let config = format!(
-        "subscriptions.out = {{ url = '{url}', types = ['product.*'] }}\n[sources.in]\nurl = '{url}'\nformat = 'json'\nkind = 'copy'\nqueue = 'copies'"
+        "webhooks.out = {{ url = '{url}', types = ['product.*'] }}\n[sources.in]\nurl = '{url}'\nformat = 'json'\nkind = 'copy'\nqueue = 'copies'"
     );
     let shop = Shop::start(&config, None, broker.variables()).await;
     shop.product("A-1").await;
@@ -226,8 +226,8 @@ async fn the_alerts_and_panels_on_events_use_only_metrics_that_exist() {
     for line in [
         r#"stanchion_source_connected{source="in"} 1"#,
         r#"stanchion_source_messages_total{source="in",outcome="invalid"} 0"#,
-        r#"stanchion_subscription_lag_seconds{subscription="out"} 0"#,
-        r#"stanchion_subscription_delivery_seconds_bucket{subscription="out",le="1800"} 1"#,
+        r#"stanchion_webhook_lag_seconds{webhook="out"} 0"#,
+        r#"stanchion_webhook_delivery_seconds_bucket{webhook="out",le="1800"} 1"#,
         r#"stanchion_jobs_publish_to_completion_seconds_bucket{queue="copies",priority="4",le="1800"} 1"#,
     ] {
         shop.wait_for_metric(line).await;

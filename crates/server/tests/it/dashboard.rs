@@ -11,8 +11,8 @@ use crate::site::Site;
 /// The dashboards of `deploy/grafana`.
 const ALL: [&str; 2] = ["stanchion", "stanchion-jobs"];
 
-/// The last row of the dashboard of jobs. Its metrics exist only with a source and a subscription.
-const EVENTS_ROW: &str = "Sources and subscriptions";
+/// The last row of the dashboard of jobs. Its metrics exist only with a source and a webhook.
+const EVENTS_ROW: &str = "Sources and webhooks";
 
 fn dashboard(name: &str) -> Value {
     serde_json::from_str(&read(&format!("deploy/grafana/{name}.json"))).expect("JSON")

@@ -203,12 +203,12 @@ async fn a_second_demo_start_reuses_the_data_and_replaces_the_key() {
     let first = Server::demo(directory.path()).await;
     assert_eq!(first.create(&first.key, "MINE-1").await.status(), 201);
     let dead = "/v1/jobs?state=dead";
-    let log = "/v1/subscriptions/erp-demo/attempts";
-    let subscriptions = "/v1/subscriptions";
+    let log = "/v1/webhooks/erp-demo/attempts";
+    let webhooks = "/v1/webhooks";
     first
-        .until(subscriptions, |page| page["items"][0].is_object())
+        .until(webhooks, |page| page["items"][0].is_object())
         .await;
-    let has_tests = |log: &Value| log.to_string().matches("subscription.test").count() == 2;
+    let has_tests = |log: &Value| log.to_string().matches("webhook.test").count() == 2;
     let attempts = first.until(log, has_tests).await.to_string();
     assert_contains(&attempts, "invalid signature");
     assert_contains(&attempts, "received");

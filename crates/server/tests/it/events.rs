@@ -1,4 +1,4 @@
-//! Sources, subscriptions and `image.import` in a running server.
+//! Sources, webhooks and `image.import` in a running server.
 
 #[cfg(feature = "amqp")]
 mod brokers;

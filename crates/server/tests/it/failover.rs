@@ -61,7 +61,7 @@ impl Shop {
             .await;
         server.adjust("TENT", 1_000_000).await;
         server.wait_for_status("/v1/search?q=tent", 200).await;
-        server.set_switch("subscription.shop", false).await;
+        server.set_switch("webhook.shop", false).await;
         let mut waiting = Vec::new();
         for number in 0..22 {
             waiting.push(server.product(&format!("P-{number}")).await);
@@ -180,7 +180,7 @@ impl Shop {
             told.versions.is_sorted_by(|earlier, later| earlier < later),
             "{told:?}"
         );
-        self.server.set_switch("subscription.shop", true).await;
+        self.server.set_switch("webhook.shop", true).await;
         for id in &self.waiting {
             self.hook.event("product.created", id).await;
         }

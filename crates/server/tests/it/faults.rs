@@ -131,7 +131,7 @@ async fn every_dependency_has_a_gauge() {
     let process = site
         .serve()
         .env("STANCHION_LIMITER__BACKEND", "redis")
-        .env("STANCHION_LIMITER__URLS", "redis://127.0.0.1:1")
+        .env("STANCHION_LIMITER__REDIS_URLS", "redis://127.0.0.1:1")
         .env("STANCHION_AUTH__JWKS", "http://127.0.0.1:1/jwks")
         .env("STANCHION_AUTH__ISSUER", "https://issuer.example")
         .env("STANCHION_AUTH__AUDIENCE", "shop");

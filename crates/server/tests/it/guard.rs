@@ -215,7 +215,7 @@ async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterward
         .env("STANCHION_LIMITER__ENABLED", "true")
         .env("STANCHION_LIMITER__BACKEND", "redis");
     let process = process
-        .env("STANCHION_LIMITER__URLS", redis.url())
+        .env("STANCHION_LIMITER__REDIS_URLS", redis.url())
         .env("STANCHION_LIMITER__LEASES", "false");
     let process = process
         .env("STANCHION_CACHE__REDIS_URLS", redis.url())

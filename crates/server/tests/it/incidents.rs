@@ -110,11 +110,11 @@ async fn spans_over_grpc_become_an_incident_with_reports() {
     let pager = Webhook::start().await;
     let chat = Webhook::start().await;
     let receiver = Receiver::start(&[
-        ("STANCHION_SUBSCRIPTIONS__PAGER__URL", &pager.url),
-        ("STANCHION_SUBSCRIPTIONS__PAGER__SECRETS", SECRET),
-        ("STANCHION_SUBSCRIPTIONS__CHAT__URL", &chat.url),
-        ("STANCHION_SUBSCRIPTIONS__CHAT__FORMAT", "slack"),
-        ("STANCHION_SUBSCRIPTIONS__CHAT__TYPES", "incident.*"),
+        ("STANCHION_WEBHOOKS__PAGER__URL", &pager.url),
+        ("STANCHION_WEBHOOKS__PAGER__SECRETS", SECRET),
+        ("STANCHION_WEBHOOKS__CHAT__URL", &chat.url),
+        ("STANCHION_WEBHOOKS__CHAT__FORMAT", "slack"),
+        ("STANCHION_WEBHOOKS__CHAT__TYPES", "incident.*"),
         ("STANCHION_INCIDENT__CONSOLE_URL", "https://shop.example/"),
     ])
     .await;
@@ -195,11 +195,11 @@ async fn the_start_and_the_end_of_an_automatic_mitigation_are_announced() {
     let chat = Webhook::start().await;
     let receiver = Receiver::start(&[
         ("STANCHION_INCIDENT__AUTO", "limit"),
-        ("STANCHION_SUBSCRIPTIONS__PAGER__URL", &pager.url),
-        ("STANCHION_SUBSCRIPTIONS__PAGER__SECRETS", SECRET),
-        ("STANCHION_SUBSCRIPTIONS__CHAT__URL", &chat.url),
-        ("STANCHION_SUBSCRIPTIONS__CHAT__FORMAT", "slack"),
-        ("STANCHION_SUBSCRIPTIONS__CHAT__TYPES", "incident.*"),
+        ("STANCHION_WEBHOOKS__PAGER__URL", &pager.url),
+        ("STANCHION_WEBHOOKS__PAGER__SECRETS", SECRET),
+        ("STANCHION_WEBHOOKS__CHAT__URL", &chat.url),
+        ("STANCHION_WEBHOOKS__CHAT__FORMAT", "slack"),
+        ("STANCHION_WEBHOOKS__CHAT__TYPES", "incident.*"),
     ])
     .await;
     let peer = new_key(receiver.site.command(&[]), "telemetry:peer").await;

@@ -159,22 +159,22 @@ async fn the_command_line_lists_gets_cancels_and_requeues_jobs() {
     assert_contains(&shown, "permanent");
     assert!(!shown.contains('\u{1b}'), "{shown}");
 
-    let retried = client.command(&["requeue", &dead[0], "--edit", r#"{"name":"z"}"#, "--json"]);
+    let retried = client.command(&["retry", &dead[0], "--edit", r#"{"name":"z"}"#, "--json"]);
     let retried: Value = serde_json::from_str(&succeed(retried).await).expect("JSON");
     assert_eq!(retried["state"], "waiting");
     assert_eq!(retried["args"], json!({"name": "z"}));
-    let refused = fail(client.command(&["requeue", &dead[0], "--edit", "{}"])).await;
+    let refused = fail(client.command(&["retry", &dead[0], "--edit", "{}"])).await;
     assert_contains(&refused, "not a dead letter");
 
     let said = succeed(client.command(&["cancel", &waiting])).await;
     assert_eq!(said.trim(), "cancelled");
     assert_eq!(client.job(&waiting).await["state"], "cancelled");
 
-    let plan = ["requeue", "--kind", "greet", "--dry-run"];
+    let plan = ["retry", "--kind", "greet", "--dry-run"];
     let planned = succeed(client.command(&plan)).await;
     assert_contains(&planned, "2 would be requeued");
     assert_eq!(client.job(&dead[1]).await["state"], "dead");
-    let done = succeed(client.command(&["requeue", "--all", "--per-second", "1"])).await;
+    let done = succeed(client.command(&["retry", "--all", "--per-second", "1"])).await;
     assert_contains(&done, "2 requeued");
     for id in &dead {
         assert_eq!(client.job(id).await["state"], "waiting");
@@ -191,7 +191,7 @@ async fn commands_show_a_retrying_job_exactly_and_run_it_now() {
     let failure = json!({"reason": "error", "retry_after_seconds": 3600});
     client.report(&job, "fail", failure).await;
     assert_contains(&succeed(client.command(&["list"])).await, "error");
-    let requeued = succeed(client.command(&["requeue", id_of(&job), "--json"])).await;
+    let requeued = succeed(client.command(&["retry", id_of(&job), "--json"])).await;
     assert_contains(&requeued, number);
     assert_eq!(client.claim(600).await["id"], job["id"]);
     client.server.stop().await;

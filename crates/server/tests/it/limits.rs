@@ -163,7 +163,7 @@ async fn a_daily_limit_starts_full_in_a_new_redis() {
     let process = || {
         limited(site.path(), limits)
             .env("STANCHION_LIMITER__BACKEND", "redis")
-            .env("STANCHION_LIMITER__URLS", redis.url())
+            .env("STANCHION_LIMITER__REDIS_URLS", redis.url())
     };
     for path in ["/v1/products", "/v1/categories"] {
         let server = Server::start(process()).await;
@@ -232,7 +232,7 @@ async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
     let process = || {
         limited(site.path(), limits)
             .env("STANCHION_LIMITER__BACKEND", "redis")
-            .env("STANCHION_LIMITER__URLS", redis.url())
+            .env("STANCHION_LIMITER__REDIS_URLS", redis.url())
     };
     let first = Server::start(process()).await;
     let second = Server::start(process()).await;
@@ -246,7 +246,7 @@ async fn the_registered_servers_divide_a_limit_during_an_outage_of_redis() {
     for server in [&first, &second] {
         // The whole limit would refill six tokens in 6 ms.
         eventually("more than half of the burst is denied", MINUTE, || async {
-            check(server, 6).await["retry_after"] == json!(1.0)
+            check(server, 6).await["retry_after_seconds"] == json!(1.0)
         })
         .await;
         eventually("half of the burst is allowed", MINUTE, || async {

@@ -145,7 +145,7 @@ async fn a_cached_product_that_differs_from_the_database_is_reported() {
     let is_reported = || async {
         cache_status(&server, &path).await;
         let metrics = server.text("/metrics").await;
-        metrics.contains(r#"stanchion_cache_audits_total{result="stale"} 1"#)
+        metrics.contains(r#"stanchion_cache_audits_total{outcome="stale"} 1"#)
     };
     eventually("the difference is reported", DEADLINE, is_reported).await;
     let line = "a cached product is older than the database";
@@ -186,7 +186,7 @@ async fn servers_share_products_through_redis() {
     };
     eventually("the servers share products", DEADLINE, is_shared).await;
     let metrics = second.text("/metrics").await;
-    let hits = r#"stanchion_cache_redis_reads_total{cache="products",result="hit"}"#;
+    let hits = r#"stanchion_cache_redis_reads_total{cache="products",outcome="hit"}"#;
     assert_contains(&metrics, hits);
 
     let check = |redis| {

@@ -112,7 +112,7 @@ async fn a_server_and_a_worker_start_on_a_standby_and_take_up_their_work_after_i
     succeed(import.args(["import", "-"]).input(lamp.as_bytes())).await;
     demote(&postgres).await;
 
-    // The primary is gone, and neither the new subscription nor the new limit can be stored.
+    // The primary is gone, and neither the new webhook nor the new limit can be stored.
     let hosts = format!("127.0.0.1:{},127.0.0.1:{}", free_port(), postgres.port());
     let url = format!("postgres://postgres@{hosts}/postgres");
     let limit = "[[limiter.limits]]\nname = 'new'\nrate = '1000/s'\nburst = 1000\nper = 'check'\n";
@@ -136,7 +136,7 @@ async fn a_server_and_a_worker_start_on_a_standby_and_take_up_their_work_after_i
                 .iter()
                 .any(|event| event["type"] == "feed.gap")
         };
-        eventually("the subscription reports a gap", DEADLINE, has_gap).await;
+        eventually("the webhook reports a gap", DEADLINE, has_gap).await;
     }
     let is_ready = async || worker_status().await == 200;
     eventually("the worker is ready", DEADLINE, is_ready).await;
@@ -171,7 +171,7 @@ async fn serves_only_reads(server: &Server) {
     }
 }
 
-/// Checks writes, the search index, the cache, subscriptions and the expiry of reservations.
+/// Checks writes, the search index, the cache, webhooks and the expiry of reservations.
 async fn takes_up_its_work(server: &Server, hooks: [&Webhook; 2]) {
     let id = server.product("DESK").await;
     let is_found = || async { server.text("/v1/search?q=desk").await.contains(&id) };

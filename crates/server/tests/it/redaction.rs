@@ -66,17 +66,17 @@ fn urls_that_a_client_would_misread_are_rejected_without_their_password() {
     for (key, url) in [
         ("DATABASE__URL", "postgres://u:4711/x@h/d"),
         ("DATABASE__DIRECT_URL", "postgres://u:x@4711?x@h/d"),
-        ("LIMITER__URLS", "redis://h,redis://u:4711#x@h"),
+        ("LIMITER__REDIS_URLS", "redis://h,redis://u:4711#x@h"),
         ("CACHE__REDIS_URLS", "redis://u:4711,x@h"),
         ("SOURCES__A__URL", "kafka://u:4711/x@h/t"),
-        ("SUBSCRIPTIONS__A__URL", "https://u:4711/x@h/hook"),
+        ("WEBHOOKS__A__URL", "https://u:4711/x@h/hook"),
         ("MEDIA__STORE", "file:media?key=4711"),
     ] {
         let error = shown("", &[(format!("STANCHION_{key}"), url.to_owned())]);
         assert_contains(&error, "the configuration is invalid");
         assert_lacks(&error, "4711");
     }
-    let webhook = "[subscriptions.a]\nurl = 'https://h/hook/a@b'";
+    let webhook = "[webhooks.a]\nurl = 'https://h/hook/a@b'";
     config::parse(webhook, []).expect("a path may contain @");
 }
 
@@ -93,12 +93,12 @@ fn secrets_come_from_files_and_are_never_shown() {
     };
     let variables = [
         variable("STANCHION_AUTH__SECRET_FILE", "one"),
-        variable("STANCHION_SUBSCRIPTIONS__A__SECRETS_FILE", "two"),
+        variable("STANCHION_WEBHOOKS__A__SECRETS_FILE", "two"),
     ];
     assert_lacks(&shown("", &variables), PASSWORD);
     let config = config::parse("", variables).expect("valid");
     assert_eq!(config.auth.secret.expect("a secret").reveal(), secret);
-    assert_eq!(config.subscriptions["a"].secrets.len(), 2);
+    assert_eq!(config.webhooks["a"].secrets.len(), 2);
 
     let plain = ("STANCHION_AUTH__SECRET".to_owned(), secret);
     for (name, file, expected) in [

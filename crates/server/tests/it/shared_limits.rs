@@ -18,7 +18,7 @@ use crate::site::Site;
 fn on_redis(process: Process, redis: &Redis) -> Process {
     process
         .env("STANCHION_LIMITER__BACKEND", "redis")
-        .env("STANCHION_LIMITER__URLS", redis.url())
+        .env("STANCHION_LIMITER__REDIS_URLS", redis.url())
         .env("STANCHION_LIMITER__QUARANTINE_MS", "700")
 }
 
@@ -221,7 +221,7 @@ async fn a_wrong_password_for_redis_is_reported_at_the_start() {
     })
     .await;
     let url = format!("redis://:wrong@127.0.0.1:{}/", redis.port());
-    let wrong = on_redis(site.serve(), &redis).env("STANCHION_LIMITER__URLS", url);
+    let wrong = on_redis(site.serve(), &redis).env("STANCHION_LIMITER__REDIS_URLS", url);
     let complaint = fail(wrong).await;
     assert_contains(&complaint, "Redis returned an error");
     assert_lacks(&complaint, "wrong@");

@@ -416,7 +416,7 @@ const ODD_SQLITE: &str = "
     UPDATE stanchion_catalog.categories SET name = CAST(x'436166e9' AS TEXT);
     UPDATE stanchion_stock.reservations SET lines = '[{}]';
     UPDATE stanchion_web.keys SET name = CAST(x'e9' AS TEXT);
-    UPDATE stanchion_events.subscriptions SET state = '{';";
+    UPDATE stanchion_events.webhooks SET state = '{';";
 const ODD_POSTGRES: &str = "
     UPDATE stanchion_catalog.categories SET created_at = 'infinity';
     UPDATE stanchion_catalog.products SET created_at = '-infinity', updated_at = 'infinity', edited_at = 'infinity';
@@ -427,12 +427,11 @@ const ODD_POSTGRES: &str = "
     UPDATE stanchion_jobs.jobs SET run_at = 'infinity';
     UPDATE stanchion_guard.entries SET ends_at = 'infinity';
     INSERT INTO stanchion_limiter.overrides VALUES ('anonymous', 'till', 1, 1000000, 1, 'infinity');
-    UPDATE stanchion_events.subscriptions SET state = '{';";
+    UPDATE stanchion_events.webhooks SET state = '{';";
 
 async fn odd_rows_of_other_tables_stop_no_start_list_or_follower(site: Site) {
     let secret = format!("whsec_{}", "A".repeat(44));
-    let hook =
-        format!("subscriptions.hook = {{ url = 'http://127.0.0.1:9/', secrets = ['{secret}'] }}");
+    let hook = format!("webhooks.hook = {{ url = 'http://127.0.0.1:9/', secrets = ['{secret}'] }}");
     site.write("hook.toml", hook);
     let serve = || site.serve().args(["--config", "hook.toml"]);
     let first = Server::with_key(serve()).await;
@@ -463,7 +462,7 @@ async fn odd_rows_of_other_tables_stop_no_start_list_or_follower(site: Site) {
         "reservations",
         "keys",
         "jobs",
-        "subscriptions",
+        "webhooks",
     ] {
         let page = server.get(&format!("/v1/{list}")).await;
         assert_eq!(page["items"].as_array().map(Vec::len), Some(1), "{list}");

@@ -88,7 +88,7 @@ async fn a_supervisor_replaces_a_crashed_worker_and_stops_all_workers_at_its_end
     let shown = metrics_at(&line).await;
     for expected in [
         r#"stanchion_jobs_workers{state="running"} 2"#,
-        r#"stanchion_jobs_worker_deaths_total{how="died"} 1"#,
+        r#"stanchion_jobs_worker_deaths_total{outcome="died"} 1"#,
     ] {
         assert!(shown.contains(expected), "{expected}\n{shown}");
     }

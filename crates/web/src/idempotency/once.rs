@@ -30,7 +30,7 @@ pub enum KeyedResponse {
 
 /// Runs `write` once for each idempotency key, and stores its response in the same transaction.
 ///
-/// The key is kept for `server.idempotency_keep_seconds`. A failed write stores nothing, so that a retry runs it again.
+/// The key is kept for `server.idempotency_retention_seconds`. A failed write stores nothing, so that a retry runs it again.
 ///
 /// # Errors
 /// [`OnceError::KeyReused`], [`OnceError::KeyInUse`], errors of the database and of `write`.
@@ -39,7 +39,7 @@ pub async fn run_once<E: From<OnceError>>(
     key: &IdempotencyKey,
     write: impl AsyncFnOnce(&mut Tx) -> Result<StoredResponse, E>,
 ) -> Result<KeyedResponse, E> {
-    let keep = Duration::from_secs(host.http.idempotency_keep_seconds);
+    let keep = Duration::from_secs(host.http.idempotency_retention_seconds);
     let mut tx = host.store.begin().await.map_err(OnceError::from)?;
     let claimed = key
         .claim(&mut tx, keep)

@@ -69,7 +69,7 @@ impl SharedMetrics {
             streams: gauge!("stanchion_http_streams_in_flight"),
             uploads: gauge!("stanchion_http_uploads_in_flight"),
             downloads: gauge!("stanchion_http_downloads_in_flight"),
-            refused: counter!("stanchion_http_requests_refused_total", "reason" => "overloaded"),
+            refused: counter!("stanchion_http_requests_rejected_total", "reason" => "overloaded"),
             abandoned: counter!("stanchion_http_requests_abandoned_total"),
             panics: counter!("stanchion_http_panics_total"),
         }

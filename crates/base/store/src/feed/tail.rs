@@ -69,7 +69,7 @@ pub(crate) async fn position_at(store: &Store, start: Start) -> Result<Position,
 
 impl Tail {
     fn at(store: &Store, name: &'static str, position: Position) -> Self {
-        // The subscription starts before the first poll, so that no hint is lost in between.
+        // The webhook starts before the first poll, so that no hint is lost in between.
         let mut hints = store.hints().subscribe();
         hints.mark_changed();
         Self {

@@ -24,8 +24,8 @@ pub(super) async fn one_of_two_concurrent_edits_of_the_synonyms_succeeds(subject
     let [first, second] = ["couch", "divan"].map(|word| [vec!["sofa".to_owned(), word.to_owned()]]);
     for version in 0..3 {
         let saved = match tokio::join!(
-            catalog.replace_synonyms(&first, Some(version)),
-            catalog.replace_synonyms(&second, Some(version)),
+            catalog.put_synonyms(&first, Some(version)),
+            catalog.put_synonyms(&second, Some(version)),
         ) {
             (Ok(_), Err(CatalogError::SynonymsChanged)) => &first,
             (Err(CatalogError::SynonymsChanged), Ok(_)) => &second,

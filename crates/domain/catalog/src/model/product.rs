@@ -114,6 +114,7 @@ pub struct ProductLink {
 /// Status of a product.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
+#[schema(as = ProductStatus)]
 pub enum Status {
     /// Not public yet.
     #[default]

@@ -27,10 +27,10 @@ pub enum Switch {
     Sources,
     /// `source.NAME`: the intake of one source.
     Source(Name),
-    /// `subscriptions`: the delivery of all events.
-    Subscriptions,
-    /// `subscription.NAME`: the delivery to one subscriber.
-    Subscription(Name),
+    /// `webhooks`: the delivery of all events.
+    Webhooks,
+    /// `webhook.NAME`: the delivery to one subscriber.
+    Webhook(Name),
 }
 
 as_text!(Switch);
@@ -45,7 +45,7 @@ impl Switch {
         Self::StaleReads,
         Self::ReadOnly,
         Self::Sources,
-        Self::Subscriptions,
+        Self::Webhooks,
     ];
 
     /// Whether the switch is enabled in normal operation.
@@ -61,7 +61,7 @@ impl FromStr for Switch {
         match text.split_once('.') {
             Some(("queue", name)) => return name.parse().map(Self::Queue),
             Some(("source", name)) => return name.parse().map(Self::Source),
-            Some(("subscription", name)) => return name.parse().map(Self::Subscription),
+            Some(("webhook", name)) => return name.parse().map(Self::Webhook),
             _ => {}
         }
         let known = Self::FIXED
@@ -70,7 +70,7 @@ impl FromStr for Switch {
         known.ok_or_else(|| {
             let names = Self::FIXED.map(String::from).join(", ");
             UnknownName(format!(
-                "one of the switches {names}, queue.NAME, source.NAME, subscription.NAME"
+                "one of the switches {names}, queue.NAME, source.NAME, webhook.NAME"
             ))
         })
     }
@@ -86,9 +86,9 @@ impl fmt::Display for Switch {
             Self::StaleReads => "stale-reads",
             Self::ReadOnly => "read-only",
             Self::Sources => "sources",
-            Self::Subscriptions => "subscriptions",
+            Self::Webhooks => "webhooks",
             Self::Source(name) => return write!(f, "source.{name}"),
-            Self::Subscription(name) => return write!(f, "subscription.{name}"),
+            Self::Webhook(name) => return write!(f, "webhook.{name}"),
             Self::Queue(name) => return write!(f, "queue.{name}"),
         })
     }

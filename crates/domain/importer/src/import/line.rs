@@ -29,6 +29,7 @@ pub struct BadLine {
 /// Reason why a line is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
+#[schema(as = ImportReason)]
 pub enum Reason {
     /// The line is longer than 16 MiB, or than 1 MiB for a stock count.
     TooLong,

@@ -13,8 +13,8 @@ use super::values::number;
 
 /// The lengths of the usual barcodes, which are not amounts.
 const BARCODE_DIGITS: std::ops::RangeInclusive<usize> = 11..=14;
-/// Words for a number of pieces. Other units, such as `kg` or `cm`, usually describe the product instead of its stock.
-const PIECES: [&str; 11] = [
+/// Words for a number of units. Measures, such as `kg` or `cm`, usually describe the product instead of its stock.
+const UNIT_WORDS: [&str; 11] = [
     "pc", "pcs", "piece", "pieces", "unit", "units", "ea", "each", "stk", "stück", "pièces",
 ];
 
@@ -63,7 +63,7 @@ impl Unread {
         let is_text = |word: &str| !word.is_empty() && !currency::is_known(word);
         match self {
             Self::Harmless => false,
-            Self::Unknown if counts_pieces(cell) => true,
+            Self::Unknown if counts_units(cell) => true,
             Self::Unknown if cell.split(|c: char| !c.is_alphabetic()).any(is_text) => false,
             Self::Unknown
                 if BARCODE_DIGITS.contains(&cell.len()) && cell.parse::<u64>().is_ok() =>
@@ -76,10 +76,13 @@ impl Unread {
 }
 
 /// Whether a cell is like `12 pcs`. The number must come first, because `Unit 12` is a name.
-fn counts_pieces(cell: &str) -> bool {
+fn counts_units(cell: &str) -> bool {
     let (count, unit) = cell.split_at(cell.find(char::is_alphabetic).unwrap_or(0));
     let unit = unit.trim_end_matches(['.', ' ']);
-    PIECES.iter().any(|word| unit.eq_ignore_ascii_case(word)) && number(count, ".,").is_some()
+    UNIT_WORDS
+        .iter()
+        .any(|word| unit.eq_ignore_ascii_case(word))
+        && number(count, ".,").is_some()
 }
 
 /// Whether an inventory export has units in a column. Without `Location`, each column is a location, which can have any name.

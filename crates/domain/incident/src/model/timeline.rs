@@ -20,7 +20,7 @@ pub struct IncidentEvent {
     pub mitigation: Option<String>,
     /// Why the automatic mitigation of this incident ended.
     pub end_reason: Option<MitigationEnd>,
-    /// `data.version` of the event that announces this entry to subscriptions; `null` if it is not announced.
+    /// `data.version` of the event that announces this entry to webhooks; `null` if it is not announced.
     pub announcement: Option<u32>,
 }
 
@@ -120,7 +120,7 @@ impl Incident {
         timeline.sort_by_key(|event| event.at);
     }
 
-    /// Adds an entry that [`save`](crate::backend::save) also sends to subscriptions.
+    /// Adds an entry that [`save`](crate::backend::save) also sends to webhooks.
     pub fn announce(&mut self, mut event: IncidentEvent) {
         let last = self
             .timeline

@@ -344,7 +344,7 @@ fn a_slow_feature_stays_on_while_all_requests_succeed() {
 
 #[test]
 fn only_dispensable_features_are_turned_off() {
-    for switch in ["read-only", "subscriptions", "queue.mail"] {
+    for switch in ["read-only", "webhooks", "queue.mail"] {
         let server = Server::with_incident(&[SuggestionKind::Disable], 1.0, switch);
         assert_eq!(server.commands, []);
         assert!(!server.report().contains("stanchion mitigate"), "{switch}");

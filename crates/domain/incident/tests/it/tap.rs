@@ -79,7 +79,7 @@ fn counters_become_shares_and_survive_a_reset() {
     let mut batch = Batch::default();
     for (at, hits, misses) in [(1, 10, 10), (2, 13, 11), (3, 0, 0), (4, 1, 1)] {
         let line = |result, count| {
-            format!("stanchion_cache_reads_total{{cache=\"lists\",result=\"{result}\"}} {count}\n")
+            format!("stanchion_cache_reads_total{{cache=\"lists\",outcome=\"{result}\"}} {count}\n")
         };
         scraper.scrape(&(line("hit", hits) + &line("miss", misses)), at, &mut batch);
     }

@@ -15,7 +15,7 @@ impl Subject {
         self.crash(&[alone]).await;
         let letter = self.job(id).await;
         assert_eq!(letter.reason, Some(Reason::Poison));
-        assert!(letter.message.expect("a message").contains("jobs requeue"));
+        assert!(letter.message.expect("a message").contains("jobs retry"));
     }
 }
 

@@ -234,8 +234,8 @@ async fn a_worker_that_does_not_stop_is_killed_and_counted() {
     let is_ready = |_, directory: &Path| directory.join("ready").exists();
     let shown = shell(script, Duration::from_millis(500), is_ready).await;
     for line in [
-        r#"stanchion_jobs_worker_deaths_total{how="killed"} 1"#,
-        r#"stanchion_jobs_worker_deaths_total{how="died"} 0"#,
+        r#"stanchion_jobs_worker_deaths_total{outcome="killed"} 1"#,
+        r#"stanchion_jobs_worker_deaths_total{outcome="died"} 0"#,
     ] {
         assert!(shown.contains(line), "{shown}");
     }
@@ -244,9 +244,9 @@ async fn a_worker_that_does_not_stop_is_killed_and_counted() {
 #[tokio::test]
 async fn a_worker_that_dies_at_once_is_restarted_and_counted() {
     let shown = shell("exit 3", LONG, |starts, _| starts == 3).await;
-    let deaths = shown
-        .lines()
-        .find_map(|line| line.strip_prefix(r#"stanchion_jobs_worker_deaths_total{how="died"} "#));
+    let deaths = shown.lines().find_map(|line| {
+        line.strip_prefix(r#"stanchion_jobs_worker_deaths_total{outcome="died"} "#)
+    });
     let deaths: u32 = deaths.expect("a counter").parse().expect("a number");
     assert!((2..=3).contains(&deaths), "{shown}");
     assert!(shown.contains(r#"stanchion_jobs_workers{state="wanted"} 0"#));

@@ -98,6 +98,7 @@ pub struct Movement {
 
 /// A stored movement of a SKU.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = Movement)]
 pub struct LedgerEntry {
     /// The version of the stock level after the movement.
     pub version: i64,

@@ -11,6 +11,7 @@ use super::{HeldLine, Line, MAX_LINES, MAX_QUANTITY, is_sku};
 /// The state of a reservation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
+#[schema(as = ReservationState)]
 pub enum State {
     /// The units are promised to a cart until `expires_at`.
     Held,

@@ -37,7 +37,7 @@ const VIEWS = [
   },
   {
     path: "brokers",
-    title: "Sources and subscriptions",
+    title: "Sources and webhooks",
     scope: "ops",
     render: brokers,
   },
@@ -153,11 +153,12 @@ const QUEUE_COLUMNS = [
   {
     title: "Wait time (p95)",
     kind: "number",
-    cell: ({ wait }) => duration(wait && wait.p95 * 1000),
+    cell: ({ wait_seconds }) =>
+      duration(wait_seconds && wait_seconds.p95 * 1000),
   },
   {
     title: "Run time (p95)",
     kind: "number",
-    cell: ({ run }) => duration(run && run.p95 * 1000),
+    cell: ({ run_seconds }) => duration(run_seconds && run_seconds.p95 * 1000),
   },
 ];

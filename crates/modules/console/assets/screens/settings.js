@@ -43,7 +43,7 @@ const SCOPES = {
   "limits:check": "Check rate limits",
   "limits:admin": "Change rate limits",
   "changes:read": "Read the change feed",
-  "subscriptions:admin": "Manage webhooks",
+  "webhooks:admin": "Manage webhooks",
   "metrics:read": "Read metrics",
   "telemetry:write": "Send telemetry",
   "telemetry:peer":
@@ -276,7 +276,7 @@ const reasonField = (required = false) =>
 
 /** @param {View} view */
 function switches(view) {
-  /** @param {Schemas["SwitchView"]} current */
+  /** @param {Schemas["Switch"]} current */
   function flip({ name, permanently_enabled }) {
     const [enabled, state] = permanently_enabled
       ? [false, "off"]
@@ -303,7 +303,7 @@ function switches(view) {
       reasonField(),
     );
   }
-  /** @param {Schemas["SwitchView"]} row */
+  /** @param {Schemas["Switch"]} row */
   function setting(row) {
     const override =
       row.mitigation &&

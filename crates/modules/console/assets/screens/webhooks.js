@@ -9,7 +9,7 @@ import { summaryOf } from "./webhooks/events.js";
 import { healthBadge } from "./webhooks/health.js";
 import { webhookPage } from "./webhooks/webhook.js";
 
-/** @type {Columns<Schemas["Subscription"]>} */
+/** @type {Columns<Schemas["Webhook"]>} */
 const COLUMNS = [
   {
     title: "Webhook",
@@ -44,7 +44,7 @@ const COLUMNS = [
 export function render(view) {
   if (view.path[0]) return webhookPage(view, view.path[0]);
   const actions =
-    can("subscriptions:admin") &&
+    can("webhooks:admin") &&
     button("Add webhook", () => create(view), {
       kind: "primary",
       icon: "plus",
@@ -64,8 +64,8 @@ export function render(view) {
       actions,
     },
     region(view, {
-      load: (signal) => api.get("/v1/subscriptions", { signal }),
-      // A subscription without a window sends to a broker.
+      load: (signal) => api.get("/v1/webhooks", { signal }),
+      // A webhook without a window sends to a broker.
       render: ({ items }) =>
         table(
           COLUMNS,

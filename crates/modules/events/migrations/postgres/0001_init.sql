@@ -1,11 +1,11 @@
--- One row for each subscription of the API, and for each that has ever been configured.
-CREATE TABLE stanchion_events.subscriptions (
+-- One row for each webhook of the API, and for each that has ever been configured.
+CREATE TABLE stanchion_events.webhooks (
     name text PRIMARY KEY,
-    -- Tells a subscription of the API from a deleted one with the same name. Empty for a configured one.
+    -- Tells a webhook of the API from a deleted one with the same name. Empty for a configured one.
     id text NOT NULL DEFAULT '',
-    -- Types, window, creator, and the encrypted URL and secrets as JSON. Empty for a configured subscription.
+    -- Types, window, creator, and the encrypted URL and secrets as JSON. Empty for a configured webhook.
     definition text NOT NULL DEFAULT '',
-    -- A new value makes every server load the subscription again. Until then, a server can neither take the lease nor save.
+    -- A new value makes every server load the webhook again. Until then, a server can neither take the lease nor save.
     revision text NOT NULL DEFAULT '',
     -- End of the pause that the receiver has asked for.
     retry_at timestamptz,
@@ -20,7 +20,7 @@ CREATE TABLE stanchion_events.subscriptions (
 -- The recent requests to each webhook. They have a table of their own, because the row above is rewritten with every cursor.
 CREATE TABLE stanchion_events.attempts (
     name text PRIMARY KEY,
-    -- The `id` of the subscription.
+    -- The `id` of the webhook.
     id text NOT NULL,
     version bigint NOT NULL,
     -- A JSON array, the newest attempt first.
@@ -36,7 +36,7 @@ CREATE TABLE stanchion_events.failed_events (
     body text NOT NULL,
     -- Result of the last attempt.
     error text NOT NULL,
-    -- Number of failed retries since the event was set aside or the subscription was resumed.
+    -- Number of failed retries since the event was set aside or the webhook was resumed.
     retries bigint NOT NULL,
     failed_at timestamptz NOT NULL,
     -- NULL after the last automatic retry.

@@ -1,11 +1,11 @@
--- One row for each subscription of the API, and for each that has ever been configured.
-CREATE TABLE stanchion_events_subscriptions (
+-- One row for each webhook of the API, and for each that has ever been configured.
+CREATE TABLE stanchion_events_webhooks (
     name TEXT PRIMARY KEY,
-    -- Tells a subscription of the API from a deleted one with the same name. Empty for a configured one.
+    -- Tells a webhook of the API from a deleted one with the same name. Empty for a configured one.
     id TEXT NOT NULL DEFAULT '',
-    -- Types, window, creator, and the encrypted URL and secrets as JSON. Empty for a configured subscription.
+    -- Types, window, creator, and the encrypted URL and secrets as JSON. Empty for a configured webhook.
     definition TEXT NOT NULL DEFAULT '',
-    -- A new value makes every server load the subscription again. Until then, a server can neither take the lease nor save.
+    -- A new value makes every server load the webhook again. Until then, a server can neither take the lease nor save.
     revision TEXT NOT NULL DEFAULT '',
     -- End of the pause that the receiver has asked for.
     retry_at_us INTEGER,
@@ -20,7 +20,7 @@ CREATE TABLE stanchion_events_subscriptions (
 -- The recent requests to each webhook. They have a table of their own, because the row above is rewritten with every cursor.
 CREATE TABLE stanchion_events_attempts (
     name TEXT PRIMARY KEY,
-    -- The `id` of the subscription.
+    -- The `id` of the webhook.
     id TEXT NOT NULL,
     version INTEGER NOT NULL,
     -- A JSON array, the newest attempt first.
@@ -36,7 +36,7 @@ CREATE TABLE stanchion_events_failed_events (
     body TEXT NOT NULL,
     -- Result of the last attempt.
     error TEXT NOT NULL,
-    -- Number of failed retries since the event was set aside or the subscription was resumed.
+    -- Number of failed retries since the event was set aside or the webhook was resumed.
     retries INTEGER NOT NULL,
     failed_at_us INTEGER NOT NULL,
     -- NULL after the last automatic retry.

@@ -7,7 +7,7 @@ use stanchion_brokers::Message;
 /// Size above which a message is not parsed.
 const MAX_MESSAGE_BYTES: usize = 1 << 20;
 
-/// The form in which SNS passes a message on to SQS, unless the subscription has raw message delivery.
+/// The form in which SNS passes a message on to SQS, unless the webhook has raw message delivery.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct SnsEnvelope {

@@ -1,4 +1,4 @@
-//! The rules for creating, changing and deleting the subscriptions of the API.
+//! The rules for creating, changing and deleting the webhooks of the API.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,17 +16,17 @@ use super::{Registry, headers};
 use crate::cloud_event::Types;
 use crate::problems::conflict;
 use crate::settings::MAX_WINDOW;
-use crate::subscription::{Definition, Record, Secrets};
+use crate::webhook::{Definition, Record, Secrets};
 
-/// Largest number of subscriptions of the API. Each one reads the change feed, and keeps events in memory.
-const MAX_SUBSCRIPTIONS: usize = 50;
+/// Largest number of webhooks of the API. Each one reads the change feed, and keeps events in memory.
+const MAX_WEBHOOKS: usize = 50;
 /// Largest number that one API key or token subject can create.
 const MAX_PER_CREATOR: usize = 10;
 const MAX_URL_BYTES: usize = 2_000;
 /// Largest number of old secrets that still sign. More than one, so that the retry of a rotation keeps the secret that is in use.
 const MAX_OLD_SECRETS: usize = 4;
 pub(crate) const MAX_OVERLAP: Duration = Duration::from_hours(7 * 24);
-const CONFIGURED: &str = "the subscription is defined in a server's configuration; change it there";
+const CONFIGURED: &str = "the webhook is defined in a server's configuration; change it there";
 const NO_URL: &str = "is required for a new webhook, and after a change of `auth.secret`";
 const NO_HEADERS: &str = "is required with a new URL, because the webhook has secret headers; send them again, or {} to remove them";
 
@@ -34,7 +34,7 @@ const NO_HEADERS: &str = "is required with a new URL, because the webhook has se
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WebhookInput {
-    /// URL that gets the events. Its address must be public, or in `webhooks.allowed_networks`. Responses show only its origin.
+    /// URL that gets the events. Its address must be public, or in `events.allowed_networks`. Responses show only its origin.
     /// It is required for a new webhook; without it, an existing one keeps its URL.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(
@@ -57,7 +57,7 @@ pub(crate) struct WebhookInput {
 }
 
 impl Registry {
-    /// Creates or replaces a subscription. Returns whether it is new, and its secret if that is new.
+    /// Creates or replaces a webhook. Returns whether it is new, and its secret if that is new.
     pub(crate) async fn put(
         &self,
         name: &Name,
@@ -191,7 +191,7 @@ impl Registry {
         Ok(secrets.current)
     }
 
-    /// Deletes a subscription with its cursor and its log.
+    /// Deletes a webhook with its cursor and its log.
     pub(crate) async fn delete(&self, name: &str, caller: &Caller) -> Result<(), Problem> {
         let (mut tx, records) = self.lock(name).await?;
         let (_, definition) = find(&records, name)?;
@@ -200,7 +200,7 @@ impl Registry {
         Ok(tx.commit().await?)
     }
 
-    /// Starts a change of the subscription `name`, and returns all rows. Other changes wait until its end.
+    /// Starts a change of the webhook `name`, and returns all rows. Other changes wait until its end.
     async fn lock(&self, name: &str) -> Result<(Tx, Vec<Record>), Problem> {
         if self.configured.contains_key(name) {
             return Err(conflict(CONFIGURED));
@@ -221,7 +221,7 @@ fn authorize_new_url(old: &Definition, caller: &Caller) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Returns the id and the definition of a subscription of the API.
+/// Returns the id and the definition of a webhook of the API.
 fn find<'a>(records: &'a [Record], name: &str) -> Result<(&'a str, Definition), Problem> {
     let record = records.iter().find(|record| record.name == name);
     let found = record.and_then(|record| Some((&*record.id, record.definition()?)));
@@ -241,9 +241,9 @@ fn require_room(records: &[Record], name: &str, creator: &str) -> Result<(), Pro
         .iter()
         .filter(|definition| definition.created_by == creator)
         .count();
-    if all.len() >= MAX_SUBSCRIPTIONS || own >= MAX_PER_CREATOR {
+    if all.len() >= MAX_WEBHOOKS || own >= MAX_PER_CREATOR {
         return Err(conflict(format!(
-            "there can be at most {MAX_SUBSCRIPTIONS} subscriptions, and {MAX_PER_CREATOR} per API key"
+            "there can be at most {MAX_WEBHOOKS} webhooks, and {MAX_PER_CREATOR} per API key"
         )));
     }
     Ok(())

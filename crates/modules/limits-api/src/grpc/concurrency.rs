@@ -9,7 +9,7 @@ use stanchion_web::response_body::GuardedBody;
 use tokio::sync::Semaphore;
 use tonic::Status;
 
-pub(super) const REFUSED: &str = "stanchion_rls_refused_total";
+pub(super) const REFUSED: &str = "stanchion_envoy_rejected_total";
 
 /// Limits the number of concurrent calls, and the time until a response starts. Excess calls are rejected immediately.
 #[derive(Clone)]

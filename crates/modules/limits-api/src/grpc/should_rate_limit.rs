@@ -50,7 +50,7 @@ pub(super) async fn should_rate_limit(
 fn counted(
     result: Result<RateLimitResponse, Status>,
 ) -> Result<tonic::Response<RateLimitResponse>, Status> {
-    counter!("stanchion_rls_requests_total", "outcome" => outcome(&result)).increment(1);
+    counter!("stanchion_envoy_requests_total", "outcome" => outcome(&result)).increment(1);
     result.map(tonic::Response::new)
 }
 
@@ -199,7 +199,7 @@ fn outcome(result: &Result<RateLimitResponse, Status>) -> &'static str {
 }
 
 fn count_descriptor(outcome: &'static str) {
-    counter!("stanchion_rls_descriptors_total", "outcome" => outcome).increment(1);
+    counter!("stanchion_envoy_descriptors_total", "outcome" => outcome).increment(1);
 }
 
 fn failed(error: &LimiterError) -> Status {

@@ -119,8 +119,8 @@ impl LimitKey {
             local: api.is_local(&limit),
             remaining: state.remaining,
             debt: state.debt,
-            retry_after: seconds(state.retry_after),
-            reset_after: seconds(state.reset_after),
+            retry_after_seconds: seconds(state.retry_after),
+            reset_after_seconds: seconds(state.reset_after),
         }))
     }
 }
@@ -141,9 +141,9 @@ pub(crate) struct BucketView {
     /// Number of tokens below zero, after postpaid costs.
     debt: u64,
     /// Seconds until the bucket has a token.
-    retry_after: f64,
+    retry_after_seconds: f64,
     /// Seconds until the bucket is full.
-    reset_after: f64,
+    reset_after_seconds: f64,
 }
 
 /// Tokens to return to a bucket.

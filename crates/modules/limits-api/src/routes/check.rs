@@ -67,6 +67,7 @@ pub(crate) struct Check {
 
 /// Decision of a limit.
 #[derive(Serialize, ToSchema)]
+#[schema(as = LimitDecision)]
 pub(crate) struct DecisionView {
     /// Whether the call is allowed. It is the same for all checks of a request.
     allowed: bool,
@@ -76,10 +77,10 @@ pub(crate) struct DecisionView {
     remaining: u64,
     /// Seconds until the next attempt can succeed; 0 if this limit did not deny the call.
     #[schema(minimum = 0)]
-    retry_after: f64,
+    retry_after_seconds: f64,
     /// Seconds until the bucket is full.
     #[schema(minimum = 0)]
-    reset_after: f64,
+    reset_after_seconds: f64,
     /// Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
     bound: u64,
 }
@@ -254,8 +255,8 @@ fn view(limit: &Limit, decision: &Decision) -> DecisionView {
         allowed: decision.allowed,
         limit: limit.name().to_string(),
         remaining: decision.remaining,
-        retry_after: seconds(decision.retry_after),
-        reset_after: seconds(decision.reset_after),
+        retry_after_seconds: seconds(decision.retry_after),
+        reset_after_seconds: seconds(decision.reset_after),
         bound: decision.bound,
     }
 }

@@ -76,7 +76,7 @@ pub(crate) async fn list_overrides(
 /// others within two seconds. Limits from the configuration file can have overrides too.
 #[utoipa::path(put, path = "/v1/limits/{name}/override", tag = "limits", request_body = OverrideInput, params(LimitKey),
     responses((status = 204, description = "Stored"), OverrideProblems))]
-pub(crate) async fn set_override(
+pub(crate) async fn put_override(
     State(api): State<Arc<LimitsApi>>,
     caller: Caller,
     LimitKey { name, key }: LimitKey,

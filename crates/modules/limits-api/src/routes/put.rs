@@ -97,7 +97,7 @@ pub(crate) struct LimitInput {
         )),
         LimitProblems,
     ))]
-pub(crate) async fn update_limit(
+pub(crate) async fn put_limit(
     State(api): State<Arc<LimitsApi>>,
     caller: Caller,
     Named(name): Named<LimitName>,

@@ -22,29 +22,29 @@ impl LimiterSection {
 
     fn of_redis(&self) -> Option<Conflict> {
         let is_redis = self.backend.is_redis();
-        let is_one = self.backend == BackendWord::Redis && self.sentinel.is_none();
+        let is_one = self.backend == BackendWord::Redis && self.redis_sentinel.is_none();
         first([
             (
-                is_redis && self.urls.is_empty(),
-                ("limiter.urls", "is required with this backend"),
+                is_redis && self.redis_urls.is_empty(),
+                ("limiter.redis_urls", "is required with this backend"),
             ),
             (
-                !is_redis && !self.urls.is_empty(),
+                !is_redis && !self.redis_urls.is_empty(),
                 (
-                    "limiter.urls",
+                    "limiter.redis_urls",
                     "needs `backend = \"redis\"` or `\"redis-cluster\"`",
                 ),
             ),
             (
-                is_one && self.urls.len() > 1,
+                is_one && self.redis_urls.len() > 1,
                 (
-                    "limiter.urls",
-                    "must have one URL, unless `sentinel` is set",
+                    "limiter.redis_urls",
+                    "must have one URL, unless `redis_sentinel` is set",
                 ),
             ),
             (
-                self.sentinel.is_some() && self.backend != BackendWord::Redis,
-                ("limiter.sentinel", "needs `backend = \"redis\"`"),
+                self.redis_sentinel.is_some() && self.backend != BackendWord::Redis,
+                ("limiter.redis_sentinel", "needs `backend = \"redis\"`"),
             ),
         ])
     }

@@ -31,7 +31,7 @@ pub(crate) struct DrillInput {
             content_type = "application/problem+json"),
         ContentProblems,
     ))]
-pub(crate) async fn start_drill(
+pub(crate) async fn put_drill(
     State(ops): State<Arc<Ops>>,
     input: Strict<DrillInput>,
 ) -> Result<StatusCode, Problem> {

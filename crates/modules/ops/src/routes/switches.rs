@@ -21,6 +21,7 @@ pub(crate) struct SwitchList {
 
 /// A switch.
 #[derive(Serialize, ToSchema)]
+#[schema(as = Switch)]
 struct SwitchView {
     name: String,
     /// Value in effect.
@@ -46,7 +47,7 @@ pub(crate) struct SwitchInput {
 
 /// List the switches
 ///
-/// Each job queue has a switch named `queue.NAME`. The list includes the switches for the image queues, sources and subscriptions, and
+/// Each job queue has a switch named `queue.NAME`. The list includes the switches for the image queues, sources and webhooks, and
 /// every switch that has been set. This endpoint works while the database is unavailable.
 #[utoipa::path(get, path = "/v1/switches", tag = "overload",
     responses((status = 200, description = "State of this server", body = SwitchList)))]
@@ -74,7 +75,7 @@ pub(crate) async fn list_switches(State(ops): State<Arc<Ops>>) -> Json<SwitchLis
 #[utoipa::path(put, path = "/v1/switches/{name}", tag = "overload", request_body = SwitchInput,
     params(("name" = String, Path, description = "Name of the switch", example = "search")),
     responses((status = 200, description = "Set", body = GuardResult), MitigationProblems))]
-pub(crate) async fn update_switch(
+pub(crate) async fn put_switch(
     State(ops): State<Arc<Ops>>,
     caller: Caller,
     Named(name): Named<String>,

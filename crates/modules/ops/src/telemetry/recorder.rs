@@ -60,7 +60,7 @@ pub(super) fn install() -> Result<PrometheusHandle, TelemetryError> {
         .map_err(installed)?
         .set_buckets_for_metric(Matcher::Prefix("stanchion_jobs_".to_owned()), JOB_SECONDS)
         .map_err(installed)?
-        .set_buckets_for_metric(full("stanchion_subscription_delivery_seconds"), JOB_SECONDS)
+        .set_buckets_for_metric(full("stanchion_webhook_delivery_seconds"), JOB_SECONDS)
         .map_err(installed)?
         .set_buckets_for_metric(Matcher::Suffix("_seconds".to_owned()), SECONDS)
         .map_err(installed)?
@@ -110,7 +110,7 @@ fn create_stock_metrics() {
     drop(metrics::histogram!("stanchion_stock_batch_commands"));
     metrics::gauge!("stanchion_stock_batch_queue_depth").set(0.0);
     for reason in ["insufficient", "settled", "key_reused"] {
-        metrics::counter!("stanchion_stock_refused_total", "reason" => reason).increment(0);
+        metrics::counter!("stanchion_stock_rejected_total", "reason" => reason).increment(0);
     }
     metrics::gauge!("stanchion_stock_locked_skus").set(0.0);
     for strategy in ["atomic", "batched", "sweeper"] {

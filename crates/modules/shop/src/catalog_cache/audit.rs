@@ -30,7 +30,7 @@ impl std::fmt::Debug for Auditor {
 impl Auditor {
     pub(super) fn new() -> Self {
         let audits =
-            |result: &'static str| counter!("stanchion_cache_audits_total", "result" => result);
+            |outcome: &'static str| counter!("stanchion_cache_audits_total", "outcome" => outcome);
         Self {
             reads: AtomicU64::new(0),
             is_running: AtomicBool::new(false),

@@ -88,7 +88,7 @@ async fn write_all(
             }
             outcomes.push(saved.map(|saved| (saved, stored)));
         }
-        let keep = Duration::from_secs(host.http.idempotency_keep_seconds);
+        let keep = Duration::from_secs(host.http.idempotency_retention_seconds);
         store_responses(&mut tx, responses, keep).await?;
         Ok::<_, ShopError>(outcomes)
     };

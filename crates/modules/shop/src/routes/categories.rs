@@ -88,7 +88,7 @@ pub(crate) async fn get_category(
         (status = 201, description = "New category", body = Category),
         EditProblems,
     ))]
-pub(crate) async fn replace_category(
+pub(crate) async fn put_category(
     State(shop): State<Arc<Shop>>,
     CategoryKey(key): CategoryKey,
     body: Strict<serde_json::Value>,

@@ -91,6 +91,7 @@ pub(crate) enum ChangeKind {
 
 /// Change of a resource.
 #[derive(Serialize, ToSchema)]
+#[schema(as = Change)]
 pub(crate) struct ChangeView {
     topic: Topic,
     /// Id, SKU or name of the resource.

@@ -91,7 +91,7 @@ pub(crate) async fn get_location(
         (status = 201, description = "New location", body = Location),
         PutLocationProblems,
     ))]
-pub(crate) async fn replace_location(
+pub(crate) async fn put_location(
     State(shop): State<Arc<Shop>>,
     Code(code): Code,
     input: Strict<LocationInput>,

@@ -57,7 +57,7 @@ pub(crate) async fn get_shop(State(shop): State<Arc<Shop>>) -> Result<Json<ShopD
 /// All prices have this currency, so it cannot change while a product exists.
 #[utoipa::path(put, path = "/v1/shop", tag = "catalog", request_body = ShopInput,
     responses((status = 200, description = "The shop", body = ShopDocument), PutShopProblems))]
-pub(crate) async fn replace_shop(
+pub(crate) async fn put_shop(
     State(shop): State<Arc<Shop>>,
     Strict { value: input, .. }: Strict<ShopInput>,
 ) -> Result<Json<ShopDocument>, Problem> {

@@ -11,7 +11,7 @@ const MAX_GROUPS: usize = 1_000;
 
 impl Search {
     /// Replaces all synonyms, and returns their new version. Each server learns of them from the change feed.
-    pub(crate) async fn replace_synonyms(
+    pub(crate) async fn put_synonyms(
         &self,
         groups: &[Vec<String>],
         required_version: Option<i64>,
@@ -19,7 +19,7 @@ impl Search {
         self.0.products.check_writable()?;
         parse(groups)?;
         let catalog = self.0.products.catalog();
-        Ok(catalog.replace_synonyms(groups, required_version).await?)
+        Ok(catalog.put_synonyms(groups, required_version).await?)
     }
 }
 

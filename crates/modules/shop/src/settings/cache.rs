@@ -33,7 +33,7 @@ section! {
         /// Prefix of all keys in Redis.
         redis_prefix: String = "stanchion:cache".to_owned(), Text;
         /// Timeout for a Redis response. After a timeout, a server does not use Redis for a second.
-        redis_reply_ms: u64 = 50, Integer(1..=1_000);
+        redis_timeout_ms: u64 = 50, Integer(1..=1_000);
     }
 }
 
@@ -46,7 +46,7 @@ impl CacheSection {
             place: RedisAddress::new(urls, sentinel, self.redis_cluster),
             prefix: self.redis_prefix.clone(),
             format: format.to_owned(),
-            reply_within: Duration::from_millis(self.redis_reply_ms),
+            reply_within: Duration::from_millis(self.redis_timeout_ms),
         })
     }
 }

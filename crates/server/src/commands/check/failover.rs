@@ -70,7 +70,7 @@ fn settings(section: &LimiterSection, config: &RedisConfig) -> String {
     let responses = unleased.needed_quarantine(Duration::ZERO);
     let with_leases = config.needed_quarantine(Duration::ZERO);
     format!(
-        "`leases` costs {}, `reply_ms` {}, and the wait for the old primary {}",
+        "`leases` costs {}, `redis_timeout_ms` {}, and the wait for the old primary {}",
         seconds(with_leases.saturating_sub(responses)),
         seconds(responses),
         seconds(config.quarantine_after_loss().saturating_sub(with_leases)),
@@ -116,7 +116,7 @@ mod tests {
         );
         let lost = "  lost node: at least 10.8 s, of which `down-after-milliseconds` costs 2.0 s;";
         assert!(fenced[3].starts_with(lost), "{}", fenced[3]);
-        assert!(fenced[4].contains("`leases` costs 5.2 s, `reply_ms` 0.6 s"));
+        assert!(fenced[4].contains("`leases` costs 5.2 s, `redis_timeout_ms` 0.6 s"));
         assert!(fenced[5].contains("`anonymous` admits a share"));
         section.quarantine_ms = Some(0);
         section.acknowledged_by = 1;

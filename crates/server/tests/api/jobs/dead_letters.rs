@@ -154,7 +154,7 @@ async fn jobs_are_discarded_and_cancelled_in_steps(client: Client) {
         .await;
     let named = cancel(json!({"ids": [single, waiting[0]]})).ok().await;
     assert_eq!(named["jobs"], json!([waiting[0]]));
-    assert_eq!(named["left"][0]["why"], "no_match");
+    assert_eq!(named["left"][0]["reason"], "no_match");
     let rest = cancel(json!({"filter": {"queue": "mail"}})).ok().await;
     assert_eq!(rest["jobs"], json!([waiting[1]]));
     assert_eq!(client.count("/v1/jobs?state=cancelled").await, 6);
@@ -176,7 +176,7 @@ async fn queues_show_waiting_jobs_and_times(client: Client) {
     assert_eq!(shown_queue["priority"], 4);
     assert_eq!(shown_queue["scheduled"], 1);
     assert_eq!(shown_queue["samples"], 1);
-    for times in ["wait", "run"] {
+    for times in ["wait_seconds", "run_seconds"] {
         let p50 = shown_queue[times]["p50"].as_f64().unwrap();
         assert!((0.0..60.0).contains(&p50), "{shown_queue}");
     }

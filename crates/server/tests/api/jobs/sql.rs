@@ -335,7 +335,7 @@ async fn a_locked_job_does_not_stall_a_cleanup() {
         let step = client.post_as_admin(&path, body).ok().await;
         assert_eq!(step["jobs"], json!([ids[1]]));
         assert_eq!(
-            [&step["left"][0]["id"], &step["left"][0]["why"]],
+            [&step["left"][0]["id"], &step["left"][0]["reason"]],
             [&ids[0], "busy"]
         );
     }

@@ -3,7 +3,7 @@ INSERT INTO stanchion_web.migrations (version, name, checksum) VALUES (2, 'teams
 ALTER TABLE stanchion_web.keys ADD COLUMN team integer DEFAULT 42;
 CREATE TABLE stanchion_web.teams (id integer);
 INSERT INTO stanchion_web.teams VALUES (7);
-DROP TABLE stanchion_events.subscriptions;
+DROP TABLE stanchion_events.webhooks;
 DROP TABLE stanchion_events.attempts;
 DROP TABLE stanchion_events.failed_events;
 DELETE FROM stanchion_events.migrations;

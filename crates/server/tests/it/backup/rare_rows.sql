@@ -7,7 +7,7 @@ INSERT INTO stanchion_jobs_suspects (input, crashes, last_at_us) VALUES (randomb
 INSERT INTO stanchion_jobs_uniques (key, job) VALUES (randomblob(32), randomblob(16));
 INSERT INTO stanchion_store_idempotency (caller, route, key, fingerprint, status, headers, body, expires_at_us)
 VALUES ('till', 'sell', '1', randomblob(32), 201, '{}', x'00ff', 4102444800000000);
-INSERT INTO stanchion_events_subscriptions (name, state, holder, fence, lease_ends_at_us) VALUES ('shop', '{}', 'serve', 7, 1000001);
+INSERT INTO stanchion_events_webhooks (name, state, holder, fence, lease_ends_at_us) VALUES ('shop', '{}', 'serve', 7, 1000001);
 INSERT INTO stanchion_events_failed_events (name, event_id, event_type, subject, body, error, retries, failed_at_us, retry_at_us)
 VALUES ('shop', '0f-7', 'stock.out', 'LAMP', '{}', 'the endpoint responded with 400', 3, unixepoch() * 1000000, 4102444800000000);
 UPDATE stanchion_jobs_history SET producer = 'token:reports', result = '{"title":"Übersicht \u0000"}';

@@ -100,7 +100,7 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
     let key = format!("keys {}", key["id"].as_str().expect("an id"));
     let others = "mitigations calm,reservations held 1,orders confirmed 1 not shipped,\
         jobs mail.send 1,schedules nightly of token:reports,\
-        switches imports disabled,limits mails,overrides mails 1000 tokens in 1.0 s for vip,subscriptions shop";
+        switches imports disabled,limits mails,overrides mails 1000 tokens in 1.0 s for vip,webhooks shop";
     for item in others.split(',').chain([key.as_str()]) {
         assert_contains(&listed, &format!("valid again: {item}"));
     }

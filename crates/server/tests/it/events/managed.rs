@@ -16,15 +16,15 @@ use super::webhooks::on_both;
 use crate::process::{DEADLINE, finish, new_key, succeed};
 use crate::server::{Fetch as _, Server, id_of, product};
 
-pub(super) const ALLOWED: &str = "webhooks.allowed_networks = ['127.0.0.1/32']\n";
-const ERP: &str = "/v1/subscriptions/erp";
+pub(super) const ALLOWED: &str = "events.allowed_networks = ['127.0.0.1/32']\n";
+const ERP: &str = "/v1/webhooks/erp";
 
 on_both!(
     a_webhook_is_created_changed_and_deleted_while_two_servers_run,
     a_replay_sends_events_again_and_skips_none,
     failed_events_outlast_their_retries_and_are_sent_again_on_request,
     a_gap_replaces_failed_events_that_are_too_old_or_too_many,
-    the_number_of_subscriptions_is_bounded,
+    the_number_of_webhooks_is_bounded,
     a_restored_webhook_is_paused_and_needs_its_auth_secret
 );
 
@@ -32,7 +32,7 @@ fn input(url: &str, types: &str) -> Value {
     json!({"url": url, "types": [types]})
 }
 
-/// Creates the subscription `erp`, and returns its secret.
+/// Creates the webhook `erp`, and returns its secret.
 async fn create(server: &Server, hook: &Webhook, types: &str) -> Value {
     let (status, mut created) = server
         .call(Method::PUT, ERP, &input(&hook.url, types))
@@ -107,15 +107,15 @@ async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(
             .all(|request| is_signed(request, &secret))
     );
     let kept = other.put(ERP, json!({"types": wider["types"]})).await;
-    assert_eq!(kept["subscription"]["window"], 2);
-    other.set_switch("subscription.erp", false).await;
+    assert_eq!(kept["webhook"]["window"], 2);
+    other.set_switch("webhook.erp", false).await;
     succeed(
         shop.command()
-            .args(["events", "resume", "--subscription", "erp"]),
+            .args(["events", "resume", "--webhook", "erp"]),
     )
     .await;
 
-    // A subscription with the same name inherits nothing.
+    // A webhook with the same name inherits nothing.
     new.respond(|_| Some(503));
     let dropped = shop.product("C").await;
     other.delete(ERP).await;
@@ -152,7 +152,7 @@ async fn old_secrets_sign_until_the_overlap_ends() {
     assert_eq!(signed, [false, true]);
 
     let file = rusqlite::Connection::open(shop.directory.path().join("shop.db")).unwrap();
-    let sql = "SELECT definition FROM stanchion_events_subscriptions";
+    let sql = "SELECT definition FROM stanchion_events_webhooks";
     let stored: String = file.query_row(sql, [], |row| row.get(0)).unwrap();
     for hidden in ["secret-path", fifth.as_str().unwrap()] {
         assert_lacks(&stored, hidden);
@@ -230,11 +230,7 @@ async fn failed_events_outlast_their_retries_and_are_sent_again_on_request(
     shop.put(ERP, both).await;
 
     hook.respond(|_| Some(204));
-    let owner = new_key(
-        shop.command(),
-        "subscriptions:admin,catalog:read,stock:read",
-    )
-    .await;
+    let owner = new_key(shop.command(), "webhooks:admin,catalog:read,stock:read").await;
     let resume = shop.with(&owner, Method::POST, &format!("{ERP}/resume"));
     assert_eq!(resume.status_and_json().await.0, 200);
     for id in &products {
@@ -312,7 +308,7 @@ async fn only_public_and_allowed_addresses_are_called() {
     let has_failed = |status: &Value| {
         status["last_error"]
             .to_string()
-            .contains("webhooks.allowed_networks")
+            .contains("events.allowed_networks")
     };
     shop.until(ERP, has_failed).await;
     for url in [&*by_name, "http://hooks.invalid/"] {
@@ -338,11 +334,9 @@ async fn a_demo_allows_only_its_own_receiver() {
     // Responses never show the whole URL, so a change of the types must not need it.
     let types = json!({"types": ["stock.out"]});
     let changed = demo.put(ERP, types.clone()).await;
-    assert_eq!(changed["subscription"]["types"][0], "stock.out");
+    assert_eq!(changed["webhook"]["types"][0], "stock.out");
     assert_eq!(action(&demo, "test", Value::Null).await["status"], 200);
-    let (status, problem) = demo
-        .call(Method::PUT, "/v1/subscriptions/new", &types)
-        .await;
+    let (status, problem) = demo.call(Method::PUT, "/v1/webhooks/new", &types).await;
     assert_eq!(status, 422);
     assert_eq!(problem["errors"][0]["pointer"], "/url");
 }
@@ -352,9 +346,9 @@ async fn a_caller_needs_the_scopes_of_the_types_and_cannot_change_the_configurat
     let hook = Webhook::start().await;
     hook.respond(|_| Some(307));
     let shop = Shop::on_sqlite(&(ALLOWED.to_owned() + &hook.section("file", "product.*"))).await;
-    let key = new_key(shop.command(), "subscriptions:admin,catalog:read").await;
+    let key = new_key(shop.command(), "webhooks:admin,catalog:read").await;
     let call = async |method: &str, path: &str, body: &Value| {
-        let path = format!("/v1/subscriptions{path}");
+        let path = format!("/v1/webhooks{path}");
         let request = shop.with(&key, method.parse().unwrap(), &path);
         request.json(body).status_and_json().await
     };
@@ -390,7 +384,7 @@ async fn a_caller_needs_the_scopes_of_the_types_and_cannot_change_the_configurat
 
     // The redirect is not followed, and only the webhook of the API shows its body.
     assert!(action(&shop, "test", Value::Null).await["response"].is_string());
-    shop.post("/v1/subscriptions/file/test", Value::Null).await;
+    shop.post("/v1/webhooks/file/test", Value::Null).await;
     let (_, log) = call("GET", "/file/attempts", &none).await;
     assert_eq!(log["items"][0]["status"], 307);
     assert_eq!(log["items"][0]["response"], Value::Null);
@@ -400,9 +394,9 @@ async fn a_caller_needs_the_scopes_of_the_types_and_cannot_change_the_configurat
 #[tokio::test]
 async fn the_slugs_of_drafts_reach_only_urls_that_editors_have_chosen() {
     let shop = Shop::on_sqlite(ALLOWED).await;
-    let key = new_key(shop.command(), "subscriptions:admin,catalog:read").await;
+    let key = new_key(shop.command(), "webhooks:admin,catalog:read").await;
     let put_as_reader = async |name: &str, body: Value| {
-        let request = shop.with(&key, Method::PUT, &format!("/v1/subscriptions/{name}"));
+        let request = shop.with(&key, Method::PUT, &format!("/v1/webhooks/{name}"));
         request.json(&body).status_and_json().await.0
     };
     let of_editor = Webhook::start().await;
@@ -419,7 +413,7 @@ async fn the_slugs_of_drafts_reach_only_urls_that_editors_have_chosen() {
 
     // A change by an editor does not make the reader's URL trustworthy.
     assert_eq!(put_as_reader("feed", to_reader).await, 201);
-    shop.put("/v1/subscriptions/feed", narrower).await;
+    shop.put("/v1/webhooks/feed", narrower).await;
 
     let mut draft = product("SECRET");
     draft["status"] = "draft".into();
@@ -436,7 +430,7 @@ async fn the_slugs_of_drafts_reach_only_urls_that_editors_have_chosen() {
 #[tokio::test]
 async fn a_key_for_some_queues_cannot_subscribe_to_the_dead_letters_of_all() {
     let shop = Shop::on_sqlite("").await;
-    let scopes = ["subscriptions:admin", "jobs:read", "catalog:read"];
+    let scopes = ["webhooks:admin", "jobs:read", "catalog:read"];
     let new = json!({"name": "billing", "scopes": scopes, "queues": ["billing"]});
     let created = shop.post("/v1/keys", new).await;
     for (types, expected) in [("job.dead", 403), ("product.*", 201)] {
@@ -446,17 +440,17 @@ async fn a_key_for_some_queues_cannot_subscribe_to_the_dead_letters_of_all() {
     }
 }
 
-async fn the_number_of_subscriptions_is_bounded(start: impl AsyncFn(&str) -> Shop) {
+async fn the_number_of_webhooks_is_bounded(start: impl AsyncFn(&str) -> Shop) {
     let shop = start("").await;
     let body = input("https://erp.example/", "job.dead");
     let put = async |number: u32| {
-        let path = format!("/v1/subscriptions/erp-{number}");
+        let path = format!("/v1/webhooks/erp-{number}");
         shop.call(Method::PUT, &path, &body).await.0
     };
     let mut statuses = futures_util::future::join_all((0..12).map(put)).await;
     statuses.sort_unstable();
     assert_eq!(statuses, [&[201; 10][..], &[409; 2]].concat());
-    let key = new_key(shop.command(), "subscriptions:admin,jobs:read").await;
+    let key = new_key(shop.command(), "webhooks:admin,jobs:read").await;
     let request = shop.with(&key, Method::PUT, ERP).json(&body);
     assert_eq!(request.status_and_json().await.0, 201);
 }
@@ -503,7 +497,7 @@ async fn a_later_change_does_not_hide_who_redirected_a_webhook() {
         .await;
     let stolen = new_key(
         shop.command(),
-        "subscriptions:admin,jobs:read,catalog:read,catalog:write",
+        "webhooks:admin,jobs:read,catalog:read,catalog:write",
     )
     .await;
     let request = shop.with(&stolen, Method::PUT, ERP);
@@ -526,7 +520,7 @@ async fn a_later_change_does_not_hide_who_has_the_secret() {
     shop.put(ERP, input(url, "job.dead")).await;
     let created = shop.get(ERP).await;
     assert_eq!(created["secret_set_by"], created["created_by"]);
-    let scopes = "subscriptions:admin,jobs:read,catalog:read";
+    let scopes = "webhooks:admin,jobs:read,catalog:read";
     let stolen = new_key(shop.command(), scopes).await;
     let path = format!("{ERP}/rotate-secret");
     let request = shop.with(&stolen, Method::POST, &path).json(&json!({}));
@@ -551,7 +545,7 @@ async fn secret_headers_reach_only_the_url_that_they_were_set_for() {
         .await;
     hook.respond(|_| Some(404));
     let kept = shop.put(ERP, input(&hook.url, "stock.out")).await;
-    assert_eq!(kept["subscription"]["header_names"], json!(["x-api-key"]));
+    assert_eq!(kept["webhook"]["header_names"], json!(["x-api-key"]));
     assert_lacks(&kept.to_string(), "Cannot");
     let attempt = action(&shop, "test", Value::Null).await;
     assert_eq!(attempt["status"], 404);

@@ -59,9 +59,9 @@ async fn a_kafka_source_must_say_where_it_starts() {
 }
 
 #[tokio::test]
-async fn a_wrong_subscription_is_reported_without_its_secrets() {
+async fn a_wrong_webhook_is_reported_without_its_secrets() {
     let hook = format!(
-        "[subscriptions.shop]\nurl = 'http://{}/secret-path'\n",
+        "[webhooks.shop]\nurl = 'http://{}/secret-path'\n",
         free_address()
     );
     let signed = format!("{hook}secrets = ['{SECRET}']\n");
@@ -72,32 +72,32 @@ async fn a_wrong_subscription_is_reported_without_its_secrets() {
     let cases: [(&str, &str); _] = [
         (
             &hook,
-            "`subscriptions.shop.secrets`: a webhook needs a secret",
+            "`webhooks.shop.secrets`: an HTTP endpoint needs a secret",
         ),
         (
             &slack,
-            "`slack` needs a webhook URL, and does not accept `secrets`",
+            "`slack` needs an HTTP URL, and does not accept `secrets`",
         ),
         (&dropping, "it needs the URL of a RabbitMQ exchange"),
-        (&short, "`subscriptions.shop.secrets` is ***"),
+        (&short, "`webhooks.shop.secrets` is ***"),
         (
             &mistyped,
-            "`subscriptions.shop.types`: [\"products.*\"] matches no event; list one or more of product.created",
+            "`webhooks.shop.types`: [\"products.*\"] matches no event; list one or more of product.created",
         ),
-        (&signed, "`subscriptions.shop`: error sending request"),
+        (&signed, "`webhooks.shop`: error sending request"),
     ];
     assert_refused(&cases).await;
 }
 
 #[tokio::test]
-async fn a_subscription_can_come_from_the_environment() {
+async fn a_webhook_can_come_from_the_environment() {
     let directory = TempDir::new().expect("a directory");
     let hook = Webhook::start().await;
     let check = configured(&directory, "")
-        .env("STANCHION_SUBSCRIPTIONS__MY_SHOP__URL", &hook.url)
-        .env("STANCHION_SUBSCRIPTIONS__MY_SHOP__SECRETS", SECRET);
+        .env("STANCHION_WEBHOOKS__MY_SHOP__URL", &hook.url)
+        .env("STANCHION_WEBHOOKS__MY_SHOP__SECRETS", SECRET);
     let shown = succeed(check.args(["serve", "--check"])).await;
-    assert_contains(&shown, "# subscriptions.my_shop: http://127.0.0.1:");
+    assert_contains(&shown, "# webhooks.my_shop: http://127.0.0.1:");
     assert_lacks(&shown, "secret-path");
     assert_lacks(&shown, SECRET);
 }

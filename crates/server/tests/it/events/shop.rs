@@ -157,10 +157,10 @@ impl Webhook {
         }
     }
 
-    /// Returns the section of a subscription to this endpoint.
+    /// Returns the section of a webhook that calls this endpoint.
     pub(crate) fn section(&self, name: &str, types: &str) -> String {
         format!(
-            "[subscriptions.{name}]\nurl = '{}'\ntypes = ['{types}']\nsecrets = ['{SECRET}']\n",
+            "[webhooks.{name}]\nurl = '{}'\ntypes = ['{types}']\nsecrets = ['{SECRET}']\n",
             self.url
         )
     }

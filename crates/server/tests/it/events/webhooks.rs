@@ -1,4 +1,4 @@
-//! Subscriptions to webhooks. Each case runs on both databases.
+//! Webhooks that send over HTTP. Each case runs on both databases.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -47,9 +47,9 @@ async fn rename(shop: &Shop, id: &str, name: &str) {
     shop.ok(Method::PATCH, &path, json!({"name": name})).await;
 }
 
-/// Waits until the first subscription fulfills a condition, and returns it.
-async fn subscription(shop: &Shop, condition: impl Fn(&Value) -> bool) -> Value {
-    shop.until("/v1/subscriptions", |list| condition(&list["items"][0]))
+/// Waits until the first webhook fulfills a condition, and returns it.
+async fn webhook(shop: &Shop, condition: impl Fn(&Value) -> bool) -> Value {
+    shop.until("/v1/webhooks", |list| condition(&list["items"][0]))
         .await["items"][0]
         .clone()
 }
@@ -86,7 +86,7 @@ async fn changes_become_events(start: impl AsyncFn(&str) -> Shop) {
     assert_eq!(all.event("product.updated", &other).await["data"], renamed);
     let deleted = json!({"key": other, "version": 3, "slug": "lamp"});
     assert_eq!(all.event("product.deleted", &other).await["data"], deleted);
-    let shown = subscription(&shop, |status| status["backlog"] == 0).await;
+    let shown = webhook(&shop, |status| status["backlog"] == 0).await;
     assert_eq!(shown["connection"], "connected");
     assert_eq!(shown["last_error"], Value::Null);
     assert!(!shown.to_string().contains("secret-path"), "{shown}");
@@ -145,7 +145,7 @@ async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl Async
         rename(&shop, &first, &format!("Lamp {version}")).await;
         rename(&shop, &second, &format!("Desk {version}")).await;
     }
-    let shown = subscription(&shop, |status| {
+    let shown = webhook(&shop, |status| {
         status["last_error"].to_string().contains("503")
     })
     .await;
@@ -156,7 +156,7 @@ async fn an_outage_and_a_crash_lose_nothing_and_keep_the_order(start: impl Async
     shop.crash().await;
     hook.respond(|_| Some(204));
     let _standby = shop.serve(shop.command()).await;
-    subscription(&shop, |status| status["backlog"] == 0).await;
+    webhook(&shop, |status| status["backlog"] == 0).await;
     for id in [&first, &second] {
         let mut events = hook.accepted();
         events.retain(|event| event["subject"] == *id);
@@ -180,11 +180,11 @@ async fn a_rejected_event_is_set_aside_and_stops_no_other(start: impl AsyncFn(&s
     shop.delete(&format!("/v1/products/{id}")).await;
     shop.product("B-2").await;
     hook.event("product.deleted", &id).await;
-    subscription(&shop, |status| status["backlog"] == 0).await;
-    subscription(&shop, |status| status["failed_events"] == 1).await;
+    webhook(&shop, |status| status["backlog"] == 0).await;
+    webhook(&shop, |status| status["failed_events"] == 1).await;
 
     hook.respond(|_| Some(204));
-    subscription(&shop, |status| status["failed_events"] == 0).await;
+    webhook(&shop, |status| status["failed_events"] == 0).await;
     let rejected = hook
         .requests()
         .into_iter()
@@ -207,7 +207,7 @@ async fn more_rejected_events_than_fit_in_memory_do_not_block_the_next_one(
     import(&shop, 2_600).await;
     shop.adjust("P-1", 1).await;
     hook.event("stock.available", "P-1").await;
-    subscription(&shop, |status| status["failed_events"].as_u64() > Some(0)).await;
+    webhook(&shop, |status| status["failed_events"].as_u64() > Some(0)).await;
 }
 
 /// The products never leave the window, so every stock event has to pass them.
@@ -231,7 +231,7 @@ async fn a_wrong_secret_sets_nothing_aside_and_ends_in_a_gap_after_the_retention
     import(&shop, 10).await;
     let attempts = async || hook.requests().len() >= 40;
     eventually("all events are retried", DEADLINE, attempts).await;
-    assert_eq!(subscription(&shop, |_| true).await["backlog"], 10);
+    assert_eq!(webhook(&shop, |_| true).await["backlog"], 10);
 
     let file = format!("sqlite:{}", shop.directory.path().join("shop.db").display());
     let mut config = StoreConfig::from(
@@ -251,7 +251,7 @@ async fn a_wrong_secret_sets_nothing_aside_and_ends_in_a_gap_after_the_retention
     hook.respond(|_| Some(204));
     hook.event("feed.gap", "feed").await;
     assert_eq!(
-        shop.get("/v1/subscriptions/shop/failed-events").await["items"],
+        shop.get("/v1/webhooks/shop/failed-events").await["items"],
         json!([])
     );
 }
@@ -262,7 +262,7 @@ async fn a_receiver_can_ask_for_a_pause_that_keeps_the_cursor(start: impl AsyncF
     hook.ask_to_wait(120);
     let mut shop = start(&hook.section("shop", "product.*")).await;
     let first = shop.product("A").await;
-    subscription(&shop, |status| {
+    webhook(&shop, |status| {
         status["retry_at"].is_string() && status["connection"] == "failing"
     })
     .await;
@@ -273,9 +273,8 @@ async fn a_receiver_can_ask_for_a_pause_that_keeps_the_cursor(start: impl AsyncF
     assert_eq!(hook.requests().len(), 1);
 
     hook.respond(|_| Some(410));
-    shop.post("/v1/subscriptions/shop/resume", Value::Null)
-        .await;
-    let shown = subscription(&shop, |status| status["gone"] == true).await;
+    shop.post("/v1/webhooks/shop/resume", Value::Null).await;
+    let shown = webhook(&shop, |status| status["gone"] == true).await;
     assert_eq!(shown["backlog"], 2);
     hold(
         "a receiver that is gone gets nothing",
@@ -290,16 +289,16 @@ async fn a_receiver_can_ask_for_a_pause_that_keeps_the_cursor(start: impl AsyncF
     shop.server = shop.serve(shop.command()).await;
     let is_tried = async || hook.requests().len() > requests;
     eventually("the receiver is tried again", DEADLINE, is_tried).await;
-    subscription(&shop, |status| status["gone"] == true).await;
+    webhook(&shop, |status| status["gone"] == true).await;
 
     hook.ask_to_wait(1);
     hook.respond(|_| Some(503));
     succeed(
         shop.command()
-            .args(["events", "resume", "--subscription", "shop"]),
+            .args(["events", "resume", "--webhook", "shop"]),
     )
     .await;
-    subscription(&shop, |status| {
+    webhook(&shop, |status| {
         status["last_error"].to_string().contains("503")
     })
     .await;
@@ -348,45 +347,39 @@ async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(
     import(&shop, 10_000).await;
     shop.adjust("P-1", 1).await;
     other.event("stock.available", "P-1").await;
-    subscription(&shop, |status| status["backlog"] == 10_000).await;
+    webhook(&shop, |status| status["backlog"] == 10_000).await;
     shop.server.running.interrupt();
     let exit = shop.running.wait(Duration::from_secs(12)).await;
     assert!(exit.success(), "a request hangs for 15 s");
 
     shop.server = shop.serve(shop.command()).await;
-    let skipped = shop
-        .post("/v1/subscriptions/hanging/skip", Value::Null)
-        .await;
+    let skipped = shop.post("/v1/webhooks/hanging/skip", Value::Null).await;
     assert_eq!(skipped["backlog"], 1);
     let is_gap = |event: &Value| event["type"] == "feed.gap";
     hanging.respond(move |event| (is_gap(event) || event["type"] == "stock.out").then_some(204));
     shop.adjust("P-1", -1).await;
     hanging.event("feed.gap", "feed").await;
     hanging.event("stock.out", "P-1").await;
-    subscription(&shop, |status| status["backlog"] == 0).await;
+    webhook(&shop, |status| status["backlog"] == 0).await;
 }
 
 async fn a_restored_copy_is_paused_and_then_reports_a_gap(start: impl AsyncFn(&str) -> Shop) {
     let hook = Webhook::start().await;
     let mut shop = start(&hook.section("shop", "product.*")).await;
-    let typo = "/v1/switches/subscription.shpo";
+    let typo = "/v1/switches/webhook.shpo";
     let off = json!({"enabled": false});
     assert_eq!(shop.call(Method::PUT, typo, &off).await.0, 404);
-    shop.set_switch("subscription.shop", false).await;
-    hold(
-        "the pause reaches the subscription",
-        Duration::from_millis(300),
-    )
-    .await;
+    shop.set_switch("webhook.shop", false).await;
+    hold("the pause reaches the webhook", Duration::from_millis(300)).await;
     let id = shop.product("A-1").await;
-    subscription(&shop, |status| {
+    webhook(&shop, |status| {
         status["paused"] == true
             && status["backlog"] == 1
             && status["lag_seconds"].as_f64() > Some(0.7)
     })
     .await;
     assert!(hook.requests().is_empty());
-    let resume = ["events", "resume", "--subscription", "shop"];
+    let resume = ["events", "resume", "--webhook", "shop"];
     succeed(shop.command().args(resume)).await;
     let original = hook.event("product.created", &id).await;
     succeed(shop.command().args(["backup", "monday"])).await;
@@ -397,7 +390,7 @@ async fn a_restored_copy_is_paused_and_then_reports_a_gap(start: impl AsyncFn(&s
     shop.server = shop.serve(shop.on_copy()).await;
     shop.product("B-2").await;
     hold("a paused copy sends nothing", Duration::from_secs(1)).await;
-    assert_eq!(subscription(&shop, |_| true).await["paused"], true);
+    assert_eq!(webhook(&shop, |_| true).await["paused"], true);
     assert_eq!(hook.requests().len(), 1);
     succeed(shop.on_copy().args(["events", "resume"])).await;
     hook.event("feed.gap", "feed").await;

@@ -39,7 +39,7 @@ async fn the_number_of_workers_follows_the_images_and_no_job_is_interrupted() {
     eventually("only one worker is left", DEADLINE, runs(1)).await;
     let shown = metrics_at(&line).await;
     for how in ["died", "killed", "not_started"] {
-        let none = format!("stanchion_jobs_worker_deaths_total{{how=\"{how}\"}} 0");
+        let none = format!("stanchion_jobs_worker_deaths_total{{outcome=\"{how}\"}} 0");
         assert!(shown.lines().any(|line| line == none), "{shown}");
     }
     let jobs = client.get("/v1/jobs?queue=renditions&limit=100").await;

@@ -13,7 +13,7 @@ async fn assert_passes_its_scenarios(suite: &str, variables: &[(&str, &str)]) {
         // The scenarios count requests, so the server must not add refusals of its own when the machine stalls.
         .env("STANCHION_GUARD__ADAPTIVE", "false")
         .env("STANCHION_SERVER__CORS_ORIGINS", r#"["*"]"#)
-        .env("STANCHION_WEBHOOKS__ALLOWED_NETWORKS", r#"["127.0.0.0/8"]"#);
+        .env("STANCHION_EVENTS__ALLOWED_NETWORKS", r#"["127.0.0.0/8"]"#);
     let server = Server::with_key(process).await;
     let mut script = Command::new(in_repository("clients/tests/run.sh"));
     script

@@ -54,15 +54,15 @@ fn node_modules() -> OsString {
     packages.expect("`cargo xtask test --all` installs Playwright")
 }
 
-/// Runs a journey on an empty database, with a subscription and an OTLP receiver.
+/// Runs a journey on an empty database, with a webhook and an OTLP receiver.
 async fn on_empty_server(journey: &str) {
     let directory = TempDir::new().expect("a directory");
     let pager = Webhook::start().await;
     let process = serve(directory.path())
         .env("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0")
-        .env("STANCHION_WEBHOOKS__ALLOWED_NETWORKS", "127.0.0.1/32")
-        .env("STANCHION_SUBSCRIPTIONS__PAGER__URL", &pager.url)
-        .env("STANCHION_SUBSCRIPTIONS__PAGER__SECRETS", SECRET);
+        .env("STANCHION_EVENTS__ALLOWED_NETWORKS", "127.0.0.1/32")
+        .env("STANCHION_WEBHOOKS__PAGER__URL", &pager.url)
+        .env("STANCHION_WEBHOOKS__PAGER__SECRETS", SECRET);
     let server = Server::with_key(process).await;
     let line = server.logs("  OTLP ").await;
     let otlp = line.rsplit(' ').next().expect("a URL");

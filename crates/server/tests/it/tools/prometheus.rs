@@ -24,7 +24,7 @@ const SERIES: [(&str, &str, [f64; 2]); 16] = [
     ("container_cpu_usage_seconds_total", r#"job="kubelet",pod="a""#, [0.1, 2.0]),
     ("http_server_duration_milliseconds_count", r#"job="shop/orders",http_status_code="200""#, [10.0, 10.0]),
     ("http_server_duration_milliseconds_sum", r#"job="shop/orders",http_status_code="200""#, [100.0, 4_000.0]),
-    ("stanchion_cache_reads_total", r#"job="stanchion",cache="products",result="hit""#, [9.0, 9.0]),
+    ("stanchion_cache_reads_total", r#"job="stanchion",cache="products",outcome="hit""#, [9.0, 9.0]),
     ("stanchion_db_lock_waiters", r#"job="stanchion""#, [0.0, 0.0]),
     ("stanchion_http_request_duration_seconds_count", r#"job="stanchion",route="/v1/products""#, [5.0, 5.0]),
     ("stanchion_http_request_duration_seconds_sum", r#"job="stanchion",route="/v1/products""#, [0.1, 0.1]),

@@ -108,7 +108,7 @@ async function onlyHold() {
 }
 
 const stateOf = async ({ id }) => (await admin.getReservation(id)).state;
-const eventsDelivered = () => eventually(async () => assert.equal((await admin.getSubscription("example-storefront")).backlog, 0));
+const eventsDelivered = () => eventually(async () => assert.equal((await admin.getWebhook("example-storefront")).backlog, 0));
 
 async function sendWebhook(name, secret, event, time = new Date()) {
   const { Webhook } = installed("standardwebhooks");

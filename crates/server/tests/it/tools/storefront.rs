@@ -6,14 +6,13 @@ use crate::process::{DEADLINE, new_key, stanchion};
 use crate::server::{Server, serve};
 
 /// The scopes that the example's README and the tutorial ask for.
-const SCOPES: &str = "ops,subscriptions:admin,catalog:read,catalog:write,stock:read,stock:write";
+const SCOPES: &str = "ops,webhooks:admin,catalog:read,catalog:write,stock:read,stock:write";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium, Playwright and an npm registry"]
 async fn the_storefront_follows_the_catalog_and_sells_the_last_unit_once() {
     let directory = TempDir::new().expect("a directory");
-    let process =
-        serve(directory.path()).env("STANCHION_WEBHOOKS__ALLOWED_NETWORKS", "127.0.0.1/32");
+    let process = serve(directory.path()).env("STANCHION_EVENTS__ALLOWED_NETWORKS", "127.0.0.1/32");
     let server = Server::start(process).await;
     let key = new_key(stanchion(directory.path()), SCOPES).await;
     let packages = std::env::var_os("STANCHION_NODE_MODULES");

@@ -1,4 +1,4 @@
-//! Delivery rate of one subscription.
+//! Delivery rate of one webhook.
 
 use std::time::Duration;
 
@@ -11,13 +11,12 @@ use super::shop::Shop;
 use crate::database::Database;
 use crate::load::number;
 
-const SWITCH: &str = "subscription.lab";
-const DELIVERED: &str =
-    r#"stanchion_subscription_events_total{subscription="lab",outcome="delivered"}"#;
+const SWITCH: &str = "webhook.lab";
+const DELIVERED: &str = r#"stanchion_webhook_events_total{webhook="lab",outcome="delivered"}"#;
 const SECRET: &str = "whsec_c3RhbmNoaW9uLXRlc3Qtc2VjcmV0LTMyLWJ5dGVzISE=";
 const WARM_UP: u64 = 220;
 
-/// An endpoint, and the subscription that calls it.
+/// An endpoint, and the webhook that calls it.
 struct Case {
     title: &'static str,
     delay: Duration,
@@ -28,7 +27,7 @@ struct Case {
 
 const CASES: [Case; 2] = [
     Case {
-        title: "webhooks of one subscription",
+        title: "events to one webhook",
         delay: Duration::ZERO,
         window: "8",
         backlog: 10_000,
@@ -63,10 +62,10 @@ async fn measure_case(bench: &Bench, database: Database, case: &Case) -> anyhow:
     let endpoint = axum::serve(listener, axum::Router::new().fallback(accept));
     let _endpoint = AbortOnDropHandle::new(tokio::spawn(endpoint.into_future()));
     let variables = vec![
-        ("STANCHION_SUBSCRIPTIONS__LAB__URL", url.as_str()),
-        ("STANCHION_SUBSCRIPTIONS__LAB__TYPES", "product.created"),
-        ("STANCHION_SUBSCRIPTIONS__LAB__SECRETS", SECRET),
-        ("STANCHION_SUBSCRIPTIONS__LAB__WINDOW", case.window),
+        ("STANCHION_WEBHOOKS__LAB__URL", url.as_str()),
+        ("STANCHION_WEBHOOKS__LAB__TYPES", "product.created"),
+        ("STANCHION_WEBHOOKS__LAB__SECRETS", SECRET),
+        ("STANCHION_WEBHOOKS__LAB__WINDOW", case.window),
     ];
     let shop = Shop::start(bench, database, variables).await?;
 

@@ -133,7 +133,7 @@ async fn slow_redis(binary: &Binary) -> Found {
     let url = format!("redis://{}", proxy.addr());
     let variables = [
         ("STANCHION_LIMITER__BACKEND", "redis"),
-        ("STANCHION_LIMITER__URLS", &url),
+        ("STANCHION_LIMITER__REDIS_URLS", &url),
     ];
     let shop = Shop::start(binary, None, &variables).await?;
     observe(&shop, NO_FAULT, delay(&proxy)).await

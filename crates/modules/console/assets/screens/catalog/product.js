@@ -133,7 +133,7 @@ export function priceRange(amounts) {
   return [...ends].map(shopMoney).join(" – ");
 }
 
-/** @param {Schemas["Status"]} status */
+/** @param {Schemas["ProductStatus"]} status */
 export const statusBadge = (status) =>
   stateBadge(status, { active: "good", draft: "warn" });
 

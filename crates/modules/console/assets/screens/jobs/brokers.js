@@ -1,4 +1,4 @@
-// Sources turn messages into jobs, and subscriptions send events.
+// Sources turn messages into jobs, and webhooks send events.
 import { api } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { duration, number } from "../../lib/format.js";
@@ -14,7 +14,7 @@ import {
 } from "../../lib/ui.js";
 import { loadSwitches, pauseColumn } from "./pause.js";
 
-/** @typedef {Schemas["Source"] | Schemas["Subscription"]} Link */
+/** @typedef {Schemas["Source"] | Schemas["Webhook"]} Link */
 
 /** @type {Columns<Link>} */
 const COLUMNS = [
@@ -70,11 +70,11 @@ export function brokers(view) {
   const load = (/** @type {AbortSignal} */ signal) =>
     Promise.all([
       api.get("/v1/sources", { signal }),
-      api.get("/v1/subscriptions", { signal }),
+      api.get("/v1/webhooks", { signal }),
       loadSwitches(signal),
     ]);
   /** @param {Awaited<ReturnType<typeof load>>} data @returns {Child} */
-  function render([sources, subscriptions, switches]) {
+  function render([sources, webhooks, switches]) {
     /** @param {string} kind @param {Link[]} rows */
     function list(kind, rows) {
       const none = empty({
@@ -108,10 +108,10 @@ export function brokers(view) {
       ),
       card(
         {
-          title: "Subscriptions",
-          subtitle: "Changes go to webhooks or brokers.",
+          title: "Webhooks",
+          subtitle: "Changes go to HTTP endpoints or brokers.",
         },
-        list("subscription", subscriptions.items),
+        list("webhook", webhooks.items),
       ),
     ];
   }

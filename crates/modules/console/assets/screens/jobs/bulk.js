@@ -102,7 +102,7 @@ async function preview({ route }, jobs) {
 export async function changeMany(action, jobs) {
   const { route, verb, done, kind, consequence } = action;
   const { ids, left, hasMore } = await preview(action, jobs);
-  const skipped = left.filter(({ why }) => why !== "no_match");
+  const skipped = left.filter(({ reason }) => reason !== "no_match");
   const unaffected = left.length - skipped.length;
   if (ids.length === 0) {
     if (skipped.length > 0) showSkipped(skipped);
@@ -190,12 +190,12 @@ function describe({ queue, kind, state, reason }, { states }) {
 function showSkipped(skipped) {
   const lines = skipped
     .slice(0, SHOWN_SKIPPED)
-    .map(({ id, why }) =>
+    .map(({ id, reason }) =>
       h(
         "p",
         {},
         h("a", { href: href(["jobs", id]) }, `Job ${id.slice(-8)}`),
-        `: ${SKIPPED[why]}`,
+        `: ${SKIPPED[reason]}`,
       ),
     );
   const more = skipped.length - lines.length;

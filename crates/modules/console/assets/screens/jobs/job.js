@@ -19,7 +19,7 @@ import {
 
 /** @typedef {Schemas["Job"]} Job */
 
-/** @type {Record<Schemas["StateName"], Tone>} */
+/** @type {Record<Schemas["JobState"], Tone>} */
 export const TONES = {
   waiting: "neutral",
   running: "info",
@@ -86,7 +86,7 @@ export function actions(
   ];
 }
 
-/** @type {Columns<Schemas["Attempt"]>} */
+/** @type {Columns<Schemas["JobAttempt"]>} */
 const ATTEMPT_COLUMNS = [
   { title: "Attempt", cell: ({ number }) => number },
   { title: "Reason", cell: ({ reason }) => stateBadge(reason, {}) },

@@ -1,4 +1,4 @@
-// Queues, sources and subscriptions are paused by their switches, such as `queue.mail`.
+// Queues, sources and webhooks are paused by their switches, such as `queue.mail`.
 import { api, can } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { formDialog } from "../../lib/forms.js";
@@ -36,7 +36,7 @@ function pause(name) {
 
 /** Creates the last column of a table, which pauses and resumes its rows.
  * @template Row
- * @param {Schemas["SwitchView"][] | null} switches @param {(row: Row) => string} nameOf @param {() => unknown} changed
+ * @param {Schemas["Switch"][] | null} switches @param {(row: Row) => string} nameOf @param {() => unknown} changed
  * @returns {Columns<Row>[number]} */
 export function pauseColumn(switches, nameOf, changed) {
   /** @param {Row} row */

@@ -12,7 +12,7 @@ const FRAME_MS = 100;
 
 /** @param {View} view @param {Schemas["Limit"]} limit */
 export function bucket(view, { name, rate, burst, per }) {
-  /** @type {(Schemas["DecisionView"] & { at: number, cost: number })[]} The last decisions for the key, with their times in seconds. */
+  /** @type {(Schemas["LimitDecision"] & { at: number, cost: number })[]} The last decisions for the key, with their times in seconds. */
   let decisions = [];
   const now = () => performance.now() / 1000;
   const level = h(
@@ -35,7 +35,7 @@ export function bucket(view, { name, rate, burst, per }) {
     const last = decisions.findLast((decision) => decision.at <= at);
     if (!last) return null;
     const missing =
-      (Math.max(0, last.at + last.reset_after - at) * rate.tokens) /
+      (Math.max(0, last.at + last.reset_after_seconds - at) * rate.tokens) /
       rate.period_seconds;
     return Math.min(
       burst,
@@ -62,7 +62,7 @@ export function bucket(view, { name, rate, burst, per }) {
   /** @param {number} cost */
   async function check(cost) {
     const body = { limit: name, key: key.value, cost };
-    const decision = /** @type {Schemas["DecisionView"]} */ (
+    const decision = /** @type {Schemas["LimitDecision"]} */ (
       await api.post("/v1/limits/check", { body, signal: view.signal })
     );
     if (body.key === key.value)
@@ -130,7 +130,7 @@ export function bucket(view, { name, rate, burst, per }) {
   );
 }
 
-/** Shows each decision as a dot, and the last one in words. @param {Schemas["DecisionView"][]} decisions */
+/** Shows each decision as a dot, and the last one in words. @param {Schemas["LimitDecision"][]} decisions */
 function describe(decisions) {
   if (decisions.length === 0)
     return h(
@@ -138,7 +138,8 @@ function describe(decisions) {
       { class: "muted" },
       "Send requests, and watch the bucket drain and refill.",
     );
-  const { allowed, remaining, retry_after } = decisions[decisions.length - 1];
+  const { allowed, remaining, retry_after_seconds } =
+    decisions[decisions.length - 1];
   return [
     allowed ? badge("Allowed", "good") : badge("Denied", "bad"),
     h(
@@ -146,7 +147,7 @@ function describe(decisions) {
       { class: "muted grow" },
       allowed
         ? `${number(remaining)} left`
-        : `Retry after ${duration(retry_after * 1000)}`,
+        : `Retry after ${duration(retry_after_seconds * 1000)}`,
     ),
     decisions.map((decision) =>
       h("i", { class: decision.allowed ? "good" : "bad" }),

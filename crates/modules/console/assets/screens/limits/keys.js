@@ -214,12 +214,13 @@ export function keys(view, { name, per }) {
 /** @param {string} key @param {Schemas["LimitBucket"]} bucket */
 const describe = (
   key,
-  { rate, burst, overridden, remaining, debt, retry_after },
+  { rate, burst, overridden, remaining, debt, retry_after_seconds },
 ) =>
   facts({
     "Bucket of": key,
     Rate: [rateOf(rate), " ", overridden && badge("Overridden")],
     Remaining: `${number(remaining)} of ${number(burst)}`,
     Debt: debt > 0 && `${number(debt)} tokens`,
-    "Next token in": retry_after > 0 && duration(retry_after * 1000),
+    "Next token in":
+      retry_after_seconds > 0 && duration(retry_after_seconds * 1000),
   });

@@ -102,16 +102,14 @@ const list = (items, allClear) =>
 
 /** @param {AbortSignal} signal */
 async function loadFailures(signal) {
-  const [queues, subscriptions] = await Promise.all([
+  const [queues, webhooks] = await Promise.all([
     can("jobs:admin") ? api.get("/v1/queues", { signal }) : undefined,
-    can("subscriptions:admin")
-      ? api.get("/v1/subscriptions", { signal })
-      : undefined,
+    can("webhooks:admin") ? api.get("/v1/webhooks", { signal }) : undefined,
   ]);
   return {
     deadLetters: queues?.items.reduce((sum, { dead }) => sum + dead, 0) ?? 0,
     failing:
-      subscriptions?.items.filter(
+      webhooks?.items.filter(
         ({ gone, connection, failed_events }) =>
           gone || connection === "failing" || failed_events > 0,
       ).length ?? 0,

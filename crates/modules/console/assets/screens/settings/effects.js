@@ -28,13 +28,13 @@ const SWITCHES = {
     "Messages are taken from this broker",
     "Messages wait in this broker",
   ],
-  subscriptions: [
-    "Events are sent to all subscribers",
-    "Events are held back for all subscribers",
+  webhooks: [
+    "Events are sent to all webhooks",
+    "Events are held back for all webhooks",
   ],
-  subscription: [
-    "Events are sent to this subscriber",
-    "Events are held back for this subscriber",
+  webhook: [
+    "Events are sent to this webhook",
+    "Events are held back for this webhook",
   ],
 };
 

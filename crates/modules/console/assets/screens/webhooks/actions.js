@@ -8,7 +8,7 @@ import { toast } from "../../lib/ui.js";
 import { showSigningSecret } from "./editor.js";
 import { isDelivered } from "./health.js";
 
-/** @typedef {Schemas["Subscription"]} Webhook */
+/** @typedef {Schemas["Webhook"]} Webhook */
 
 const OVERLAPS = {
   86400: "In 24 hours",
@@ -18,7 +18,7 @@ const OVERLAPS = {
 
 /** @param {Webhook} webhook */
 export async function test({ name }) {
-  const attempt = await api.post("/v1/subscriptions/{name}/test", {
+  const attempt = await api.post("/v1/webhooks/{name}/test", {
     path: { name },
   });
   if (isDelivered(attempt)) toast("The test event was delivered.");
@@ -27,7 +27,7 @@ export async function test({ name }) {
 
 /** @param {Webhook} webhook */
 export async function resume({ name }) {
-  await api.post("/v1/subscriptions/{name}/resume", { path: { name } });
+  await api.post("/v1/webhooks/{name}/resume", { path: { name } });
   toast("The waiting events are being sent.");
 }
 
@@ -40,7 +40,7 @@ export function replay({ name }) {
       .slice(0, 16);
   /** @param {Values} values */
   async function submit({ since }) {
-    await api.post("/v1/subscriptions/{name}/replay", {
+    await api.post("/v1/webhooks/{name}/replay", {
       path: { name },
       body: { since: new Date(since).toISOString() },
     });
@@ -71,7 +71,7 @@ export async function rotate({ name }) {
   /** @param {Values} values */
   async function submit({ overlap_seconds }) {
     const body = { overlap_seconds: Number(overlap_seconds) };
-    ({ secret } = await api.post("/v1/subscriptions/{name}/rotate-secret", {
+    ({ secret } = await api.post("/v1/webhooks/{name}/rotate-secret", {
       path: { name },
       body,
     }));
@@ -93,8 +93,7 @@ export async function rotate({ name }) {
 
 /** @param {Webhook} webhook */
 export async function remove({ name, url, backlog, failed_events }) {
-  const submit = () =>
-    api.delete("/v1/subscriptions/{name}", { path: { name } });
+  const submit = () => api.delete("/v1/webhooks/{name}", { path: { name } });
   const waiting = backlog + failed_events;
   const dropped =
     waiting > 0

@@ -8,7 +8,7 @@ import { showSecret } from "../../lib/secret.js";
 import { toast } from "../../lib/ui.js";
 import { eventPicker, summaryOf } from "./events.js";
 
-/** @typedef {Schemas["Subscription"]} Webhook */
+/** @typedef {Schemas["Webhook"]} Webhook */
 
 /** @param {string} name @param {string} secret */
 export const showSigningSecret = (name, secret) =>
@@ -20,7 +20,7 @@ export const showSigningSecret = (name, secret) =>
 
 /** Returns nothing if there is no such webhook. @param {string} name */
 const find = (name) =>
-  api.get("/v1/subscriptions/{name}", { path: { name } }).catch((error) => {
+  api.get("/v1/webhooks/{name}", { path: { name } }).catch((error) => {
     if (!hasStatus(error, 404)) throw error;
   });
 
@@ -61,7 +61,7 @@ export async function create(view) {
       });
     secret =
       (
-        await api.put("/v1/subscriptions/{name}", {
+        await api.put("/v1/webhooks/{name}", {
           path: { name: name.value },
           body,
         })
@@ -141,8 +141,8 @@ export async function edit(webhook) {
       });
     }
     secret =
-      (await api.put("/v1/subscriptions/{name}", { path: { name }, body }))
-        .secret ?? "";
+      (await api.put("/v1/webhooks/{name}", { path: { name }, body })).secret ??
+      "";
     toast("Webhook saved");
   }
   await formDialog(

@@ -66,7 +66,7 @@ const GROUPS = [
 
 /** @type {Record<string, string>} */
 const LABELS = Object.assign(
-  { [GAP]: "Events were missed", "subscription.test": "Test event" },
+  { [GAP]: "Events were missed", "webhook.test": "Test event" },
   ...GROUPS.map(({ types }) => types),
 );
 
@@ -79,7 +79,7 @@ const isAllowed = ({ scope }) =>
 
 /** Tells whether the key may manage a webhook with these types. @param {string[]} types */
 export const mayManage = (types) =>
-  can("subscriptions:admin") &&
+  can("webhooks:admin") &&
   GROUPS.every(
     (group) => isAllowed(group) || !types.some((type) => type in group.types),
   );

@@ -2,7 +2,7 @@
 import { h } from "../../lib/dom.js";
 import { badge, notice, time } from "../../lib/ui.js";
 
-/** @typedef {Schemas["Subscription"]} Webhook */
+/** @typedef {Schemas["Webhook"]} Webhook */
 /** @typedef {Schemas["DeliveryAttempt"]} Attempt */
 
 /** @param {Attempt} attempt */

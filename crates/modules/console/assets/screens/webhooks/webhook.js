@@ -21,7 +21,7 @@ import { edit } from "./editor.js";
 import { labelOf, mayManage, summaryOf } from "./events.js";
 import { diagnosis, healthBadge, isDelivered } from "./health.js";
 
-/** @typedef {Schemas["Subscription"]} Webhook */
+/** @typedef {Schemas["Webhook"]} Webhook */
 /** @typedef {Schemas["DeliveryAttempt"]} Attempt */
 
 /** @type {Columns<Attempt>} */
@@ -84,16 +84,16 @@ function eventLink(type, subject) {
 export async function webhookPage(view, name) {
   const path = { name };
   const read = (/** @type {AbortSignal} */ signal) =>
-    api.get("/v1/subscriptions/{name}", { path, signal });
+    api.get("/v1/webhooks/{name}", { path, signal });
   const { types } = await read(view.signal);
   const load = (/** @type {AbortSignal} */ signal) =>
     Promise.all([
       read(signal),
       mayManage(types)
-        ? api.get("/v1/subscriptions/{name}/attempts", { path, signal })
+        ? api.get("/v1/webhooks/{name}/attempts", { path, signal })
         : null,
       mayManage(types)
-        ? api.get("/v1/subscriptions/{name}/failed-events", { path, signal })
+        ? api.get("/v1/webhooks/{name}/failed-events", { path, signal })
         : null,
       loadSwitches(signal),
     ]);
@@ -101,7 +101,7 @@ export async function webhookPage(view, name) {
   function render([webhook, attempts, failed, switches]) {
     const pause = pauseColumn(
       switches,
-      () => `subscription.${name}`,
+      () => `webhook.${name}`,
       content.refresh,
     );
     return [

@@ -19,7 +19,7 @@ use stanchion_web::problem::{Problem, ProblemKind};
 use tracing::Instrument as _;
 use utoipa::ToSchema;
 
-use super::representation::{ReasonName, StateName};
+use super::representation::{JobReason, JobState};
 use crate::api::{JobsApi, only_queues};
 use crate::problems::to_problem;
 
@@ -89,7 +89,7 @@ pub(crate) struct RetryJobsInput {
 pub(crate) struct FilterInput {
     /// State of the job. The default is `dead`, except that a cancellation takes all unfinished jobs.
     #[serde(default, deserialize_with = "not_null")]
-    #[schema(nullable = false, value_type = Option<StateName>)]
+    #[schema(nullable = false, value_type = Option<JobState>)]
     state: Option<stanchion_jobs::State>,
     /// Name of the queue.
     #[serde(default, deserialize_with = "not_null")]
@@ -101,7 +101,7 @@ pub(crate) struct FilterInput {
     kind: Option<String>,
     /// Reason why the job became a dead letter.
     #[serde(default, deserialize_with = "not_null")]
-    #[schema(nullable = false, value_type = Option<ReasonName>)]
+    #[schema(nullable = false, value_type = Option<JobReason>)]
     reason: Option<Reason>,
     /// `input` of the job.
     #[serde(default, deserialize_with = "not_null")]
@@ -126,10 +126,11 @@ pub(crate) struct StepView {
 
 /// Job that was not changed.
 #[derive(Serialize, ToSchema)]
+#[schema(as = SkippedJob)]
 pub(crate) struct SkippedView {
     #[schema(value_type = stanchion_kernel::Uuid)]
     id: JobId,
-    why: SkippedReason,
+    reason: SkippedReason,
     /// Id of the job with the same unique key.
     #[schema(value_type = Option<stanchion_kernel::Uuid>)]
     duplicate_of: Option<JobId>,
@@ -328,8 +329,8 @@ impl FilterInput {
 }
 
 fn view(plan: Plan, dry_run: bool) -> StepView {
-    let left = plan.left.into_iter().map(|(id, why)| {
-        let (why, duplicate_of) = match why {
+    let left = plan.left.into_iter().map(|(id, reason)| {
+        let (reason, duplicate_of) = match reason {
             SkipReason::Duplicate(of) => (SkippedReason::Duplicate, Some(of)),
             SkipReason::ArgsTooLarge => (SkippedReason::ArgsTooLarge, None),
             SkipReason::NoMatch => (SkippedReason::NoMatch, None),
@@ -337,7 +338,7 @@ fn view(plan: Plan, dry_run: bool) -> StepView {
         };
         SkippedView {
             id,
-            why,
+            reason,
             duplicate_of,
         }
     });

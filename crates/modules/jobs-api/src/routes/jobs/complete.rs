@@ -13,7 +13,7 @@ use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
 use super::fence::fence;
-use super::representation::StateName;
+use super::representation::JobState;
 use crate::JobsApi;
 use crate::problems::{HeldProblems, to_problem};
 
@@ -49,7 +49,7 @@ pub(crate) struct CompletedJob {
     #[schema(value_type = stanchion_kernel::Uuid)]
     id: JobId,
     /// Always `completed`.
-    #[schema(value_type = StateName)]
+    #[schema(value_type = JobState)]
     state: stanchion_jobs::State,
 }
 

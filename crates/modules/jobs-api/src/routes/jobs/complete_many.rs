@@ -22,7 +22,7 @@ use crate::problems::to_problem;
 /// Jobs to complete.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Completions)]
+#[schema(as = CompletionsInput)]
 pub(crate) struct CompletionsInput {
     /// Jobs to complete, each with its `attempt` and `lease`.
     #[schema(value_type = Vec<CompletionInput>, min_items = 1, max_items = 100)]

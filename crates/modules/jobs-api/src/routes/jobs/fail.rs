@@ -13,7 +13,7 @@ use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
 use super::fence::fence;
-use super::representation::{ReasonName, StateName};
+use super::representation::{JobReason, JobState};
 use crate::JobsApi;
 use crate::problems::{HeldProblems, to_problem};
 
@@ -70,12 +70,13 @@ pub(crate) enum FailureReason {
 
 /// State of a job after a failed attempt.
 #[derive(Serialize, ToSchema)]
+#[schema(as = FailedJob)]
 pub(crate) struct Failed {
     /// Id of the job.
     #[schema(value_type = stanchion_kernel::Uuid)]
     id: JobId,
     /// `waiting` if the job is retried; otherwise `parked`, `dead` or `cancelled`.
-    #[schema(value_type = StateName)]
+    #[schema(value_type = JobState)]
     state: stanchion_jobs::State,
     /// Earliest start of the next attempt.
     #[schema(value_type = String, format = DateTime)]
@@ -83,7 +84,7 @@ pub(crate) struct Failed {
     /// Number of failed attempts.
     failures: u32,
     /// Reason why the job became a dead letter or was cancelled.
-    #[schema(value_type = Option<ReasonName>)]
+    #[schema(value_type = Option<JobReason>)]
     reason: Option<Reason>,
 }
 

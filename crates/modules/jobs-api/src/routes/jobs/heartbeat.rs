@@ -49,6 +49,7 @@ pub(crate) struct ProgressInput {
 
 /// Response to a heartbeat.
 #[derive(Serialize, ToSchema)]
+#[schema(as = HeartbeatResult)]
 pub(crate) struct HeartbeatView {
     /// Whether the job is to be cancelled. If so, stop it and send `fail` with the reason `given_back`.
     cancel_requested: bool,

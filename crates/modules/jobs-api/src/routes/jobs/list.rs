@@ -11,7 +11,7 @@ use stanchion_web::extract::{PageSize, Query, QueryParameters};
 use stanchion_web::problem::Problem;
 use utoipa::{IntoParams, ToSchema};
 
-use super::representation::{JobView, ReasonName, StateName};
+use super::representation::{JobReason, JobState, JobView};
 use crate::api::{JobsApi, only_queues};
 
 /// Size of the items after which a page ends early.
@@ -33,7 +33,7 @@ pub(crate) struct JobPage {
 #[into_params(parameter_in = Query)]
 pub(crate) struct JobsQuery {
     /// Only jobs in this state
-    #[param(value_type = Option<StateName>, inline)]
+    #[param(value_type = Option<JobState>, inline)]
     state: Option<stanchion_jobs::State>,
     /// Only jobs in this queue
     #[param(value_type = Option<String>, pattern = "^[a-z][a-z0-9._-]{0,63}$")]
@@ -42,7 +42,7 @@ pub(crate) struct JobsQuery {
     #[param(value_type = Option<String>, pattern = "^[a-z][a-z0-9._-]{0,63}$")]
     kind: Option<Kind>,
     /// Only jobs that ended for this reason
-    #[param(value_type = Option<ReasonName>, inline)]
+    #[param(value_type = Option<JobReason>, inline)]
     reason: Option<Reason>,
     /// Maximum number of jobs; default 50
     #[serde(default)]

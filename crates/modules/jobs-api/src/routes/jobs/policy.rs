@@ -10,6 +10,7 @@ use crate::intake::JitterName;
 
 /// Limits and retries of a job.
 #[derive(Serialize, ToSchema)]
+#[schema(as = Policy)]
 pub(crate) struct PolicyView {
     /// Maximum number of failed attempts.
     max_attempts: u16,

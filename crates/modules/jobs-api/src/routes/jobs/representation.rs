@@ -11,9 +11,9 @@ use utoipa::{PartialSchema, ToSchema};
 use super::policy::PolicyView;
 
 /// Name of a state.
-pub(crate) struct StateName;
+pub(crate) struct JobState;
 
-impl PartialSchema for StateName {
+impl PartialSchema for JobState {
     fn schema() -> RefOr<Schema> {
         let names = stanchion_jobs::State::ALL.map(stanchion_jobs::State::as_str);
         ObjectBuilder::new()
@@ -23,12 +23,12 @@ impl PartialSchema for StateName {
     }
 }
 
-impl ToSchema for StateName {}
+impl ToSchema for JobState {}
 
 /// Name of a reason.
-pub(crate) struct ReasonName;
+pub(crate) struct JobReason;
 
-impl PartialSchema for ReasonName {
+impl PartialSchema for JobReason {
     fn schema() -> RefOr<Schema> {
         let names = Reason::all().iter().map(|reason| reason.as_str());
         ObjectBuilder::new()
@@ -38,7 +38,7 @@ impl PartialSchema for ReasonName {
     }
 }
 
-impl ToSchema for ReasonName {}
+impl ToSchema for JobReason {}
 
 /// Job in any state.
 #[derive(Serialize, ToSchema)]
@@ -53,7 +53,7 @@ pub(crate) struct JobView {
     /// Priority from 0 (highest) to 9.
     #[schema(value_type = u8, minimum = 0, maximum = 9)]
     priority: Priority,
-    #[schema(value_type = StateName)]
+    #[schema(value_type = JobState)]
     state: stanchion_jobs::State,
     /// Arguments of the job.
     #[schema(value_type = serde_json::Value)]
@@ -97,10 +97,10 @@ pub(crate) struct JobView {
     #[schema(value_type = Option<String>, format = DateTime)]
     finished_at: Option<Timestamp>,
     /// Reason why the job became a dead letter or was cancelled. A discarded dead letter keeps its reason.
-    #[schema(value_type = Option<ReasonName>)]
+    #[schema(value_type = Option<JobReason>)]
     reason: Option<Reason>,
     /// `reason`, or otherwise the reason of the last unsuccessful attempt.
-    #[schema(value_type = Option<ReasonName>)]
+    #[schema(value_type = Option<JobReason>)]
     last_reason: Option<Reason>,
     /// Error message of a dead letter or a cancelled job.
     message: Option<String>,
@@ -120,7 +120,7 @@ pub(crate) struct ProgressView {
 
 /// Unsuccessful attempt.
 #[derive(Serialize, ToSchema)]
-#[schema(as = Attempt)]
+#[schema(as = JobAttempt)]
 pub(crate) struct AttemptView {
     /// Number of the attempt, starting with 1.
     number: u32,
@@ -131,7 +131,7 @@ pub(crate) struct AttemptView {
     started_at: Option<Timestamp>,
     #[schema(value_type = String, format = DateTime)]
     ended_at: Timestamp,
-    #[schema(value_type = ReasonName)]
+    #[schema(value_type = JobReason)]
     reason: Reason,
     /// Error message.
     message: String,

@@ -33,7 +33,7 @@ pub(crate) struct RetryInput {
 #[utoipa::path(post, path = "/v1/jobs/{id}/retry", tag = "jobs", request_body = Option<RetryInput>,
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the job")),
     responses((status = 200, description = "The job", body = JobView), RetryProblems))]
-pub(crate) async fn requeue_job(
+pub(crate) async fn retry_job(
     State(api): State<Arc<JobsApi>>,
     Id(id): Id,
     caller: Caller,

@@ -63,6 +63,7 @@ pub(crate) struct Claims {
 
 /// Claimed job.
 #[derive(Serialize, ToSchema)]
+#[schema(as = ClaimedJob)]
 pub(crate) struct ClaimedView {
     /// Id of the job. It is the same for all attempts, so it can be used as an idempotency key for other services.
     #[schema(value_type = stanchion_kernel::Uuid)]

@@ -56,12 +56,12 @@ pub(crate) struct QueueView {
     in_flight: u64,
     /// Number of jobs without a worker that supports their kind, counted up to 10,000.
     parked: u64,
-    /// Number of completed jobs that `wait` and `run` are calculated from, at most 1,000.
+    /// Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most 1,000.
     samples: u32,
     /// Time from available to claimed.
-    wait: Option<QuantilesView>,
+    wait_seconds: Option<QuantilesView>,
     /// Duration of the last attempt.
-    run: Option<QuantilesView>,
+    run_seconds: Option<QuantilesView>,
 }
 
 /// Quantiles in seconds.
@@ -149,8 +149,8 @@ fn view(stats: &QueueStats) -> QueueView {
         in_flight: depth.in_flight,
         parked: depth.parked,
         samples: stats.samples,
-        wait: stats.wait.map(quantiles),
-        run: stats.run.map(quantiles),
+        wait_seconds: stats.wait.map(quantiles),
+        run_seconds: stats.run.map(quantiles),
     }
 }
 

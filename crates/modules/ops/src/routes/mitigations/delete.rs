@@ -38,7 +38,7 @@ impl QueryParameters for EndQuery {}
         (status = 404, description = "No active mitigation has this name (`not-found`)", body = ProblemSchema,
             content_type = "application/problem+json"),
     ))]
-pub(crate) async fn end_mitigation(
+pub(crate) async fn delete_mitigation(
     State(ops): State<Arc<Ops>>,
     caller: Caller,
     Named(name): Named<String>,

@@ -37,7 +37,7 @@ impl QueryParameters for HistoryQuery {}
 #[utoipa::path(get, path = "/v1/mitigation-history", tag = "overload",
     params(HistoryQuery),
     responses((status = 200, description = "Page of results", body = GuardChangePage)))]
-pub(crate) async fn list_audit_trail(
+pub(crate) async fn list_mitigation_history(
     State(ops): State<Arc<Ops>>,
     Query(query): Query<HistoryQuery>,
 ) -> Result<Json<GuardChangePage>, Problem> {

@@ -57,7 +57,7 @@ impl QueryParameters for StartQuery {}
         StartQuery,
     ),
     responses((status = 200, description = "Started, or checked in a dry run", body = GuardResult), MitigationProblems))]
-pub(crate) async fn start_mitigation(
+pub(crate) async fn put_mitigation(
     State(ops): State<Arc<Ops>>,
     caller: Caller,
     Named(name): Named<String>,

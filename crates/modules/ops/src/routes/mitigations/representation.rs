@@ -135,10 +135,10 @@ pub(crate) async fn apply(
         effect: Effect::Switch(switch, false),
         ..
     }) = &action
-        && matches!(switch, Switch::Source(_) | Switch::Subscription(_))
+        && matches!(switch, Switch::Source(_) | Switch::Webhook(_))
         && !(ops.config.switches)().contains(switch)
     {
-        let detail = format!("this server has no source or subscription for `{switch}`");
+        let detail = format!("this server has no source or webhook for `{switch}`");
         return Err(Problem::new(ProblemKind::NOT_FOUND).detail(detail));
     }
     let mitigations = &ops.host.guard.mitigations;

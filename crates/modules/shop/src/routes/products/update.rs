@@ -56,7 +56,7 @@ pub(crate) async fn update_product(
             headers(("ETag" = String, description = "New version of the product"))),
         ChangeProblems,
     ))]
-pub(crate) async fn replace_product(
+pub(crate) async fn put_product(
     State(shop): State<Arc<Shop>>,
     product: ProductRef,
     caller: Caller,

@@ -21,7 +21,7 @@ use crate::problems::ConfirmProblems;
 /// The paid units of a reservation.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Confirmation)]
+#[schema(as = ConfirmationInput)]
 pub(crate) struct ConfirmInput {
     /// The paid lines, with at most the reserved quantity of each. The rest is released. Omit the field to confirm all lines.
     #[serde(default, deserialize_with = "not_null")]

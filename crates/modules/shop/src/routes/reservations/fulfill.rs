@@ -21,7 +21,7 @@ use crate::problems::FulfillProblems;
 /// A shipment.
 #[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Fulfillment)]
+#[schema(as = FulfillmentInput)]
 pub(crate) struct FulfillInput {
     /// The shipped units. Omit the field to ship all unshipped units that are on the shelf.
     #[serde(default, deserialize_with = "not_null")]

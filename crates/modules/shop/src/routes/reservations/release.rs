@@ -20,7 +20,7 @@ use crate::problems::ReleaseProblems;
 /// An empty object.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Release)]
+#[schema(as = ReleaseInput)]
 pub(crate) struct ReleaseInput {}
 
 /// Release a reservation

@@ -20,7 +20,7 @@ use crate::problems::ReturnProblems;
 /// Shipped units that came back. It has either a `location` or `"restock": false`.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Return)]
+#[schema(as = ReturnInput)]
 pub(crate) struct ReturnInput {
     /// The returned units. A bundle comes back with the components that it was sold with.
     #[schema(min_items = 1, max_items = 100)]

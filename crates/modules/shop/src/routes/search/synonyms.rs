@@ -47,15 +47,12 @@ pub(crate) async fn get_synonyms(State(shop): State<Arc<Shop>>) -> Result<Respon
             headers(("ETag" = String, description = "Their version, for `If-Match`"))),
         PutSynonymsProblems,
     ))]
-pub(crate) async fn replace_synonyms(
+pub(crate) async fn put_synonyms(
     State(shop): State<Arc<Shop>>,
     headers: HeaderMap,
     Strict { value: input, .. }: Strict<Synonyms>,
 ) -> Result<Response, Problem> {
     let required = required_version(&shop.host, RESOURCE, &headers)?;
-    let version = shop
-        .search
-        .replace_synonyms(&input.groups, required)
-        .await?;
+    let version = shop.search.put_synonyms(&input.groups, required).await?;
     Ok(versioned(&shop.host, RESOURCE, Some(version), &input))
 }

@@ -21,7 +21,7 @@ use crate::routes::extract::Sku;
 /// A change of the quantity on hand.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Adjustment)]
+#[schema(as = AdjustmentInput)]
 pub(crate) struct AdjustmentInput {
     /// Units to add, or to remove if negative; not 0.
     #[schema(

@@ -46,7 +46,7 @@ pub(crate) async fn get_stock_settings(
 /// has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability changes.
 #[utoipa::path(put, path = "/v1/stock-settings", tag = "stock", request_body = StockSettings,
     responses((status = 200, description = "The new settings", body = StockSettings), PutStockSettingsProblems))]
-pub(crate) async fn replace_stock_settings(
+pub(crate) async fn put_stock_settings(
     State(shop): State<Arc<Shop>>,
     input: Strict<StockSettings>,
 ) -> Result<Json<StockSettings>, Problem> {

@@ -21,7 +21,7 @@ use crate::routes::extract::Sku;
 /// A move of units from one location to another.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(as = Transfer)]
+#[schema(as = TransferInput)]
 pub(crate) struct TransferInput {
     /// Code of the location that loses the units.
     #[schema(example = "default")]

@@ -52,7 +52,7 @@ pub(crate) async fn update_variant(
             headers(("ETag" = String, description = "New version of the variant"))),
         ChangeProblems,
     ))]
-pub(crate) async fn replace_variant(
+pub(crate) async fn put_variant(
     State(shop): State<Arc<Shop>>,
     Id(id): Id,
     caller: Caller,

@@ -131,7 +131,7 @@ pub(super) async fn malformed_messages_become_dead_letters(broker: &Broker) {
     let queue = Queue::create(broker, "mixed").await;
     let unbound = broker.url("amq.topic").replace("queue", "exchange");
     let mut shop =
-        Shop::on_sqlite(&queue.source(&format!("[subscriptions.lost]\nurl = '{unbound}'"))).await;
+        Shop::on_sqlite(&queue.source(&format!("[webhooks.lost]\nurl = '{unbound}'"))).await;
     let job = |kind: &str| json!({"kind": kind, "args": 7}).to_string();
     let malformed = [
         ("{not JSON".to_owned(), "not JSON"),
@@ -160,10 +160,8 @@ pub(super) async fn malformed_messages_become_dead_letters(broker: &Broker) {
         assert!(letter["message"].to_string().contains(reason), "{reason}");
     }
 
-    shop.subscription(|status| {
-        reports(status, "not routed to any queue") && status["backlog"] == 6
-    })
-    .await;
+    shop.webhook(|status| reports(status, "not routed to any queue") && status["backlog"] == 6)
+        .await;
     assert_eq!(shop.metric(r#"outcome="delivered""#, 0.0).await, 0.0);
 
     shop.server.stop().await;
@@ -197,7 +195,7 @@ pub(super) async fn a_test_event_of_s3_makes_no_job(broker: &Broker) {
 pub(super) async fn a_blocked_publisher_delays_nothing_else(broker: &Broker, shop: &Shop) {
     broker.tool(["eval", RAISE_ALARM]).await;
     shop.product("B-1").await;
-    shop.subscription(|status| reports(status, "blocks publishers"))
+    shop.webhook(|status| reports(status, "blocks publishers"))
         .await;
     hold("the next attempt begins", Duration::from_millis(500)).await;
     let meanwhile = async {
@@ -212,14 +210,14 @@ pub(super) async fn a_blocked_publisher_delays_nothing_else(broker: &Broker, sho
 
 pub(super) async fn unroutable_events_are_dropped_only_on_request(broker: &Broker) {
     let url = broker.url("amq.topic").replace("queue", "exchange");
-    let section = |name| format!("[subscriptions.{name}]\nurl = '{url}'\ntypes = ['product.*']\n");
+    let section = |name| format!("[webhooks.{name}]\nurl = '{url}'\ntypes = ['product.*']\n");
     let config = section("keeps") + &section("drops") + "drop_unroutable = true";
     let shop = Shop::on_sqlite(&config).await;
     shop.product("A").await;
-    let dropped = r#"subscription="drops",outcome="dropped""#;
+    let dropped = r#"webhook="drops",outcome="dropped""#;
     assert_eq!(shop.metric(dropped, 1.0).await, 1.0);
-    shop.subscription(|status| status["backlog"] == 0).await;
-    let failed = r#"subscription="keeps",outcome="failed""#;
+    shop.webhook(|status| status["backlog"] == 0).await;
+    let failed = r#"webhook="keeps",outcome="failed""#;
     shop.metric(failed, 4.0).await;
-    assert_eq!(shop.get("/v1/subscriptions/keeps").await["backlog"], 1);
+    assert_eq!(shop.get("/v1/webhooks/keeps").await["backlog"], 1);
 }

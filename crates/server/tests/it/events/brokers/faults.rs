@@ -30,8 +30,8 @@ pub(super) async fn run(
     let (input, output) = tokio::join!(Queue::create(broker, "in"), Queue::create(broker, "out"));
     let url = &output.url;
     let mut outcome = Outcome::default();
-    let subscription = format!("[subscriptions.out]\nurl = '{url}'\ntypes = ['product.created']");
-    let mut shop = start(&(ALLOWED.to_owned() + &input.source(&subscription))).await;
+    let webhook = format!("[webhooks.out]\nurl = '{url}'\ntypes = ['product.created']");
+    let mut shop = start(&(ALLOWED.to_owned() + &input.source(&webhook))).await;
     let partner = Partner::create(&shop).await;
     let first = 50;
     let half = count / 2;
@@ -39,7 +39,7 @@ pub(super) async fn run(
     input.publish(0..first).await;
     outcome.create_products(&shop, count / 40).await;
     outcome.assert_jobs(&shop, first).await;
-    shop.subscription(|status| status["backlog"] == 0).await;
+    shop.webhook(|status| status["backlog"] == 0).await;
     shop.refuse_jobs(true).await;
     input.publish(first..half).await;
     tokio::join!(own_cases, commits_fail(&shop, failed_commits));
@@ -48,7 +48,7 @@ pub(super) async fn run(
     broker.proxy().drop_bytes(Direction::ToServer);
     outcome.create_products(&shop, count / 40).await;
     // The error is saved together with the cursor.
-    shop.subscription(|status| status["connection"] == "failing")
+    shop.webhook(|status| status["connection"] == "failing")
         .await;
     partner.change().await;
     shop.crash().await;
@@ -65,7 +65,7 @@ pub(super) async fn run(
     outcome.work(&shop).await;
     broker.start_again().await;
     outcome.assert_jobs(&shop, rest).await;
-    shop.subscription(|status| status["backlog"] == 0).await;
+    shop.webhook(|status| status["backlog"] == 0).await;
 
     for (round, from) in (rest..count).step_by(ROUND as usize).enumerate() {
         let numbers = from..count.min(from + ROUND);
@@ -100,7 +100,7 @@ struct Partner {
 }
 
 impl Partner {
-    const PATH: &str = "/v1/subscriptions/partner";
+    const PATH: &str = "/v1/webhooks/partner";
 
     async fn create(shop: &Shop) -> Self {
         std::fs::write(shop.directory.path().join("second.toml"), ALLOWED).expect("a file");
@@ -133,10 +133,7 @@ impl Partner {
             .until(Self::PATH, |status| status["backlog"] == 0)
             .await;
         shop.delete(Self::PATH).await;
-        assert_eq!(
-            self.second.get("/v1/subscriptions").await["items"],
-            json!([])
-        );
+        assert_eq!(self.second.get("/v1/webhooks").await["items"], json!([]));
         let requests = self.new.requests().len();
         outcome.create_products(shop, 1).await;
         hold("a deleted webhook gets nothing", Duration::from_secs(1)).await;
@@ -163,7 +160,7 @@ async fn disturb(
     numbers: Range<u64>,
 ) {
     let run = async |enabled| {
-        shop.set_switch("subscription.out", enabled).await;
+        shop.set_switch("webhook.out", enabled).await;
         shop.set_switch("source.in", enabled).await;
     };
     let enqueued = shop.metric(r#"outcome="enqueued""#, 0.0).await;

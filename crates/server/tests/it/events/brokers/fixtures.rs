@@ -11,7 +11,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use crate::events::shop::Shop;
 use crate::process::DEADLINE;
 
-/// Limit of a wait. A subscription backs off for as long as its broker was away, and a restart can take a minute on a busy machine.
+/// Limit of a wait. A webhook backs off for as long as its broker was away, and a restart can take a minute on a busy machine.
 pub(super) const RECOVERY: Duration = Duration::from_secs(120);
 
 /// Repeats `read` until its result fulfills a condition. Unlike `eventually`, it costs little CPU time in a long wait, and shows the last result.
@@ -43,7 +43,7 @@ pub(super) fn has_id(number: u64) -> bool {
     number % 10 != 9
 }
 
-/// Whether the last error of a source or subscription contains `text`.
+/// Whether the last error of a source or webhook contains `text`.
 pub(super) fn reports(status: &Value, text: &str) -> bool {
     status["last_error"]["message"].to_string().contains(text)
 }
@@ -143,10 +143,10 @@ impl Shop {
         until("the source", read, condition).await
     }
 
-    /// Waits until the first subscription fulfills a condition.
-    pub(super) async fn subscription(&self, condition: impl FnMut(&Value) -> bool) -> Value {
-        let read = async || self.items("/v1/subscriptions").await.remove(0);
-        until("the subscription", read, condition).await
+    /// Waits until the first webhook fulfills a condition.
+    pub(super) async fn webhook(&self, condition: impl FnMut(&Value) -> bool) -> Value {
+        let read = async || self.items("/v1/webhooks").await.remove(0);
+        until("the webhook", read, condition).await
     }
 
     /// Waits until a filter matches `count` jobs, and returns them.
@@ -194,7 +194,7 @@ impl Shop {
         }
     }
 
-    /// Makes every commit of a source fail, or ends that. Other writes still succeed, so a subscription can save its cursor.
+    /// Makes every commit of a source fail, or ends that. Other writes still succeed, so a webhook can save its cursor.
     pub(super) async fn refuse_jobs(&self, refuses: bool) {
         let (postgres, sqlite) = if refuses {
             (

@@ -16,11 +16,11 @@ use crate::server::{Fetch as _, product_lines, status};
 const NEW_SECRET: &str = "whsec_dGhlLXNlY3JldC1hZnRlci10aGUtcm90YXRpb24rLz8/Pw==";
 const WRONG_SECRET: &str = "whsec_YS1zZWNyZXQtdGhhdC1zaWducy1ub3RoaW5n";
 
-/// Returns a subscription in the middle of a rotation of its secrets.
-fn subscription(port: u16) -> String {
+/// Returns a webhook in the middle of a rotation of its secrets.
+fn webhook(port: u16) -> String {
     let url = format!("url = 'http://127.0.0.1:{port}'");
     let secrets = format!("secrets = ['{SECRET}', '{NEW_SECRET}']");
-    format!("[subscriptions.mirror]\n{url}\ntypes = ['product.*']\n{secrets}")
+    format!("[webhooks.mirror]\n{url}\ntypes = ['product.*']\n{secrets}")
 }
 
 /// Receives one request, and prints the result for each secret.
@@ -40,7 +40,7 @@ http.server.HTTPServer(('127.0.0.1', int(sys.argv[1])), Verify).handle_request()
 #[ignore = "needs Python"]
 async fn the_official_library_verifies_a_webhook_with_either_secret() {
     let port = free_port();
-    let shop = Shop::on_sqlite(&subscription(port)).await;
+    let shop = Shop::on_sqlite(&webhook(port)).await;
     let id = shop.product("A-1").await;
     let python = Process::new("python3").args(["-c", VERIFY, &port.to_string()]);
     let results = succeed(python.args([SECRET, NEW_SECRET, WRONG_SECRET])).await;
@@ -102,12 +102,12 @@ impl Mirror {
 
     /// Makes changes whose events never arrive. The mirror gets `feed.gap` instead.
     async fn skipping(&self, changes: impl Future) {
-        self.shop.set_switch("subscription.mirror", false).await;
+        self.shop.set_switch("webhook.mirror", false).await;
         hold("the pause takes effect", Duration::from_secs(1)).await;
         changes.await;
-        let skip = "/v1/subscriptions/mirror/skip";
+        let skip = "/v1/webhooks/mirror/skip";
         self.shop.post(skip, Value::Null).await;
-        self.shop.set_switch("subscription.mirror", true).await;
+        self.shop.set_switch("webhook.mirror", true).await;
     }
 
     /// Replaces the server by one on a restored database.
@@ -135,10 +135,10 @@ impl Mirror {
 async fn slow_the_mongodb_collection_follows_the_catalog() {
     let port = free_port();
     let (mut shop, mongodb) = tokio::join!(Shop::on_sqlite(""), MongoDb::start());
-    // These products are older than the subscription, and their export has many chunks.
+    // These products are older than the webhook, and their export has many chunks.
     let import = shop.command().args(["import", "-"]);
     succeed(import.input(&product_lines(500))).await;
-    configured(&shop.directory, &subscription(port));
+    configured(&shop.directory, &webhook(port));
     shop.crash().await;
     let proxy = Proxy::start(shop.server.base.trim_start_matches("http://"));
     let mut mirror = Mirror {
@@ -171,7 +171,7 @@ async fn slow_the_mongodb_collection_follows_the_catalog() {
     mirror
         .delaying(mirror.skipping(mirror.change(&c, None)))
         .await;
-    shop.until("/v1/subscriptions", |page| page["items"][0]["backlog"] == 0)
+    shop.until("/v1/webhooks", |page| page["items"][0]["backlog"] == 0)
         .await;
     running.sigkill();
     mirror.proxy.delay(Duration::ZERO);

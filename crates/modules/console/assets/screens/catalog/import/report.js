@@ -224,7 +224,7 @@ function renderWarnings(warnings) {
   return table(columns, warnings);
 }
 
-/** @param {Schemas["Reason"]} reason */
+/** @param {Schemas["ImportReason"]} reason */
 function describe(reason) {
   if (typeof reason === "string") return words(reason);
   if ("invalid" in reason)

@@ -65,7 +65,7 @@ exports.webhooks = async (user) => {
 
   await user.press("Edit");
   await user.dialog.getByLabel("Sold out").check();
-  await user.api("PUT", "/v1/subscriptions/webhook", { types: ["job.dead"] });
+  await user.api("PUT", "/v1/webhooks/webhook", { types: ["job.dead"] });
   await user.press("Save");
   await user.sees("Someone else has changed this webhook to send Jobs");
   await user.audit();
@@ -76,7 +76,7 @@ exports.webhooks = async (user) => {
   await user.press("Replay");
   await user.confirm("Replay");
   await user.until(
-    "/v1/subscriptions/webhook",
+    "/v1/webhooks/webhook",
     () => receiver.requests.length > sent,
   );
   assert.deepEqual(receiver.requests.at(-1), {
@@ -88,7 +88,7 @@ exports.webhooks = async (user) => {
   assert.notEqual(await secret(), first);
   await user.press("Done");
 
-  await user.api("PUT", "/v1/subscriptions/webhook", {
+  await user.api("PUT", "/v1/webhooks/webhook", {
     types: ["product.*"],
     headers: { "X-Token": "old-token" },
   });

@@ -177,10 +177,10 @@ exports.jobs = async (user) => {
   await user.sees("No dead letters");
   await user.open("jobs");
 
-  await user.link("Sources and subscriptions").click();
+  await user.link("Sources and webhooks").click();
   await user.press("Pause", user.row("pager"));
   await user.confirm("Pause");
-  await user.until("/v1/subscriptions", ({ items }) => items[0].paused);
+  await user.until("/v1/webhooks", ({ items }) => items[0].paused);
   await user.audit();
 };
 

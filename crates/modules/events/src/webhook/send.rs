@@ -1,16 +1,16 @@
-//! Single attempts: requests to a webhook, batches for a broker, and what their results mean.
+//! Single attempts: HTTP requests, batches for a broker, and what their results mean.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use stanchion_brokers::{BrokerError, Event, Reply, Sender, Webhook};
+use stanchion_brokers::{BrokerError, Event, Reply, Sender, WebhookClient};
 
-use super::Subscription;
+use super::Webhook;
 use super::window::Outcome;
 use crate::Attempt;
 use crate::status::clip;
 
-/// The pause after `410 Gone`, which lasts until the subscription is resumed.
+/// The pause after `410 Gone`, which lasts until the webhook is resumed.
 const FOREVER: Duration = Duration::from_hours(100 * 365 * 24);
 
 /// Whether this is the rest of a pause after `410 Gone`.
@@ -25,10 +25,10 @@ pub(crate) struct Sent {
     pub(crate) error: Option<BrokerError>,
 }
 
-impl Subscription {
-    /// Sends an event to a webhook, and pauses the subscription if the response asks for that.
-    pub(crate) async fn send_to_webhook(&self, event: &Event) -> Sent {
-        let reply = match self.post(event, Webhook::TIMEOUT).await.1 {
+impl Webhook {
+    /// Sends an event over HTTP, and pauses the webhook if the response asks for that.
+    pub(crate) async fn send_request(&self, event: &Event) -> Sent {
+        let reply = match self.post(event, WebhookClient::TIMEOUT).await.1 {
             Ok(reply) => reply,
             Err(error) => return self.judge(Err(error)),
         };
@@ -44,7 +44,7 @@ impl Subscription {
         if let Some(wait) = wait {
             self.wait_for(wait);
             if let Err(error) = self.row.postpone(wait).await {
-                tracing::warn!(subscription = %self.spec.name, %error, "cannot tell the other servers that a receiver has asked for a pause");
+                tracing::warn!(webhook = %self.spec.name, %error, "cannot tell the other servers that a receiver has asked for a pause");
             }
         }
         sent
@@ -58,17 +58,17 @@ impl Subscription {
     ) -> (Attempt, Result<Reply, BrokerError>) {
         let spec = &self.spec;
         let clock = self.clock();
-        let webhook = self.webhook.get_or_init(|| match &spec.defect {
+        let client = self.client.get_or_init(|| match &spec.defect {
             Some(defect) => Err(BrokerError::Config(defect.clone())),
             None => spec
                 .endpoint
                 .webhook(&spec.settings, spec.policy.as_ref())
-                .map(|webhook| webhook.with_headers(spec.headers.clone())),
+                .map(|client| client.with_headers(spec.headers.clone())),
         });
         let time = clock.now();
         let start = clock.monotonic();
-        let reply = match webhook {
-            Ok(webhook) => webhook.post(event, timeout).await,
+        let reply = match client {
+            Ok(client) => client.post(event, timeout).await,
             Err(error) => Err(error.clone()),
         };
         let response = reply.as_ref().ok();

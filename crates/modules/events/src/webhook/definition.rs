@@ -1,4 +1,4 @@
-//! A subscription of the API, as the database stores it.
+//! A webhook of the API, as the database stores it.
 
 use std::collections::BTreeMap;
 
@@ -73,7 +73,7 @@ impl Definition {
         serde_json::to_string(self).expect("all keys are strings")
     }
 
-    /// Decrypts the secrets of the subscription `id`; `None` after a change of `auth.secret`.
+    /// Decrypts the secrets of the webhook `id`; `None` after a change of `auth.secret`.
     pub(crate) fn secrets(&self, store: &Store, id: &str) -> Option<Secrets> {
         let mut bytes = BASE64_STANDARD.decode(&self.sealed).ok()?;
         let (nonce, text) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
@@ -98,7 +98,7 @@ impl Secrets {
         format!("whsec_{}", BASE64_STANDARD.encode(bytes))
     }
 
-    /// Encrypts the secrets, so that only the subscription `id` can use them.
+    /// Encrypts the secrets, so that only the webhook `id` can use them.
     pub(crate) fn seal(&self, store: &Store, id: &str) -> String {
         let random: [u8; NONCE_LEN] = store.entropy().bytes();
         let mut text = serde_json::to_vec(self).expect("all keys are strings");

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use super::Subscription;
+use super::Webhook;
 use super::row::{Cursor, State};
 use super::scout::Scout;
 use super::send::Sent;
@@ -34,10 +34,10 @@ const MAX_AHEAD: usize = 200_000;
 const READ_INTERVAL: Duration = Duration::from_millis(5);
 /// Longest wait before the next read, and so the precision of retries.
 const TICK: Duration = Duration::from_millis(250);
-/// Interval at which a failing subscription checks that the change feed still has its events.
+/// Interval at which a failing webhook checks that the change feed still has its events.
 const RETENTION_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The results of a request to a webhook or of a batch, with the numbers of their events, and the connection to a broker.
+/// The results of an HTTP request or of a batch, with the numbers of their events, and the connection to a broker.
 type Finished = (Vec<(u64, Sent)>, Option<Box<dyn Sender>>);
 
 /// The events of a page of changes.
@@ -59,7 +59,7 @@ enum Read {
 }
 
 pub(super) struct Delivery<'a> {
-    subscription: &'a Arc<Subscription>,
+    webhook: &'a Arc<Webhook>,
     services: &'a Services,
     /// The state that the lease keeper saves.
     state: &'a watch::Sender<State>,
@@ -78,14 +78,15 @@ pub(super) struct Delivery<'a> {
 
 impl<'a> Delivery<'a> {
     pub(super) fn new(
-        subscription: &'a Arc<Subscription>,
+        webhook: &'a Arc<Webhook>,
         services: &'a Services,
         state: &'a watch::Sender<State>,
     ) -> Self {
         let unread = state.borrow().cursor.clone();
-        let latency = histogram!("stanchion_subscription_delivery_seconds", "subscription" => subscription.label.clone());
+        let latency =
+            histogram!("stanchion_webhook_delivery_seconds", "webhook" => webhook.label.clone());
         Self {
-            subscription,
+            webhook,
             services,
             state,
             window: Window::new(),
@@ -94,7 +95,7 @@ impl<'a> Delivery<'a> {
             ahead: HashSet::new(),
             requests: JoinSet::new(),
             sender: None,
-            checked_at: subscription.clock().monotonic(),
+            checked_at: webhook.clock().monotonic(),
             latency,
         }
     }
@@ -144,7 +145,7 @@ impl<'a> Delivery<'a> {
     }
 
     fn now(&self) -> Duration {
-        self.subscription.clock().monotonic()
+        self.webhook.clock().monotonic()
     }
 
     fn can_read(&self) -> bool {
@@ -165,8 +166,7 @@ impl<'a> Delivery<'a> {
         let is_full = self.window.len() >= MAX_PENDING;
         let scout = is_full.then(|| self.scout.get_or_insert_with(new_scout));
         let cursor = scout.as_ref().map_or(&*from, |scout| &scout.unread);
-        let Some(mut page) = read_page(self.subscription, &self.services.host, cursor).await?
-        else {
+        let Some(mut page) = read_page(self.webhook, &self.services.host, cursor).await? else {
             return self.skip_gap().await;
         };
         if let Some(scout) = scout {
@@ -214,7 +214,7 @@ impl<'a> Delivery<'a> {
             position: store.position_after_gap(&lost.position).await?,
             gap: Some(store.clock().now()),
         };
-        tracing::warn!(subscription = %self.subscription.spec.name, "changes are missing; the subscriber gets feed.gap");
+        tracing::warn!(webhook = %self.webhook.spec.name, "changes are missing; the subscriber gets feed.gap");
         self.state.send_modify(|state| state.cursor = cursor);
         Ok(Read::Gap)
     }
@@ -228,18 +228,18 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    /// Fills the free places of the window. A webhook gets a request for each event, and a broker one batch at a time.
+    /// Fills the free places of the window. An HTTP endpoint gets a request for each event, and a broker one batch at a time.
     fn start_requests(&mut self) {
-        let spec = &self.subscription.spec;
+        let spec = &self.webhook.spec;
         let now = self.now();
-        if self.subscription.wait().is_some() {
+        if self.webhook.wait().is_some() {
             return;
         }
-        if spec.endpoint.is_webhook() {
+        if spec.endpoint.is_http() {
             for (number, event) in self.window.take(now, spec.window.into()) {
-                let subscription = Arc::clone(self.subscription);
+                let webhook = Arc::clone(self.webhook);
                 self.requests.spawn(async move {
-                    let sent = subscription.send_to_webhook(&event).await;
+                    let sent = webhook.send_request(&event).await;
                     (vec![(number, sent)], None)
                 });
             }
@@ -248,10 +248,10 @@ impl<'a> Delivery<'a> {
             let (numbers, events): (Vec<_>, Vec<_>) =
                 self.window.take(now, size).into_iter().unzip();
             if !events.is_empty() {
-                let subscription = Arc::clone(self.subscription);
+                let webhook = Arc::clone(self.webhook);
                 let mut sender = self.sender.take();
                 self.requests.spawn(async move {
-                    let sent = subscription.send_to_broker(&mut sender, &events).await;
+                    let sent = webhook.send_to_broker(&mut sender, &events).await;
                     (numbers.into_iter().zip(sent).collect(), sender)
                 });
             }
@@ -271,13 +271,13 @@ impl<'a> Delivery<'a> {
             };
             self.ahead.extend(item.is_probe.then_some(item.seq));
             if sent.outcome == Outcome::Passed {
-                let now = self.subscription.clock().now();
+                let now = self.webhook.clock().now();
                 self.latency.record(now.since(item.committed_at));
                 continue;
             }
             // The cursor passes this event only after it is stored.
             let reason = sent.error.map(clip).unwrap_or_default();
-            while let Err(error) = self.subscription.set_aside(&item.event, &reason).await {
+            while let Err(error) = self.webhook.set_aside(&item.event, &reason).await {
                 self.report(format_args!("cannot set an event aside: {error}"));
                 sleep(TICK).await;
             }
@@ -299,7 +299,7 @@ impl<'a> Delivery<'a> {
         };
         self.state.send_modify(|state| {
             if new.is_news(state.last_error.as_ref()) {
-                tracing::warn!(subscription = %self.subscription.spec.name, error = new.message, "a subscription failed and will retry");
+                tracing::warn!(webhook = %self.webhook.spec.name, error = new.message, "a webhook failed and will retry");
             }
             state.last_error = Some(new);
         });
@@ -308,7 +308,7 @@ impl<'a> Delivery<'a> {
 
 /// Reads the events after a cursor; `None` if changes are missing.
 async fn read_page(
-    subscription: &Subscription,
+    webhook: &Webhook,
     host: &Host,
     from: &Cursor,
 ) -> Result<Option<Page>, StoreError> {
@@ -316,7 +316,7 @@ async fn read_page(
         return Ok(None);
     };
     let incarnation = from.position.incarnation();
-    let spec = &subscription.spec;
+    let spec = &webhook.spec;
     let item = |event, seq, committed_at| Item {
         event,
         seq,
@@ -372,7 +372,7 @@ async fn read_variants(host: &Host, skus: &[&str]) -> Result<HashMap<String, Var
     let catalog = Catalog::new(&host.store, host.ids.clone());
     let found = match catalog.variants_by_sku(skus, false).await {
         Err(CatalogError::Store(error)) if error.is_transient() => return Err(error),
-        // A damaged product must not stop the subscription.
+        // A damaged product must not stop the webhook.
         found => found.unwrap_or_default(),
     };
     let variants = found.into_iter().flatten().map(|found| found.variant);

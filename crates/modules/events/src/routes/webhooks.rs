@@ -1,4 +1,4 @@
-//! Endpoints of `/v1/subscriptions`.
+//! Endpoints of `/v1/webhooks`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,8 +18,8 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::problems::{ActionProblems, ChangeProblems, FindProblems, ReplayProblems};
 use crate::registry::{MAX_OVERLAP, WebhookInput};
-use crate::subscription::Subscription;
-use crate::{Attempt, Events, FailedEvent, SubscriptionStatus};
+use crate::webhook::Webhook;
+use crate::{Attempt, Events, FailedEvent, WebhookStatus};
 
 const DEFAULT_OVERLAP: Duration = Duration::from_hours(24);
 
@@ -27,22 +27,22 @@ const DEFAULT_OVERLAP: Duration = Duration::from_hours(24);
 #[into_params(parameter_in = Path)]
 #[expect(dead_code, reason = "the field is read by the derive")]
 struct InPath {
-    /// Name of the subscription
+    /// Name of the webhook
     #[param(pattern = "^[a-z][a-z0-9._-]{0,63}$", example = "storefront")]
     name: String,
 }
 
-/// Subscriptions, by name.
+/// Webhooks, by name.
 #[derive(Serialize, ToSchema)]
-pub(crate) struct SubscriptionList {
-    items: Vec<SubscriptionStatus>,
+pub(crate) struct WebhookList {
+    items: Vec<WebhookStatus>,
 }
 
-/// A subscription that was created or replaced.
+/// A webhook that was created or updated.
 #[derive(Serialize, ToSchema)]
-pub(crate) struct StoredSubscription {
-    subscription: SubscriptionStatus,
-    /// The secret that signs the requests. It is shown only once, so it is `null` if the subscription keeps its secret.
+pub(crate) struct StoredWebhook {
+    webhook: WebhookStatus,
+    /// The secret that signs the requests. It is shown only once, so it is `null` if the webhook keeps its secret.
     secret: Option<String>,
 }
 
@@ -100,19 +100,16 @@ pub(crate) struct EventReplayInput {
     since: Timestamp,
 }
 
-/// Returns a subscription as the database has it now, because another server may just have changed it.
-async fn find(events: &Events, name: &str) -> Result<Arc<Subscription>, Problem> {
+/// Returns a webhook as the database has it now, because another server may just have changed it.
+async fn find(events: &Events, name: &str) -> Result<Arc<Webhook>, Problem> {
     events.registry.refresh().await?;
     let found = events.registry.get(name);
     found.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))
 }
 
-/// Configured subscriptions belong to the operators, so other callers can only read them.
-fn require_operator_if_configured(
-    subscription: &Subscription,
-    caller: &Caller,
-) -> Result<(), Problem> {
-    if subscription.spec.is_configured() && !caller.scopes.allows(Scope::Ops) {
+/// Configured webhooks belong to the operators, so other callers can only read them.
+fn require_operator_if_configured(webhook: &Webhook, caller: &Caller) -> Result<(), Problem> {
+    if webhook.spec.is_configured() && !caller.scopes.allows(Scope::Ops) {
         Err(forbidden(Scope::Ops))
     } else {
         Ok(())
@@ -123,80 +120,77 @@ fn with_secret(status: StatusCode, body: impl Serialize) -> Response {
     (status, [(CACHE_CONTROL, "no-store")], Json(body)).into_response()
 }
 
-/// List the subscriptions
+/// List the webhooks
 ///
-/// Without `ops`, you see a subscription only if you have the scopes for its event types. To pause a subscription, disable the switch
-/// `subscription.NAME`. Its events then wait in the change feed.
-#[utoipa::path(get, path = "/v1/subscriptions", tag = "events",
-    responses((status = 200, description = "The subscriptions", body = SubscriptionList)))]
-pub(crate) async fn list_subscriptions(
+/// Without `ops`, you see a webhook only if you have the scopes for its event types. To pause a webhook, disable the switch
+/// `webhook.NAME`. Its events then wait in the change feed.
+#[utoipa::path(get, path = "/v1/webhooks", tag = "events",
+    responses((status = 200, description = "The webhooks", body = WebhookList)))]
+pub(crate) async fn list_webhooks(
     State(events): State<Arc<Events>>,
     caller: Caller,
-) -> Result<Json<SubscriptionList>, Problem> {
+) -> Result<Json<WebhookList>, Problem> {
     events.registry.refresh().await?;
     let mut items = Vec::new();
-    for subscription in events.registry.all() {
-        if subscription
+    for webhook in events.registry.all() {
+        if webhook
             .spec
             .types
             .authorize_unless_operator(&caller)
             .is_ok()
         {
-            items.extend(subscription.status(&events.services).await?);
+            items.extend(webhook.status(&events.services).await?);
         }
     }
-    Ok(Json(SubscriptionList { items }))
+    Ok(Json(WebhookList { items }))
 }
 
-async fn status(
-    events: &Events,
-    subscription: &Subscription,
-) -> Result<SubscriptionStatus, Problem> {
-    let status = subscription.status(&events.services).await?;
+async fn status(events: &Events, webhook: &Webhook) -> Result<WebhookStatus, Problem> {
+    let status = webhook.status(&events.services).await?;
     status.ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))
 }
 
-/// Get a subscription
+/// Get a webhook
 ///
 /// Without `ops`, you also need the scopes for the event types.
-#[utoipa::path(get, path = "/v1/subscriptions/{name}", tag = "events", params(InPath),
-    responses((status = 200, description = "The subscription", body = SubscriptionStatus), FindProblems))]
-pub(crate) async fn get_subscription(
+#[utoipa::path(get, path = "/v1/webhooks/{name}", tag = "events", params(InPath),
+    responses((status = 200, description = "The webhook", body = WebhookStatus), FindProblems))]
+pub(crate) async fn get_webhook(
     State(events): State<Arc<Events>>,
     caller: Caller,
     Named(name): Named<String>,
-) -> Result<Json<SubscriptionStatus>, Problem> {
-    let subscription = find(&events, &name).await?;
-    subscription.spec.types.authorize_unless_operator(&caller)?;
-    status(&events, &subscription).await.map(Json)
+) -> Result<Json<WebhookStatus>, Problem> {
+    let webhook = find(&events, &name).await?;
+    webhook.spec.types.authorize_unless_operator(&caller)?;
+    status(&events, &webhook).await.map(Json)
 }
 
-/// Create or replace a webhook
+/// Create or update a webhook
 ///
-/// A new subscription gets all changes after this request. A replaced one keeps its secret and its waiting events. The caller also needs
+/// A new webhook gets all changes after this request. An existing one keeps its secret and its waiting events. The caller also needs
 /// the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories, `stock:read` for
 /// stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the response with the secret
 /// was lost, rotate the secret.
 ///
 /// Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a webhook
 /// requires that scope too.
-#[utoipa::path(put, path = "/v1/subscriptions/{name}", tag = "events", params(InPath), request_body = WebhookInput,
+#[utoipa::path(put, path = "/v1/webhooks/{name}", tag = "events", params(InPath), request_body = WebhookInput,
     responses(
-        (status = 201, description = "Created", body = StoredSubscription),
-        (status = 200, description = "Replaced", body = StoredSubscription),
+        (status = 201, description = "Created", body = StoredWebhook),
+        (status = 200, description = "Updated", body = StoredWebhook),
         ChangeProblems,
     ))]
-pub(crate) async fn put_subscription(
+pub(crate) async fn put_webhook(
     State(events): State<Arc<Events>>,
     caller: Caller,
     Named(name): Named<Name>,
     Strict { value: input, .. }: Strict<WebhookInput>,
 ) -> Result<Response, Problem> {
     let (is_new, secret) = events.registry.put(&name, input, &caller).await?;
-    tracing::info!(subscription = %name, by = caller.key(), "stored a subscription");
+    tracing::info!(webhook = %name, by = caller.key(), "stored a webhook");
     let stored = find(&events, &name.to_string()).await?;
-    let body = StoredSubscription {
-        subscription: status(&events, &stored).await?,
+    let body = StoredWebhook {
+        webhook: status(&events, &stored).await?,
         secret,
     };
     Ok(if is_new {
@@ -209,15 +203,15 @@ pub(crate) async fn put_subscription(
 /// Delete a webhook
 ///
 /// Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the event types.
-#[utoipa::path(delete, path = "/v1/subscriptions/{name}", tag = "events", params(InPath),
+#[utoipa::path(delete, path = "/v1/webhooks/{name}", tag = "events", params(InPath),
     responses((status = 204, description = "Deleted"), ActionProblems))]
-pub(crate) async fn delete_subscription(
+pub(crate) async fn delete_webhook(
     State(events): State<Arc<Events>>,
     caller: Caller,
     Named(name): Named<Name>,
 ) -> Result<StatusCode, Problem> {
     events.registry.delete(&name.to_string(), &caller).await?;
-    tracing::info!(subscription = %name, by = caller.key(), "deleted a subscription");
+    tracing::info!(webhook = %name, by = caller.key(), "deleted a webhook");
     let _repeated_within_a_second = events.registry.refresh().await;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -226,10 +220,10 @@ pub(crate) async fn delete_subscription(
 ///
 /// During the overlap, each request is signed with both the new secret and the earlier ones, so the receiver can switch at any time. You
 /// also need the scopes for the event types.
-#[utoipa::path(post, path = "/v1/subscriptions/{name}/rotate-secret", tag = "events", params(InPath),
+#[utoipa::path(post, path = "/v1/webhooks/{name}/rotate-secret", tag = "events", params(InPath),
     request_body = Option<RotationInput>,
     responses((status = 200, description = "The new secret", body = WebhookSecret), ChangeProblems))]
-pub(crate) async fn rotate_subscription_secret(
+pub(crate) async fn rotate_webhook_secret(
     State(events): State<Arc<Events>>,
     caller: Caller,
     Named(name): Named<Name>,
@@ -245,51 +239,51 @@ pub(crate) async fn rotate_subscription_secret(
     }
     let name = name.to_string();
     let secret = events.registry.rotate(&name, overlap, &caller).await?;
-    tracing::info!(subscription = %name, by = caller.key(), "rotated the secret of a subscription");
+    tracing::info!(webhook = %name, by = caller.key(), "rotated the secret of a webhook");
     let _repeated_within_a_second = events.registry.refresh().await;
     Ok(with_secret(StatusCode::OK, WebhookSecret { secret }))
 }
 
 /// Send a test event
 ///
-/// Sends one `subscription.test` event and returns the result, even if the receiver fails. The event is not retried. You also need the
+/// Sends one `webhook.test` event and returns the result, even if the receiver fails. The event is not retried. You also need the
 /// scopes for the event types, and `ops` if the webhook is defined in the configuration.
-#[utoipa::path(post, path = "/v1/subscriptions/{name}/test", tag = "events", params(InPath),
+#[utoipa::path(post, path = "/v1/webhooks/{name}/test", tag = "events", params(InPath),
     responses((status = 200, description = "The attempt", body = Attempt), ActionProblems))]
-pub(crate) async fn test_subscription(
+pub(crate) async fn test_webhook(
     State(events): State<Arc<Events>>,
     caller: Caller,
     Named(name): Named<String>,
 ) -> Result<Json<Attempt>, Problem> {
-    let subscription = find(&events, &name).await?;
-    subscription.spec.types.authorize(&caller)?;
-    require_operator_if_configured(&subscription, &caller)?;
-    subscription.test(&events.services).await.map(Json)
+    let webhook = find(&events, &name).await?;
+    webhook.spec.types.authorize(&caller)?;
+    require_operator_if_configured(&webhook, &caller)?;
+    webhook.test(&events.services).await.map(Json)
 }
 
 /// List a webhook's recent delivery attempts
 ///
-/// An attempt appears within about a second. Broker subscriptions have no such log. You also need the scopes for the subscription's event
+/// An attempt appears within about a second. Deliveries to a broker are not logged. You also need the scopes for the webhook's event
 /// types.
-#[utoipa::path(get, path = "/v1/subscriptions/{name}/attempts", tag = "events", params(InPath),
+#[utoipa::path(get, path = "/v1/webhooks/{name}/attempts", tag = "events", params(InPath),
     responses((status = 200, description = "The attempts", body = DeliveryAttemptList), FindProblems))]
-pub(crate) async fn list_subscription_attempts(
+pub(crate) async fn list_webhook_attempts(
     State(events): State<Arc<Events>>,
     caller: Caller,
     Named(name): Named<String>,
 ) -> Result<Json<DeliveryAttemptList>, Problem> {
-    let subscription = find(&events, &name).await?;
-    subscription.spec.types.authorize(&caller)?;
-    let items = subscription.attempts().await?;
+    let webhook = find(&events, &name).await?;
+    webhook.spec.types.authorize(&caller)?;
+    let items = webhook.attempts().await?;
     Ok(Json(DeliveryAttemptList { items }))
 }
 
-/// List a subscription's failed events
+/// List a webhook's failed events
 ///
-/// These events kept failing while others were delivered. They are retried for a day. Resume the subscription to send them again. Once
+/// These events kept failing while others were delivered. They are retried for a day. Resume the webhook to send them again. Once
 /// the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the scopes for the
-/// subscription's event types.
-#[utoipa::path(get, path = "/v1/subscriptions/{name}/failed-events", tag = "events", params(InPath, FailedEventsQuery),
+/// webhook's event types.
+#[utoipa::path(get, path = "/v1/webhooks/{name}/failed-events", tag = "events", params(InPath, FailedEventsQuery),
     responses((status = 200, description = "Page of results", body = FailedEventPage), FindProblems))]
 pub(crate) async fn list_failed_events(
     State(events): State<Arc<Events>>,
@@ -297,11 +291,11 @@ pub(crate) async fn list_failed_events(
     Named(name): Named<String>,
     Query(query): Query<FailedEventsQuery>,
 ) -> Result<Json<FailedEventPage>, Problem> {
-    let subscription = find(&events, &name).await?;
-    subscription.spec.types.authorize(&caller)?;
+    let webhook = find(&events, &name).await?;
+    webhook.spec.types.authorize(&caller)?;
     let limit = query.limit.get();
     let cursor = query.cursor.unwrap_or_default();
-    let mut items = subscription.list_failed(cursor, limit + 1).await?;
+    let mut items = webhook.list_failed(cursor, limit + 1).await?;
     let has_more = items.len() > limit as usize;
     items.truncate(limit as usize);
     let last = items.last().filter(|_| has_more);
@@ -312,58 +306,58 @@ pub(crate) async fn list_failed_events(
 /// Replay events
 ///
 /// Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are still
-/// waiting are never skipped. You also need the scopes for the event types, and `ops` if the subscription is defined in the configuration.
-#[utoipa::path(post, path = "/v1/subscriptions/{name}/replay", tag = "events", params(InPath), request_body = EventReplayInput,
-    responses((status = 200, description = "The subscription", body = SubscriptionStatus), ReplayProblems))]
+/// waiting are never skipped. You also need the scopes for the event types, and `ops` if the webhook is defined in the configuration.
+#[utoipa::path(post, path = "/v1/webhooks/{name}/replay", tag = "events", params(InPath), request_body = EventReplayInput,
+    responses((status = 200, description = "The webhook", body = WebhookStatus), ReplayProblems))]
 pub(crate) async fn replay_events(
     State(events): State<Arc<Events>>,
     caller: Caller,
     Named(name): Named<String>,
     Strict { value: input, .. }: Strict<EventReplayInput>,
-) -> Result<Json<SubscriptionStatus>, Problem> {
-    let subscription = find(&events, &name).await?;
-    subscription.spec.types.authorize(&caller)?;
-    require_operator_if_configured(&subscription, &caller)?;
-    subscription.replay(input.since).await?;
-    tracing::info!(subscription = name, since = %input.since, by = caller.key(), "replaying events");
-    status(&events, &subscription).await.map(Json)
+) -> Result<Json<WebhookStatus>, Problem> {
+    let webhook = find(&events, &name).await?;
+    webhook.spec.types.authorize(&caller)?;
+    require_operator_if_configured(&webhook, &caller)?;
+    webhook.replay(input.since).await?;
+    tracing::info!(webhook = name, since = %input.since, by = caller.key(), "replaying events");
+    status(&events, &webhook).await.map(Json)
 }
 
-/// Resume a subscription
+/// Resume a webhook
 ///
 /// Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those whose
 /// automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you also need the
 /// scopes for the event types.
-#[utoipa::path(post, path = "/v1/subscriptions/{name}/resume", tag = "events", params(InPath),
-    responses((status = 200, description = "The subscription", body = SubscriptionStatus), FindProblems))]
-pub(crate) async fn resume_subscription(
+#[utoipa::path(post, path = "/v1/webhooks/{name}/resume", tag = "events", params(InPath),
+    responses((status = 200, description = "The webhook", body = WebhookStatus), FindProblems))]
+pub(crate) async fn resume_webhook(
     State(events): State<Arc<Events>>,
     caller: Caller,
     Named(name): Named<String>,
-) -> Result<Json<SubscriptionStatus>, Problem> {
-    let subscription = find(&events, &name).await?;
-    subscription.spec.types.authorize_unless_operator(&caller)?;
-    require_operator_if_configured(&subscription, &caller)?;
+) -> Result<Json<WebhookStatus>, Problem> {
+    let webhook = find(&events, &name).await?;
+    webhook.spec.types.authorize_unless_operator(&caller)?;
+    require_operator_if_configured(&webhook, &caller)?;
     crate::resume(&events.services.host, &name).await?;
-    tracing::info!(subscription = %name, by = caller.key(), "resumed a subscription");
+    tracing::info!(webhook = %name, by = caller.key(), "resumed a webhook");
     let resumed = find(&events, &name).await?;
     status(&events, &resumed).await.map(Json)
 }
 
-/// Skip a subscription's waiting events
+/// Skip a webhook's waiting events
 ///
 /// The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
-/// subscription stays paused.
-#[utoipa::path(post, path = "/v1/subscriptions/{name}/skip", tag = "events", params(InPath),
-    responses((status = 200, description = "The subscription", body = SubscriptionStatus), FindProblems))]
+/// webhook stays paused.
+#[utoipa::path(post, path = "/v1/webhooks/{name}/skip", tag = "events", params(InPath),
+    responses((status = 200, description = "The webhook", body = WebhookStatus), FindProblems))]
 pub(crate) async fn skip_events(
     State(events): State<Arc<Events>>,
     caller: Caller,
     Named(name): Named<String>,
-) -> Result<Json<SubscriptionStatus>, Problem> {
-    let subscription = find(&events, &name).await?;
-    subscription.skip().await?;
-    subscription.drop_failed().await?;
-    tracing::info!(subscription = %name, by = caller.key(), "skipped a subscription's waiting events");
-    status(&events, &subscription).await.map(Json)
+) -> Result<Json<WebhookStatus>, Problem> {
+    let webhook = find(&events, &name).await?;
+    webhook.skip().await?;
+    webhook.drop_failed().await?;
+    tracing::info!(webhook = %name, by = caller.key(), "skipped a webhook's waiting events");
+    status(&events, &webhook).await.map(Json)
 }

@@ -1,4 +1,4 @@
-//! The rows of subscriptions, in either database.
+//! The rows of webhooks, in either database.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ pub const MIGRATIONS: Migrations = Migrations {
 /// A longer lease than this was written while the clock was ahead.
 const MAX_LEASE: Duration = Duration::from_mins(1);
 
-/// The point from which a subscription continues.
+/// The point from which a webhook continues.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub(super) struct Cursor {
     pub(super) position: ClientPosition,
@@ -46,7 +46,7 @@ pub(super) struct State {
     pub(super) last_error: Option<LastError>,
 }
 
-/// The columns that say what a subscription is.
+/// The columns that say what a webhook is.
 #[derive(Default)]
 pub(crate) struct Record {
     pub(crate) name: String,
@@ -61,22 +61,22 @@ pub(crate) struct Record {
 
 const RECORDS: &str =
     "SELECT name, id, revision, definition, retry_at, lease_ends_at, now() AS read_at
-    FROM stanchion_events.subscriptions";
-const CREATE: &str = "INSERT INTO stanchion_events.subscriptions (name, state) VALUES ($1, $2) ON CONFLICT (name) DO NOTHING";
+    FROM stanchion_events.webhooks";
+const CREATE: &str = "INSERT INTO stanchion_events.webhooks (name, state) VALUES ($1, $2) ON CONFLICT (name) DO NOTHING";
 
 impl Record {
     pub(crate) async fn all(store: &Store) -> Result<Vec<Self>, StoreError> {
-        let all = Query::new("subscription_list", RECORDS);
+        let all = Query::new("webhook_list", RECORDS);
         all.read(store, Self::read).await
     }
 
     /// Like [`Record::all`], and makes other changes wait until the transaction ends. SQLite has only one writer anyway.
     pub(crate) async fn lock_all(tx: &mut Tx) -> Result<Vec<Self>, StoreError> {
         let sql = "SELECT 1
-            FROM pg_advisory_xact_lock(hashtextextended('stanchion subscriptions', 0)) --? postgres";
-        let lock = Query::new("subscription_lock", sql);
+            FROM pg_advisory_xact_lock(hashtextextended('stanchion webhooks', 0)) --? postgres";
+        let lock = Query::new("webhook_lock", sql);
         lock.run_in(tx, |_| Ok(())).await?;
-        let all = Query::new("subscription_list", RECORDS);
+        let all = Query::new("webhook_list", RECORDS);
         all.run_in(tx, Self::read).await
     }
 
@@ -93,24 +93,24 @@ impl Record {
         })
     }
 
-    /// Returns the definition of a subscription of the API.
+    /// Returns the definition of a webhook of the API.
     pub(crate) fn definition(&self) -> Option<Definition> {
         (!self.json.is_empty()).then(|| Definition::parse(&self.json))
     }
 
-    /// Makes a newly configured subscription start at the present. It takes over the name and the cursor of one of the API, because an
+    /// Makes a newly configured webhook start at the present. It takes over the name and the cursor of one of the API, because an
     /// API caller must not be able to prevent the start of a server. A pause after `410 Gone` ends, because the URL may have changed.
     pub(crate) async fn configure(host: &Host, name: &str) -> Result<(), StoreError> {
         let state = State::starting(host.store.newest_change().await?);
-        let create = Query::new("subscription_create", CREATE).bind(name.to_owned());
+        let create = Query::new("webhook_create", CREATE).bind(name.to_owned());
         create.bind(state.to_json()).execute(&host.store).await?;
-        let sql = "UPDATE stanchion_events.subscriptions SET id = '', definition = '', revision = $2, retry_at = NULL
+        let sql = "UPDATE stanchion_events.webhooks SET id = '', definition = '', revision = $2, retry_at = NULL
             WHERE name = $1 AND definition <> '' RETURNING name";
-        let take_over = Query::new("subscription_take_over", sql)
+        let take_over = Query::new("webhook_take_over", sql)
             .bind(name.to_owned())
             .bind(host.ids.next().to_string());
         if !take_over.write(&host.store, |_| Ok(())).await?.is_empty() {
-            tracing::warn!(subscription = %name, "the configuration replaces a subscription that was created through the API");
+            tracing::warn!(webhook = %name, "the configuration replaces a webhook that was created through the API");
         }
         let all = Self::all(&host.store).await?;
         if all
@@ -122,7 +122,7 @@ impl Record {
         Ok(())
     }
 
-    /// Stores a new subscription of the API. It replaces the row of one that is no longer configured.
+    /// Stores a new webhook of the API. It replaces the row of one that is no longer configured.
     pub(crate) async fn insert(
         tx: &mut Tx,
         name: &str,
@@ -130,9 +130,9 @@ impl Record {
         definition: &Definition,
         start: ClientPosition,
     ) -> Result<(), StoreError> {
-        let sql = "INSERT INTO stanchion_events.subscriptions (name, id, revision, definition, state) VALUES ($1, $2, $2, $3, $4)
+        let sql = "INSERT INTO stanchion_events.webhooks (name, id, revision, definition, state) VALUES ($1, $2, $2, $3, $4)
             ON CONFLICT (name) DO UPDATE SET id = $2, revision = $2, definition = $3, state = $4, retry_at = NULL";
-        let insert = Query::new("subscription_insert", sql)
+        let insert = Query::new("webhook_insert", sql)
             .bind(name.to_owned())
             .bind(id.to_owned())
             .bind(definition.to_json())
@@ -150,9 +150,9 @@ impl Record {
         definition: &Definition,
         ends_pause: bool,
     ) -> Result<(), StoreError> {
-        let sql = "UPDATE stanchion_events.subscriptions
+        let sql = "UPDATE stanchion_events.webhooks
             SET revision = $2, definition = $3, retry_at = CASE WHEN $4 THEN NULL ELSE retry_at END WHERE name = $1";
-        let update = Query::new("subscription_update", sql)
+        let update = Query::new("webhook_update", sql)
             .bind(name.to_owned())
             .bind(host.ids.next().to_string())
             .bind(definition.to_json())
@@ -162,18 +162,18 @@ impl Record {
 
     pub(crate) async fn delete(tx: &mut Tx, name: &str) -> Result<(), StoreError> {
         for sql in [
-            "DELETE FROM stanchion_events.subscriptions WHERE name = $1",
+            "DELETE FROM stanchion_events.webhooks WHERE name = $1",
             "DELETE FROM stanchion_events.attempts WHERE name = $1",
             failed::DROP_ALL,
         ] {
-            let delete = Query::new("subscription_delete", sql).bind(name.to_owned());
+            let delete = Query::new("webhook_delete", sql).bind(name.to_owned());
             delete.run_in(tx, |_| Ok(())).await?;
         }
         Ok(())
     }
 }
 
-/// Whether a subscription with this name was created through the API.
+/// Whether a webhook with this name was created through the API.
 pub async fn is_stored(store: &Store, name: &str) -> Result<bool, StoreError> {
     let all = Record::all(store).await?;
     Ok(all
@@ -181,17 +181,16 @@ pub async fn is_stored(store: &Store, name: &str) -> Result<bool, StoreError> {
         .any(|record| record.name == name && !record.json.is_empty()))
 }
 
-/// Ends the pause that the receiver of a subscription has asked for, and the backoff of its failed events. It changes no switch.
+/// Ends the pause that the receiver of a webhook has asked for, and the backoff of its failed events. It changes no switch.
 pub async fn resume(host: &Host, name: &str) -> Result<(), StoreError> {
-    let sql =
-        "UPDATE stanchion_events.subscriptions SET retry_at = NULL, revision = $2 WHERE name = $1";
-    let resume = Query::new("subscription_resume", sql).bind(name.to_owned());
+    let sql = "UPDATE stanchion_events.webhooks SET retry_at = NULL, revision = $2 WHERE name = $1";
+    let resume = Query::new("webhook_resume", sql).bind(name.to_owned());
     let resume = resume.bind(host.ids.next().to_string());
     resume.execute(&host.store).await?;
     failed::restart_retries(&host.store, name).await
 }
 
-/// The row of a subscription, as one process uses it.
+/// The row of a webhook, as one process uses it.
 pub(super) struct Row {
     pub(super) store: Store,
     pub(super) name: String,
@@ -202,17 +201,17 @@ pub(super) struct Row {
 }
 
 impl Row {
-    /// Reads the state; `None` if the subscription was deleted. The row of a configured one is missing only if the server has started on
+    /// Reads the state; `None` if the webhook was deleted. The row of a configured one is missing only if the server has started on
     /// a standby, or the database was replaced under it. It is then created with a gap.
     pub(super) async fn read(&self) -> Result<Option<State>, StoreError> {
-        let sql = "SELECT state FROM stanchion_events.subscriptions WHERE name = $1";
-        let read = self.query("subscription_read", sql);
+        let sql = "SELECT state FROM stanchion_events.webhooks WHERE name = $1";
+        let read = self.query("webhook_read", sql);
         let read = read.read(&self.store, |row| row.get::<String>("state"));
         match read.await?.pop() {
             Some(state) => self.parse(&state).await.map(Some),
             None if self.id.is_empty() => {
                 let state = State::at(Cursor::after_gap(&self.store).await?);
-                let create = self.query("subscription_create", CREATE);
+                let create = self.query("webhook_create", CREATE);
                 create.bind(state.to_json()).execute(&self.store).await?;
                 Ok(Some(state))
             }
@@ -225,11 +224,11 @@ impl Row {
         &self,
         lease: Duration,
     ) -> Result<Option<(i64, State)>, StoreError> {
-        let sql = "UPDATE stanchion_events.subscriptions SET holder = $2, fence = fence + 1, lease_ends_at = now() + $3
+        let sql = "UPDATE stanchion_events.webhooks SET holder = $2, fence = fence + 1, lease_ends_at = now() + $3
             WHERE name = $1 AND revision = $5 AND (holder = $2 OR lease_ends_at NOT BETWEEN now() AND now() + $4)
             RETURNING fence, state";
         let acquire = self
-            .query("subscription_acquire", sql)
+            .query("webhook_acquire", sql)
             .bind(self.holder.clone())
             .bind_duration(lease)
             .bind_duration(MAX_LEASE)
@@ -250,10 +249,10 @@ impl Row {
         state: &State,
         lease: Duration,
     ) -> Result<bool, StoreError> {
-        let sql = "UPDATE stanchion_events.subscriptions SET state = $2, lease_ends_at = now() + $3
+        let sql = "UPDATE stanchion_events.webhooks SET state = $2, lease_ends_at = now() + $3
             WHERE name = $1 AND fence = $4 AND holder = $5 AND revision = $6 RETURNING fence";
         let save = self
-            .query("subscription_save", sql)
+            .query("webhook_save", sql)
             .bind(state.to_json())
             .bind_duration(lease)
             .bind(fence)
@@ -265,18 +264,16 @@ impl Row {
     /// Replaces the state, also while another process holds the lease. The lease stays, so that no other server starts before the holder
     /// has noticed the new fence.
     pub(super) async fn replace(&self, state: &State) -> Result<(), StoreError> {
-        let sql = "UPDATE stanchion_events.subscriptions SET state = $2, fence = fence + 1 WHERE name = $1 AND id = $3";
-        let replace = self
-            .query("subscription_replace", sql)
-            .bind(state.to_json());
+        let sql = "UPDATE stanchion_events.webhooks SET state = $2, fence = fence + 1 WHERE name = $1 AND id = $3";
+        let replace = self.query("webhook_replace", sql).bind(state.to_json());
         replace.bind(self.id.clone()).execute(&self.store).await
     }
 
     /// Stores the pause that the receiver has asked for, unless a longer one is running.
     pub(super) async fn postpone(&self, wait: Duration) -> Result<(), StoreError> {
-        let sql = "UPDATE stanchion_events.subscriptions SET retry_at = now() + $2
+        let sql = "UPDATE stanchion_events.webhooks SET retry_at = now() + $2
             WHERE name = $1 AND revision = $3 AND (retry_at IS NULL OR retry_at < now() + $2)";
-        let postpone = self.query("subscription_postpone", sql).bind_duration(wait);
+        let postpone = self.query("webhook_postpone", sql).bind_duration(wait);
         postpone
             .bind(self.revision.clone())
             .execute(&self.store)
@@ -287,9 +284,7 @@ impl Row {
     pub(super) async fn attempts(&self) -> Result<(i64, Vec<Attempt>), StoreError> {
         let sql =
             "SELECT version, entries FROM stanchion_events.attempts WHERE name = $1 AND id = $2";
-        let read = self
-            .query("subscription_attempts", sql)
-            .bind(self.id.clone());
+        let read = self.query("webhook_attempts", sql).bind(self.id.clone());
         let read = read.read(&self.store, |row| {
             let entries = serde_json::from_str(&row.lossy_text("entries")?);
             Ok((row.get("version")?, entries.unwrap_or_default()))
@@ -297,35 +292,35 @@ impl Row {
         Ok(read.await?.pop().unwrap_or_default())
     }
 
-    /// Replaces the log. Returns `false` if it has changed since `version`, or the subscription is gone.
+    /// Replaces the log. Returns `false` if it has changed since `version`, or the webhook is gone.
     pub(super) async fn replace_attempts(
         &self,
         version: i64,
         attempts: &[Attempt],
     ) -> Result<bool, StoreError> {
         let sql = "INSERT INTO stanchion_events.attempts AS log (name, id, version, entries)
-            SELECT name, id, $3 + 1, $4 FROM stanchion_events.subscriptions WHERE name = $1 AND id = $2
+            SELECT name, id, $3 + 1, $4 FROM stanchion_events.webhooks WHERE name = $1 AND id = $2
             ON CONFLICT (name) DO UPDATE SET id = $2, version = $3 + 1, entries = $4 WHERE log.version = $3 OR log.id <> $2
             RETURNING version";
         let replace = self
-            .query("subscription_log", sql)
+            .query("webhook_log", sql)
             .bind(self.id.clone())
             .bind(version)
             .bind(serde_json::to_string(attempts).expect("all keys are strings"));
         Ok(!replace.write(&self.store, |_| Ok(())).await?.is_empty())
     }
 
-    /// Creates a query whose `$1` is the name of this subscription.
+    /// Creates a query whose `$1` is the name of this webhook.
     pub(super) fn query(&self, name: &'static str, sql: &'static str) -> Query {
         Query::new(name, sql).bind(self.name.clone())
     }
 
-    /// Parses a stored state. An unreadable one has lost its cursor, so the subscription continues after a gap.
+    /// Parses a stored state. An unreadable one has lost its cursor, so the webhook continues after a gap.
     async fn parse(&self, state: &str) -> Result<State, StoreError> {
         match serde_json::from_str(state) {
             Ok(state) => Ok(state),
             Err(error) => {
-                tracing::warn!(subscription = self.name, %error, "the state of a subscription is unreadable; it continues with `feed.gap`");
+                tracing::warn!(webhook = self.name, %error, "the state of a webhook is unreadable; it continues with `feed.gap`");
                 Ok(State::at(Cursor::after_gap(&self.store).await?))
             }
         }

@@ -1,4 +1,4 @@
-//! A subscription: one server holds its lease, sends the events and saves the cursor.
+//! A webhook: one server holds its lease, sends the events and saves the cursor.
 
 mod definition;
 mod delivery;
@@ -17,7 +17,7 @@ use std::time::Duration;
 use axum::http::HeaderMap;
 use futures_util::FutureExt as _;
 use metrics::{counter, gauge};
-use stanchion_brokers::{BrokerError, Endpoint, Settings, Webhook};
+use stanchion_brokers::{BrokerError, Endpoint, Settings, WebhookClient};
 use stanchion_guard::{Name, Switch};
 use stanchion_http_client::AddressPolicy;
 use stanchion_kernel::{Clock, Timestamp};
@@ -31,7 +31,7 @@ use self::log::Log;
 use crate::cloud_event::{Encoder, Types};
 use crate::events::every;
 use crate::problems::conflict;
-use crate::{Attempt, ConnectionState, LastError, Services, SubscriptionStatus};
+use crate::{Attempt, ConnectionState, LastError, Services, WebhookStatus};
 pub(crate) use definition::{Definition, Secrets};
 use delivery::Delivery;
 pub(crate) use row::Record;
@@ -50,7 +50,7 @@ const OBSERVE_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval at which new attempts are stored.
 const LOG_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What a subscription sends, and where.
+/// What a webhook sends, and where.
 pub(crate) struct Spec {
     pub(crate) name: Name,
     pub(crate) endpoint: Endpoint,
@@ -62,7 +62,7 @@ pub(crate) struct Spec {
     pub(crate) drop_unroutable: bool,
     /// The addresses that it may call; `None` for all.
     pub(crate) policy: Option<AddressPolicy>,
-    /// `None` for a configured subscription.
+    /// `None` for a configured webhook.
     pub(crate) created_by: Option<String>,
     pub(crate) updated_by: Option<String>,
     pub(crate) url_set_by: Option<String>,
@@ -77,25 +77,25 @@ impl Spec {
     }
 }
 
-/// One revision of a subscription in this process.
-pub(crate) struct Subscription {
+/// One revision of a webhook in this process.
+pub(crate) struct Webhook {
     pub(crate) spec: Arc<Spec>,
     row: Row,
-    /// Value of the label `subscription` in its metrics.
+    /// Value of the label `webhook` in its metrics.
     label: String,
-    /// Cancelled when the subscription is changed or deleted.
+    /// Cancelled when the webhook is changed or deleted.
     pub(crate) retired: CancellationToken,
     /// The permit for a test event.
     tests: Semaphore,
-    webhook: OnceLock<Result<Webhook, BrokerError>>,
+    client: OnceLock<Result<WebhookClient, BrokerError>>,
     /// End of the pause that the receiver has asked for, by the monotonic clock.
     wait_ends_ms: AtomicU64,
     log: Log,
 }
 
-impl Subscription {
+impl Webhook {
     pub(crate) fn new(spec: Arc<Spec>, label: &str, record: &Record, services: &Services) -> Self {
-        let subscription = Self {
+        let webhook = Self {
             row: Row {
                 store: services.host.store.clone(),
                 name: record.name.clone(),
@@ -106,15 +106,15 @@ impl Subscription {
             label: label.to_owned(),
             retired: CancellationToken::new(),
             tests: Semaphore::new(1),
-            webhook: OnceLock::new(),
+            client: OnceLock::new(),
             wait_ends_ms: AtomicU64::new(0),
             log: Log::default(),
             spec,
         };
         for outcome in ["delivered", "failed", "set_aside", "dropped"] {
-            subscription.count(outcome, 0);
+            webhook.count(outcome, 0);
         }
-        subscription
+        webhook
     }
 
     /// Whether this is the revision in the database.
@@ -122,17 +122,17 @@ impl Subscription {
         self.row.revision == record.revision
     }
 
-    /// Ends a deleted subscription. Its gauges outlive it, and must not keep an alert firing.
+    /// Ends a deleted webhook. Its gauges outlive it, and must not keep an alert firing.
     pub(crate) fn remove(&self) {
         self.retired.cancel();
-        let labels = [("subscription", self.label.clone())];
-        gauge!("stanchion_subscription_paused", &labels).set(0);
-        gauge!("stanchion_subscription_backlog", &labels).set(0);
-        gauge!("stanchion_subscription_failed_events", &labels).set(0);
-        gauge!("stanchion_subscription_lag_seconds", &labels).set(0);
+        let labels = [("webhook", self.label.clone())];
+        gauge!("stanchion_webhook_paused", &labels).set(0);
+        gauge!("stanchion_webhook_backlog", &labels).set(0);
+        gauge!("stanchion_webhook_failed_events", &labels).set(0);
+        gauge!("stanchion_webhook_lag_seconds", &labels).set(0);
     }
 
-    /// Does all background work, until `stop` or until the subscription is retired.
+    /// Does all background work, until `stop` or until the webhook is retired.
     pub(crate) async fn run(self: Arc<Self>, services: Arc<Services>, stop: CancellationToken) {
         let end = self.retired.child_token();
         let flush = || async {
@@ -159,7 +159,7 @@ impl Subscription {
             if !self.is_paused(services) {
                 let held = self.hold(services, stop).await;
                 if let (Err(error), false) = (&held, was_failing) {
-                    tracing::warn!(subscription = %self.spec.name, %error, "cannot use a subscription's lease");
+                    tracing::warn!(webhook = %self.spec.name, %error, "cannot use a webhook's lease");
                 }
                 was_failing = held.is_err();
             }
@@ -176,7 +176,7 @@ impl Subscription {
         let Some((fence, state)) = self.row.acquire(LEASE).await? else {
             return Ok(());
         };
-        tracing::info!(subscription = %self.spec.name, "this server now sends a subscription's events");
+        tracing::info!(webhook = %self.spec.name, "this server now sends a webhook's events");
         let state = watch::Sender::new(state);
         let delivery = AssertUnwindSafe(Delivery::new(self, services, &state).run());
         tokio::select! {
@@ -249,21 +249,19 @@ impl Subscription {
 
     /// Sends a test event. Its result is logged, and has no effect on other events.
     pub(crate) async fn test(&self, services: &Services) -> Result<Attempt, Problem> {
-        if !self.spec.endpoint.is_webhook() {
-            return Err(conflict("only a webhook can get a test event"));
+        if !self.spec.endpoint.is_http() {
+            return Err(conflict("a test event cannot be sent to a broker"));
         }
         // A restored copy must not call the webhooks of production.
         if self.is_paused(services) {
-            return Err(conflict(
-                "an operator or a restore has paused the subscription",
-            ));
+            return Err(conflict("an operator or a restore has paused the webhook"));
         }
         let busy = |_| conflict("another test event is in progress");
         let _permit = self.tests.try_acquire().map_err(busy)?;
         let host = &services.host;
         let encoder = &self.spec.encoder;
         let event = encoder.test(host.ids.next(), &self.row.name, host.clock.now());
-        let timeout = Webhook::TIMEOUT.min(host.http.max_wait());
+        let timeout = WebhookClient::TIMEOUT.min(host.http.max_wait());
         let (attempt, _) = self.post(&event, timeout).await;
         let _best_effort = self.log.flush(&self.row).await;
         Ok(attempt)
@@ -274,11 +272,11 @@ impl Subscription {
         Ok(self.row.attempts().await?.1)
     }
 
-    /// Returns the status; `None` if the subscription was deleted.
+    /// Returns the status; `None` if the webhook was deleted.
     pub(crate) async fn status(
         &self,
         services: &Services,
-    ) -> Result<Option<SubscriptionStatus>, StoreError> {
+    ) -> Result<Option<WebhookStatus>, StoreError> {
         let Some(mut state) = self.row.read().await? else {
             return Ok(None);
         };
@@ -311,12 +309,12 @@ impl Subscription {
         let oldest = times.first().copied().or(unread);
         let lag = oldest.map_or(Duration::ZERO, |at| now.since(at));
         let wait = self.wait().filter(|_| !self.is_gone());
-        Ok(Some(SubscriptionStatus {
+        Ok(Some(WebhookStatus {
             name: spec.name.to_string(),
             url: spec.endpoint.to_string(),
             header_names: spec.headers.keys().map(ToString::to_string).collect(),
             types: spec.types.names(),
-            window: spec.endpoint.is_webhook().then_some(spec.window),
+            window: spec.endpoint.is_http().then_some(spec.window),
             created_by: spec.created_by.clone(),
             updated_by: spec.updated_by.clone(),
             url_set_by: spec.url_set_by.clone(),
@@ -338,34 +336,30 @@ impl Subscription {
 
     /// Updates the gauges. Every server reports the same values, so that they do not depend on the holder.
     async fn observe(&self, services: &Services) {
-        let labels = [("subscription", self.label.clone())];
+        let labels = [("webhook", self.label.clone())];
         let is_paused = self.is_paused(services) || self.is_gone();
-        gauge!("stanchion_subscription_paused", &labels).set(u8::from(is_paused));
-        let lag = gauge!("stanchion_subscription_lag_seconds", &labels);
+        gauge!("stanchion_webhook_paused", &labels).set(u8::from(is_paused));
+        let lag = gauge!("stanchion_webhook_lag_seconds", &labels);
         match self.status(services).await {
             Ok(None) => {}
             Ok(Some(status)) => {
-                gauge!("stanchion_subscription_backlog", &labels).set(status.backlog as f64);
-                gauge!("stanchion_subscription_failed_events", &labels)
-                    .set(status.failed_events as f64);
+                gauge!("stanchion_webhook_backlog", &labels).set(status.backlog as f64);
+                gauge!("stanchion_webhook_failed_events", &labels).set(status.failed_events as f64);
                 // Changes that have left the feed are at least as old as its retention, or were lost with the database.
                 let retention = services.host.store.config().feed_retention;
                 lag.set(status.lag_seconds.unwrap_or(retention.as_secs_f64()));
             }
-            // Without its row, the subscription sends nothing.
+            // Without its row, the webhook sends nothing.
             Err(_) => lag.increment(OBSERVE_INTERVAL),
         }
     }
 
     pub(crate) fn is_paused(&self, services: &Services) -> bool {
-        services.is_disabled(&[
-            Switch::Subscriptions,
-            Switch::Subscription(self.spec.name.clone()),
-        ])
+        services.is_disabled(&[Switch::Webhooks, Switch::Webhook(self.spec.name.clone())])
     }
 
     pub(crate) fn count(&self, outcome: &'static str, events: usize) {
-        counter!("stanchion_subscription_events_total", "subscription" => self.label.clone(), "outcome" => outcome).increment(events as u64);
+        counter!("stanchion_webhook_events_total", "webhook" => self.label.clone(), "outcome" => outcome).increment(events as u64);
     }
 
     fn clock(&self) -> &Clock {

@@ -1,9 +1,9 @@
 //! The events that were set aside, and their retries.
 //!
 //! An event that keeps failing while others pass moves to a table, so that the cursor can go on. The server that holds the lease retries
-//! it for a day. After that, it waits until someone resumes the subscription, or until a `feed.gap` replaces it.
+//! it for a day. After that, it waits until someone resumes the webhook, or until a `feed.gap` replaces it.
 //!
-//! What is sent or shown is limited to the subscription's present types, because those are what a caller's scopes are checked against.
+//! What is sent or shown is limited to the webhook's present types, because those are what a caller's scopes are checked against.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use stanchion_store::query::Query;
 use stanchion_store::{Store, StoreError};
 use tokio::time::sleep;
 
-use super::Subscription;
+use super::Webhook;
 use crate::FailedEvent;
 use crate::status::clip;
 
@@ -26,7 +26,7 @@ const BACKOFF: Backoff = Backoff {
 /// Number of pauses between automatic retries. Together they last a day.
 const MAX_PAUSES: u32 = 35;
 const RETENTION: Duration = Duration::from_hours(30 * 24);
-/// Number of events that a subscription may keep.
+/// Number of events that a webhook may keep.
 const MAX_KEPT: i64 = 100_000;
 const PRUNE_INTERVAL: Duration = Duration::from_secs(10);
 /// Number of concurrent retries, unless the window is smaller.
@@ -39,11 +39,11 @@ const BATCH: i64 = 500;
 /// Number of events at which a count stops.
 const MAX_COUNTED: i64 = 10_000;
 
-impl Subscription {
+impl Webhook {
     pub(super) async fn set_aside(&self, event: &Event, error: &str) -> Result<(), StoreError> {
         self.insert_failed(event, error).await?;
         tracing::warn!(
-            subscription = self.row.name,
+            webhook = self.row.name,
             event = event.id,
             "an event keeps failing, so it is retried separately"
         );
@@ -55,7 +55,7 @@ impl Subscription {
     async fn insert_failed(&self, event: &Event, error: &str) -> Result<(), StoreError> {
         let sql = "INSERT INTO stanchion_events.failed_events
                 (name, event_id, event_type, subject, body, error, retries, failed_at, retry_at)
-            SELECT name, $3, $4, $5, $6, $7, 0, now(), now() FROM stanchion_events.subscriptions WHERE name = $1 AND revision = $2
+            SELECT name, $3, $4, $5, $6, $7, 0, now(), now() FROM stanchion_events.webhooks WHERE name = $1 AND revision = $2
             FOR KEY SHARE --? postgres
             ON CONFLICT (name, event_id) DO UPDATE SET error = $7, retries = 0, retry_at = now()";
         let insert = self
@@ -76,12 +76,12 @@ impl Subscription {
         loop {
             if self.clock().monotonic() >= prune_at {
                 if let Err(error) = self.prune_failed().await {
-                    tracing::warn!(subscription = self.row.name, %error, "cannot prune a subscription's failed events");
+                    tracing::warn!(webhook = self.row.name, %error, "cannot prune a webhook's failed events");
                 }
                 prune_at = self.clock().monotonic() + PRUNE_INTERVAL;
             }
             let retried = self.retry_due().await.unwrap_or_else(|error| {
-                tracing::warn!(subscription = self.row.name, %error, "cannot retry a subscription's failed events");
+                tracing::warn!(webhook = self.row.name, %error, "cannot retry a webhook's failed events");
                 0
             });
             if retried == 0 {
@@ -97,7 +97,7 @@ impl Subscription {
         }
         let sql = "SELECT event_id, event_type, subject, body, retries FROM stanchion_events.failed_events
             WHERE name = $1 AND $2 LIKE '% ' || event_type || ' %' AND retry_at <= now()
-                AND EXISTS (SELECT 1 FROM stanchion_events.subscriptions WHERE name = $1 AND revision = $3)
+                AND EXISTS (SELECT 1 FROM stanchion_events.webhooks WHERE name = $1 AND revision = $3)
             ORDER BY retry_at LIMIT $4";
         let concurrency = self.spec.window.min(MAX_CONCURRENT);
         let due = self
@@ -129,8 +129,8 @@ impl Subscription {
             return Ok(());
         }
         let id = event.id.clone();
-        let sent = if self.spec.endpoint.is_webhook() {
-            Some(self.send_to_webhook(&event).await)
+        let sent = if self.spec.endpoint.is_http() {
+            Some(self.send_request(&event).await)
         } else {
             self.send_to_broker(&mut None, &[event]).await.pop()
         };
@@ -140,7 +140,7 @@ impl Subscription {
             let delete = self.row.query("failed_event_delete", sql).bind(id);
             return delete.execute(&self.row.store).await;
         };
-        // If the subscription was resumed during this attempt, the event stays due.
+        // If the webhook was resumed during this attempt, the event stays due.
         let sql = "UPDATE stanchion_events.failed_events SET retries = retries + 1, error = $4, retry_at = now() + $5
             WHERE name = $1 AND event_id = $2 AND retries = $3";
         let postpone = self
@@ -177,7 +177,7 @@ impl Subscription {
                 LIMIT $4
             ) RETURNING name";
         tracing::warn!(
-            subscription = self.row.name,
+            webhook = self.row.name,
             is_full,
             "failed events are too old or too many; the subscriber gets feed.gap"
         );
@@ -250,7 +250,7 @@ fn pause(earlier_retries: i64) -> Option<Duration> {
     (pauses < MAX_PAUSES).then(|| BACKOFF.pause(pauses, 0))
 }
 
-/// Makes all failed events of a subscription due, with another day of retries.
+/// Makes all failed events of a webhook due, with another day of retries.
 pub(super) async fn restart_retries(store: &Store, name: &str) -> Result<(), StoreError> {
     let sql = "UPDATE stanchion_events.failed_events SET retries = 0, retry_at = now() WHERE name = $1 AND event_id IN (
             SELECT event_id FROM stanchion_events.failed_events WHERE name = $1 AND event_id > $2 AND (retries > 0 OR retry_at > now())
