@@ -6,8 +6,8 @@
 //! * `database.sqlite`: all tables, and size and checksum of each object. It is a SQLite file also for a PostgreSQL database.
 //!   Therefore both databases can be restored from it, and the usual migrations upgrade old backups. Tables and columns of a newer
 //!   release are included.
-//! * `manifest.json`: size and checksum of `database.sqlite`, and the versions of its schema. It is written last, so that an
-//!   interrupted backup has none. A local backup is in a temporary directory until then.
+//! * `manifest.json`: size and checksum of `database.sqlite`, its schema, and the release that wrote it. It is written last, so
+//!   that an interrupted backup has none. A local backup is in a temporary directory until then.
 //!
 //! [`Schema`] describes the differences between the tables of SQLite and PostgreSQL.
 
@@ -34,7 +34,7 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, temporary};
 use stanchion_store::objects::{Objects, Pause, place};
-use stanchion_store::{Backend, Migrations, Store, StoreError};
+use stanchion_store::{Backend, MigrationHistory, Migrations, Release, Store, StoreError};
 use tempfile::TempDir;
 
 pub use error::ArchiveError;
@@ -91,11 +91,15 @@ pub struct Counts {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Manifest {
     format: u32,
+    /// Release that wrote the backup.
+    pub release: Release,
     /// Time of the snapshot.
     pub created_at: Timestamp,
     /// Size and checksum of the database.
     pub database: Digest,
     schema: Versions,
+    /// Migrations of the original database, which decide whether a release can restore the backup.
+    migrations: MigrationHistory,
     /// Number of objects that were missing or damaged when the backup was written.
     pub missing: u64,
     /// Objects in the backup.
@@ -263,6 +267,7 @@ impl NewArchive {
         let created_at = store.clock().now();
         let path = self.directory.path().join(DATABASE);
         let versions = versions::read(store).await?;
+        let migrations = store.migration_history(schema.migrations).await?;
         let database = file::create_backup(&path, schema, &versions)?;
         let database = snapshot(store, schema, database).await?;
         if versions::read(store).await? != versions {
@@ -277,9 +282,11 @@ impl NewArchive {
         let digest = transfer::transfer(&place::file(&path)?, upload.as_ref(), None).await?;
         Ok(Manifest {
             format: FORMAT,
+            release: Release::current(),
             created_at,
             database: digest.ok_or(ArchiveError::Interrupted)?,
             schema: versions,
+            migrations,
             missing,
             counts,
         })

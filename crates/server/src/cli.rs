@@ -36,7 +36,7 @@ const FEATURES: [(&str, bool); 8] = [
 static VERSION: LazyLock<String> = LazyLock::new(|| {
     let commit = option_env!("STANCHION_COMMIT").unwrap_or("unknown");
     let features = FEATURES.map(|(name, has)| format!("{}{name}", if has { '+' } else { '-' }));
-    let version = env!("CARGO_PKG_VERSION");
+    let version = stanchion_store::Release::current();
     let features = features.join(" ");
     format!("{version}\ncommit: {commit}\nfeatures: {features}")
 });

@@ -1,9 +1,10 @@
 //! Connection to the database, and migration of its schema.
 
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use stanchion_store::{Backend, Store, StoreConfig, StoreError};
+use stanchion_store::{Backend, Store, StoreConfig, StoreError, Upgrade};
 use tempfile::TempDir;
 
 use crate::commands::Session;
@@ -42,13 +43,13 @@ pub(crate) async fn open_with_any_secret(session: &Session) -> anyhow::Result<St
     prepare(session, connect(session, IfMissing::Fail).await?).await
 }
 
-/// Opens a database for a backup. It accepts the schema of any release, never migrates it, and needs no `auth.secret`.
+/// Opens a database for a backup. It also accepts the schema of any older release, never migrates it, and needs no `auth.secret`.
 pub(crate) async fn open_unchanged(session: &Session) -> anyhow::Result<Store> {
     let store = connect(session, IfMissing::Fail).await?;
     match store.check_schema(&MIGRATIONS).await {
         Err(StoreError::SchemaTooOld {
-            component, found, ..
-        }) if found > 0 || component != MIGRATIONS[0].component => {}
+            release: Some(_), ..
+        }) => {}
         checked => checked?,
     }
     store.ready().await?;
@@ -98,11 +99,17 @@ pub(crate) async fn check_access(store: &Store) -> anyhow::Result<()> {
 }
 
 async fn prepare(session: &Session, store: Store) -> anyhow::Result<Store> {
-    let sqlite = matches!(store.backend(), Backend::Sqlite(_));
-    if sqlite || session.config.database.auto_migrate {
-        let applied = store.migrate(&MIGRATIONS).await?;
+    let migrates = match store.backend() {
+        Backend::Sqlite(_) => store.is_writable().await?,
+        Backend::Postgres(_) => session.config.database.auto_migrate,
+    };
+    if migrates {
+        let Upgrade { applied, copy } = store.upgrade(&MIGRATIONS).await?;
         if applied > 0 {
             tracing::info!(applied, "migrated the schema");
+        }
+        if let Some(copy) = copy {
+            tracing::info!("{}", describe_copy(&copy));
         }
     } else {
         store.check_schema(&MIGRATIONS).await?;
@@ -110,6 +117,13 @@ async fn prepare(session: &Session, store: Store) -> anyhow::Result<Store> {
     store.warn_of_newer_schema(&MIGRATIONS).await?;
     store.ready().await?;
     Ok(store)
+}
+
+pub(crate) fn describe_copy(copy: &Path) -> String {
+    format!(
+        "the database from before the upgrade is kept in {}",
+        copy.display()
+    )
 }
 
 pub(crate) fn store_config(config: &Config, if_missing: IfMissing) -> StoreConfig {

@@ -5,7 +5,11 @@ use std::time::Duration;
 
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
+use crate::migrate::{Incompatible, MAX_WAIT, Release};
 use crate::observe::Fault;
+
+/// The reason in [`StoreError::Busy`] after PostgreSQL's `lock_timeout`.
+pub(crate) const LOCK_TIMED_OUT: &str = "timeout for a row lock";
 
 /// Errors of the database.
 ///
@@ -55,7 +59,8 @@ pub enum StoreError {
     CommitUnknown(String),
     /// The schema is too old for this binary.
     #[error(
-        "the schema of `{component}` is at version {found}, this binary needs {needed}: run `stanchion migrate`"
+        "the schema of `{component}` is at version {found}, this binary needs {needed}: run `stanchion migrate`{}",
+        or_keep_using(.release.as_ref())
     )]
     SchemaTooOld {
         /// Crate of the tables.
@@ -64,16 +69,29 @@ pub enum StoreError {
         found: i64,
         /// Required version.
         needed: i64,
+        /// Release that last migrated the database; `None` if it is empty.
+        release: Option<Release>,
     },
-    /// An applied migration is different from the one in this binary.
+    /// This binary can neither use nor migrate the schema.
+    #[error("the database {0}")]
+    Incompatible(Incompatible),
+    /// A migration did not get its locks in time. The text describes their holder. Earlier steps stay applied.
     #[error(
-        "migration {version} of `{component}` in the database is different from the one in this binary"
+        "the migration gave up after waiting {minutes} minutes for {0}: let it finish or end it, then run `stanchion migrate` again",
+        minutes = MAX_WAIT.as_secs() / 60
     )]
-    MigrationChanged {
-        /// Crate of the tables.
-        component: &'static str,
-        /// Version of the migration.
-        version: i64,
+    MigrationBlocked(String),
+    /// The SQLite file could not be copied before an upgrade, so it was not migrated.
+    #[error(
+        "cannot copy the database to {} before its upgrade ({reason}): nothing was migrated, so check the directory's free space and \
+         permissions, and try again",
+        .path.display()
+    )]
+    CopyFailed {
+        /// Path of the copy.
+        path: PathBuf,
+        /// Error of the file system or of SQLite.
+        reason: String,
     },
     /// The SQLite file, or a table or index of PostgreSQL, is damaged. It has to be repaired or restored.
     #[error("the database is damaged: {0}")]
@@ -87,6 +105,18 @@ pub enum StoreError {
     /// Any other error of the database.
     #[error("database error: {0}")]
     Database(String),
+}
+
+fn or_keep_using(release: Option<&Release>) -> String {
+    release
+        .map(|release| format!(", or keep using Stanchion {release}"))
+        .unwrap_or_default()
+}
+
+impl From<Incompatible> for StoreError {
+    fn from(reason: Incompatible) -> Self {
+        Self::Incompatible(reason)
+    }
 }
 
 impl StoreError {
@@ -249,7 +279,7 @@ impl StoreError {
         match code {
             "40001" | "40P01" => Self::Conflict(message.to_owned()),
             "23505" => Self::Duplicate(message.to_owned()),
-            "55P03" => Self::Busy("timeout for a row lock"),
+            "55P03" => Self::Busy(LOCK_TIMED_OUT),
             "57014" => Self::StatementTimeout,
             "53100" => Self::Full(Fault::Full.report(&message)),
             // Quotas and file size limits do not have their own codes. The second routine exists since PostgreSQL 16.

@@ -31,7 +31,10 @@ pub use delay::StatementDelay;
 pub use error::StoreError;
 pub use feed::Listener;
 pub use instance::Instance;
-pub use migrate::{MIGRATIONS, Migration, Migrations};
+pub use migrate::{
+    Incompatible, MIGRATIONS, Migration, MigrationHistory, Migrations, PendingMigration, Release,
+    Upgrade,
+};
 pub use postgres::{Connection, Pool, Postgres, StoredTime};
 pub use reserved::Reserved;
 pub use shared_reads::SharedReads;

@@ -2,9 +2,23 @@
 
 mod apply_postgres;
 mod apply_sqlite;
+mod history;
+mod release;
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use crate::store::{Backend, Store};
 use crate::{Postgres, StoreError, postgres};
+
+pub use history::{Incompatible, MigrationHistory};
+pub use release::Release;
+
+/// Time after which a step stops trying to get its locks.
+pub(crate) const MAX_WAIT: Duration = Duration::from_mins(10);
+/// Pause between two attempts, in which the delayed requests catch up.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Schema of this crate: feed, idempotency keys, references to objects.
 pub const MIGRATIONS: Migrations = Migrations {
@@ -39,7 +53,11 @@ impl Migrations {
     }
 }
 
-/// One step. It is applied once, in its own transaction.
+/// One step. It is applied once, in a transaction.
+///
+/// On PostgreSQL, a step that starts with the line `-- no-transaction` runs outside of one. It must be a single statement that blocks
+/// neither reads nor writes and can be repeated after a crash, such as `CREATE INDEX CONCURRENTLY IF NOT EXISTS`. An invalid index from
+/// an earlier attempt is dropped first.
 #[derive(Clone, Copy, Debug)]
 pub struct Migration {
     /// 1, 2, 3, … without gaps.
@@ -51,15 +69,39 @@ pub struct Migration {
 }
 
 impl Migration {
+    /// Whether the step runs in a transaction.
+    pub fn is_transactional(&self) -> bool {
+        !self.sql.starts_with("-- no-transaction")
+    }
+
     fn checksum(&self) -> String {
         blake3::hash(self.sql.as_bytes()).to_hex().to_string()
     }
 }
 
-/// A migration in the migration table.
-struct Applied {
-    version: i64,
-    checksum: String,
+/// A step that a database lacks. It is displayed as `catalog/0002_subtitle`.
+#[derive(Clone, Copy, Debug)]
+pub struct PendingMigration {
+    /// Name of the crate.
+    pub component: &'static str,
+    /// The step.
+    pub step: &'static Migration,
+}
+
+impl fmt::Display for PendingMigration {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { component, step } = self;
+        write!(formatter, "{component}/{:04}_{}", step.version, step.name)
+    }
+}
+
+/// Result of [`Store::upgrade`].
+#[derive(Clone, Debug, Default)]
+pub struct Upgrade {
+    /// Number of steps that this call has applied.
+    pub applied: usize,
+    /// Copy of the SQLite file from before these steps; `None` if the database was new or up to date.
+    pub copy: Option<PathBuf>,
 }
 
 impl Store {
@@ -78,69 +120,126 @@ impl Store {
 
     /// Applies all missing steps in order and returns their number.
     ///
-    /// Several processes can migrate at the same time. Unknown steps of a newer version are ignored, because each step is
-    /// compatible with the release before it; see [`Store::describe_newer_schema`].
+    /// Several processes can migrate at the same time. A step that cannot get its locks lets other work pass, and tries again for ten
+    /// minutes. Unknown steps of the next release are ignored, because each step is compatible with the release before it.
     ///
     /// # Errors
-    /// [`StoreError::MigrationChanged`] if an applied step is different in this binary, or another error of the database.
+    /// [`StoreError::Incompatible`] before any step is applied, [`StoreError::MigrationBlocked`], or another error of the database.
     pub async fn migrate(&self, sets: &[Migrations]) -> Result<usize, StoreError> {
-        let mut applied = 0;
+        Ok(self.apply_pending(sets, None).await?.applied)
+    }
+
+    /// Like [`Store::migrate`], but first copies a SQLite file to [`Store::upgrade_copy_path`]. Pass all crates in one call, because each
+    /// copy replaces the previous one.
+    pub async fn upgrade(&self, sets: &[Migrations]) -> Result<Upgrade, StoreError> {
+        let copy = self.upgrade_copy_path();
+        self.apply_pending(sets, copy.as_deref()).await
+    }
+
+    /// Returns the path of the copy from before the last upgrade; `None` for PostgreSQL.
+    pub fn upgrade_copy_path(&self) -> Option<PathBuf> {
+        match self.backend() {
+            Backend::Sqlite(sqlite) => Some(sqlite.path().with_added_extension("before-upgrade")),
+            Backend::Postgres(_) => None,
+        }
+    }
+
+    async fn apply_pending(
+        &self,
+        sets: &[Migrations],
+        copy: Option<&Path>,
+    ) -> Result<Upgrade, StoreError> {
         // A pooler can have short timeouts.
         let direct = match postgres::direct(self.config()) {
             Some(direct) => Some(Postgres::open(&direct, self.clock()).await?),
             None => None,
         };
-        for set in sets {
-            applied += match self.backend() {
-                Backend::Sqlite(sqlite) => apply_sqlite::apply(sqlite, *set).await?,
-                Backend::Postgres(pooled) => {
-                    apply_postgres::apply(direct.as_ref().unwrap_or(pooled), *set).await?
+        let postgres = match self.backend() {
+            Backend::Postgres(pooled) => direct.as_ref().unwrap_or(pooled),
+            Backend::Sqlite(sqlite) => {
+                // A command that only reads must not wait for the write lock, and can use a read-only file.
+                if self.pending_migrations(sets).await?.is_empty() {
+                    return Ok(Upgrade::default());
                 }
-            };
+                return apply_sqlite::apply(sqlite, sets, copy, self.clock()).await;
+            }
+        };
+        let applied = apply_postgres::apply(postgres, sets).await?;
+        Ok(Upgrade {
+            applied,
+            copy: None,
+        })
+    }
+
+    /// Returns the steps that [`Store::migrate`] would apply. It changes nothing.
+    pub async fn pending_migrations(
+        &self,
+        sets: &[Migrations],
+    ) -> Result<Vec<PendingMigration>, StoreError> {
+        let history = self.migration_history(sets).await?;
+        Ok(history.pending(sets, |set| self.steps(set))?)
+    }
+
+    /// Reads the applied steps of these crates, including those of newer releases.
+    pub async fn migration_history(
+        &self,
+        sets: &[Migrations],
+    ) -> Result<MigrationHistory, StoreError> {
+        match self.backend() {
+            Backend::Sqlite(sqlite) => {
+                let sets = sets.to_vec();
+                let read = move |connection: &rusqlite::Connection| {
+                    apply_sqlite::history(connection, &sets)
+                };
+                sqlite.read("applied_migrations", read).await
+            }
+            Backend::Postgres(postgres) => apply_postgres::history(postgres, sets).await,
         }
-        Ok(applied)
     }
 
     /// Checks that every step of `sets` has been applied.
     ///
     /// # Errors
-    /// [`StoreError::SchemaTooOld`] for the first crate with missing steps, and the errors of [`Store::migrate`].
+    /// [`StoreError::Incompatible`], or else [`StoreError::SchemaTooOld`] for the first crate with missing steps.
     pub async fn check_schema(&self, sets: &[Migrations]) -> Result<(), StoreError> {
+        let history = self.migration_history(sets).await?;
+        history.check(sets)?;
         for set in sets {
-            let (steps, applied) = self.steps(*set).await?;
-            if let Some(missing) = pending(*set, steps, &applied)?.last() {
-                let found = applied.iter().map(|step| step.version).max().unwrap_or(0);
+            let found = history.version(set.component);
+            let needed = self.latest_version(set);
+            if found < needed {
                 return Err(StoreError::SchemaTooOld {
                     component: set.component,
                     found,
-                    needed: missing.version,
+                    needed,
+                    release: history.release().cloned(),
                 });
             }
         }
         Ok(())
     }
 
-    /// Returns a warning if the database has steps that `sets` lack. That is safe after one release, but not after two, and the
-    /// steps do not tell how many releases they span.
+    /// Returns a warning if the database has steps that `sets` lack, as it does during a rolling upgrade and after a rollback.
     pub async fn describe_newer_schema(
         &self,
         sets: &[Migrations],
     ) -> Result<Option<String>, StoreError> {
+        let history = self.migration_history(sets).await?;
         let mut newer = Vec::new();
         for set in sets {
-            let (steps, applied) = self.steps(*set).await?;
             let component = set.component;
-            let known = steps.len();
-            let found = applied.len();
+            let known = self.latest_version(set);
+            let found = history.version(component);
             if found > known {
                 newer.push(format!(
                     "`{component}` has version {found} instead of {known}"
                 ));
             }
         }
-        Ok((!newer.is_empty()).then(|| {
+        let release = history.release().filter(|_| !newer.is_empty());
+        Ok(release.map(|release| {
             format!(
-                "the schema is newer than this binary ({}): only the schema of the next release is supported, so upgrade soon",
+                "the schema is newer than this binary ({}): it works, but upgrade to Stanchion {release} before any later release",
                 newer.join(", ")
             )
         }))
@@ -154,38 +253,19 @@ impl Store {
         Ok(())
     }
 
-    /// Returns the steps of this binary and those of the database.
-    async fn steps(
-        &self,
-        set: Migrations,
-    ) -> Result<(&'static [Migration], Vec<Applied>), StoreError> {
-        Ok(match self.backend() {
-            Backend::Sqlite(sqlite) => (set.sqlite, apply_sqlite::applied(sqlite, set).await?),
-            Backend::Postgres(postgres) => {
-                (set.postgres, apply_postgres::applied(postgres, set).await?)
-            }
-        })
+    fn steps(&self, set: &Migrations) -> &'static [Migration] {
+        match self.backend() {
+            Backend::Sqlite(_) => set.sqlite,
+            Backend::Postgres(_) => set.postgres,
+        }
+    }
+
+    fn latest_version(&self, set: &Migrations) -> i64 {
+        self.steps(set).last().map_or(0, |step| step.version)
     }
 }
 
-/// Returns the steps that have not been applied.
-fn pending<'a>(
-    set: Migrations,
-    steps: &'a [Migration],
-    applied: &[Applied],
-) -> Result<Vec<&'a Migration>, StoreError> {
-    let mut missing = Vec::new();
-    for step in steps {
-        match applied.iter().find(|done| done.version == step.version) {
-            Some(done) if done.checksum != step.checksum() => {
-                return Err(StoreError::MigrationChanged {
-                    component: set.component,
-                    version: step.version,
-                });
-            }
-            Some(_) => {}
-            None => missing.push(step),
-        }
-    }
-    Ok(missing)
+/// Puts a crate's name into a statement. The name is a compile-time constant, never user input.
+fn named(sql: &str, component: &'static str) -> String {
+    sql.replace("{component}", component)
 }

@@ -1,7 +1,7 @@
 use std::path::{Path, PathBuf};
 
-use stanchion_store::StoreError;
 use stanchion_store::objects::ObjectsError;
+use stanchion_store::{Incompatible, Release, StoreError};
 
 /// Errors of backups and restores.
 #[derive(Debug, thiserror::Error)]
@@ -23,14 +23,24 @@ pub enum ArchiveError {
     /// There is no complete backup at the location.
     #[error("there is no complete backup: `manifest.json` is missing")]
     NoManifest,
-    /// A newer version created the backup.
-    #[error("the backup has format {0}: use the version that created it, or a newer one")]
-    Format(u32),
+    /// The backup has a format or a schema that only a newer release can restore.
+    #[error(
+        "the backup comes from Stanchion {release}, and {reason}: restore it with that release or a newer one"
+    )]
+    Newer {
+        /// Release that can restore it.
+        release: Release,
+        /// The obstacle for this binary.
+        reason: String,
+    },
+    /// This binary can neither use nor migrate the backup's schema.
+    #[error("the backup {0}")]
+    Incompatible(Incompatible),
     /// An object is different from the one that was backed up.
     #[error("the backup is damaged: {0} is missing or has the wrong checksum")]
     Damaged(String),
     /// The database of the backup has the right checksum, but this binary would not have written it.
-    #[error("the backup was modified, or needs a newer release: {0}")]
+    #[error("the backup was modified or has invalid data ({0}): restore another backup")]
     Invalid(String),
     /// The API keys of the backup need another secret.
     #[error("{0}, or revoke its API keys with `--end keys`")]
@@ -58,14 +68,22 @@ pub enum ArchiveError {
 }
 
 impl ArchiveError {
-    /// Converts an error of the copy of an untrusted file. Its text can contain names from that file.
-    pub(super) fn invalid(error: StoreError) -> Self {
-        match error {
+    /// Converts an error of the copy of an untrusted file. Its text can contain names from that file. `release` is the last one that
+    /// migrated the original database.
+    pub(super) fn invalid(error: StoreError, release: Option<&Release>) -> Self {
+        let reason = match error {
             StoreError::Corrupt(reason)
             | StoreError::Damaged(reason)
             | StoreError::Database(reason)
-            | StoreError::Duplicate(reason) => Self::Invalid(reason.replace(char::is_control, " ")),
-            error => error.into(),
+            | StoreError::Duplicate(reason) => reason.replace(char::is_control, " "),
+            error => return error.into(),
+        };
+        match release {
+            Some(release) if release.numbers() > Release::current().numbers() => Self::Newer {
+                release: release.clone(),
+                reason,
+            },
+            _ => Self::Invalid(reason),
         }
     }
 

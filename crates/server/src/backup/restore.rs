@@ -4,9 +4,12 @@ use std::path::{Path as FilePath, PathBuf};
 
 use object_store::ObjectStoreExt as _;
 use rusqlite::Connection;
+use serde::Deserialize;
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::objects::{SETTING, place};
-use stanchion_store::{Backend, Postgres, Store, StoreConfig, StoreError, restore_mark};
+use stanchion_store::{
+    Backend, Incompatible, Postgres, Release, Store, StoreConfig, StoreError, restore_mark,
+};
 use tempfile::TempPath;
 
 use super::{
@@ -19,6 +22,13 @@ const REMOVE_OBJECTS: &str = "DROP TABLE archived_objects";
 /// Name of the untrusted copy of the database in the working directory.
 const FETCHED: &str = "fetched.sqlite";
 const MAX_MANIFEST_BYTES: u64 = 1 << 20;
+
+/// The fields that a manifest has in every format.
+#[derive(Deserialize)]
+struct Header {
+    format: u32,
+    release: Option<Release>,
+}
 
 /// Empty database and object store for a restore.
 #[derive(Debug)]
@@ -126,7 +136,7 @@ impl Archive {
     /// Reads the description of a complete backup.
     ///
     /// # Errors
-    /// [`ArchiveError::NoManifest`], [`ArchiveError::Format`], or errors of the object store.
+    /// [`ArchiveError::NoManifest`], [`ArchiveError::Newer`], [`ArchiveError::Incompatible`], or errors of the object store.
     pub async fn manifest(&self) -> Result<Manifest, ArchiveError> {
         let (store, at) = self.file(MANIFEST).ok_or(ArchiveError::NoManifest)?;
         let text = match store.get(&at).await {
@@ -138,11 +148,13 @@ impl Archive {
             Err(error) => return Err(error.into()),
         };
         let damaged = |_| ArchiveError::Damaged(MANIFEST.to_owned());
-        let manifest: Manifest = serde_json::from_slice(&text).map_err(damaged)?;
-        if manifest.format > FORMAT {
-            return Err(ArchiveError::Format(manifest.format));
+        let Header { format, release } = serde_json::from_slice(&text).map_err(damaged)?;
+        let release = release.ok_or(ArchiveError::Incompatible(Incompatible::Unversioned))?;
+        if format > FORMAT {
+            let reason = format!("has the unknown format {format}");
+            return Err(ArchiveError::Newer { release, reason });
         }
-        Ok(manifest)
+        serde_json::from_slice(&text).map_err(damaged)
     }
 
     /// Restores the database and its objects; without a target, does all other steps as a check. `directory` is used for temporary files.
@@ -163,6 +175,10 @@ impl Archive {
         on_event: &mut dyn FnMut(Event),
     ) -> Result<Manifest, ArchiveError> {
         let mut manifest = self.manifest().await?;
+        manifest
+            .migrations
+            .check(schema.migrations)
+            .map_err(ArchiveError::Incompatible)?;
         let mut directory = directory;
         if let Some(target) = target {
             target.mark(schema).await?;
@@ -210,6 +226,7 @@ impl Archive {
             let _removed_with_its_directory = std::fs::remove_file(fetched);
             Ok((database, unknown))
         };
-        blocking(load).await.map_err(ArchiveError::invalid)
+        let loaded = blocking(load).await;
+        loaded.map_err(|error| ArchiveError::invalid(error, manifest.migrations.release()))
     }
 }

@@ -144,7 +144,7 @@ impl Report {
         if self.json {
             print_json(&json!({
                 "created_at": manifest.created_at, "database_bytes": manifest.database.bytes,
-                "objects": counts.objects, "object_bytes": counts.bytes, "missing": missing,
+                "objects": counts.objects, "object_bytes": counts.bytes, "missing": missing, "release": manifest.release,
             }))?;
         } else {
             print(format_args!(

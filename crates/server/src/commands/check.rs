@@ -81,6 +81,11 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
 
 /// Checks the secret, the schema and the privileges. An error means that `serve` does not start.
 async fn check_database(store: &Store, session: &Session) -> anyhow::Result<()> {
+    store
+        .migration_history(&MIGRATIONS)
+        .await?
+        .check(&MIGRATIONS)
+        .map_err(StoreError::from)?;
     match store.check_schema(&[OWN_MIGRATIONS]).await {
         Err(StoreError::SchemaTooOld { found: 0, .. }) => {}
         _ => secret::check(store).await?,

@@ -1,33 +1,108 @@
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args;
 use serde_json::json;
+use stanchion_store::{PendingMigration, StoreError, Upgrade};
 
 use super::{Session, print, print_json};
 use crate::database::{self, IfMissing};
 use crate::modules::MIGRATIONS;
 
+const UP_TO_DATE: &str = "the schema is up to date";
+
 /// Migrate the database schema, or create a missing SQLite database
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion migrate --config stanchion.toml")]
 pub(crate) struct Arguments {
+    /// List the missing migrations without applying them
+    #[arg(long)]
+    dry_run: bool,
     /// Print JSON
     #[arg(long)]
     json: bool,
 }
 
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
-    let store = database::connect(session, IfMissing::Create).await?;
-    let applied = store.migrate(&MIGRATIONS).await?;
-    store.warn_of_newer_schema(&MIGRATIONS).await?;
-    if arguments.json {
-        print_json(&json!({ "applied": applied }))?;
+    if arguments.dry_run {
+        list(&arguments, session).await?;
     } else {
-        print(match applied {
-            0 => "the schema is up to date".to_owned(),
-            1 => "applied 1 migration".to_owned(),
-            many => format!("applied {many} migrations"),
-        })?;
+        migrate(&arguments, session).await?;
     }
     Ok(ExitCode::SUCCESS)
+}
+
+async fn migrate(arguments: &Arguments, session: &Session) -> anyhow::Result<()> {
+    let store = database::connect(session, IfMissing::Create).await?;
+    let Upgrade { applied, copy } = store.upgrade(&MIGRATIONS).await?;
+    store.warn_of_newer_schema(&MIGRATIONS).await?;
+    if arguments.json {
+        let copy = copy.map(|path| path.display().to_string());
+        print_json(&json!({ "applied": applied, "copy": copy }))?;
+        return Ok(());
+    }
+    print(match applied {
+        0 => UP_TO_DATE.to_owned(),
+        1 => "applied 1 migration".to_owned(),
+        many => format!("applied {many} migrations"),
+    })?;
+    if let Some(copy) = copy {
+        print(database::describe_copy(&copy))?;
+    }
+    Ok(())
+}
+
+async fn list(arguments: &Arguments, session: &Session) -> anyhow::Result<()> {
+    let (pending, copy) = plan(session).await?;
+    let copy = copy.map(|path| path.display().to_string());
+    if arguments.json {
+        let describe = |migration: &PendingMigration| {
+            json!({
+                "name": migration.to_string(),
+                "transactional": migration.step.is_transactional(),
+            })
+        };
+        let pending: Vec<_> = pending.iter().map(describe).collect();
+        print_json(&json!({ "pending": pending, "copy": copy }))?;
+        return Ok(());
+    }
+    if pending.is_empty() {
+        print(UP_TO_DATE)?;
+    }
+    if let Some(copy) = copy {
+        print(format_args!("would copy the database to {copy}"))?;
+    }
+    for migration in pending {
+        let remark = if migration.step.is_transactional() {
+            ""
+        } else {
+            " (outside a transaction)"
+        };
+        print(format_args!("would apply {migration}{remark}"))?;
+    }
+    Ok(())
+}
+
+/// Returns the missing steps, and the path to which an SQLite database would be copied.
+async fn plan(session: &Session) -> anyhow::Result<(Vec<PendingMigration>, Option<PathBuf>)> {
+    let store = match database::connect(session, IfMissing::Fail).await {
+        Err(error) if matches!(error.downcast_ref(), Some(StoreError::Missing(_))) => {
+            eprintln!("note: {} does not exist yet", session.config.database.url);
+            let mut all = Vec::new();
+            for set in MIGRATIONS {
+                let component = set.component;
+                all.extend(
+                    set.sqlite
+                        .iter()
+                        .map(|step| PendingMigration { component, step }),
+                );
+            }
+            return Ok((all, None));
+        }
+        connected => connected?,
+    };
+    let pending = store.pending_migrations(&MIGRATIONS).await?;
+    store.warn_of_newer_schema(&MIGRATIONS).await?;
+    let copy = store.upgrade_copy_path().filter(|_| !pending.is_empty());
+    Ok((pending, copy))
 }

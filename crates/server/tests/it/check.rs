@@ -22,7 +22,8 @@ async fn a_check_prints_the_effective_configuration_and_creates_no_file() {
 
     let change = |sql| site.connect().execute(sql, []).expect(sql);
     change(
-        "INSERT INTO stanchion_store_migrations (version, name, checksum) VALUES (99, 'new', '')",
+        "INSERT INTO stanchion_store_migrations (version, name, checksum, applied_by, min_release)
+         VALUES (99, 'new', '', '99.0.0', '0.1.0')",
     );
     assert_contains(&site.succeed(CHECK).await, "the schema is newer");
     let server = Server::start(site.serve()).await;

@@ -30,6 +30,8 @@ async fn the_version_shows_the_commit_and_each_feature_of_a_full_build() {
     assert_contains(&version.replace(['+', '-'], ""), &expected);
     assert_eq!(version.contains("+s3"), cfg!(feature = "s3"));
     assert_contains(&version, "\ncommit: ");
+    let is_unreleased = env!("CARGO_PKG_VERSION").ends_with("-dev");
+    assert_eq!(version.contains("a build between releases"), is_unreleased);
 }
 
 #[cfg(feature = "amqp")]

@@ -23,6 +23,7 @@ mod import_export;
 mod incidents;
 mod jobs;
 mod limits;
+mod migrate;
 mod month;
 mod observed;
 mod open_files;

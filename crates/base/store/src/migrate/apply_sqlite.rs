@@ -1,73 +1,143 @@
-use rusqlite::{Connection, OptionalExtension as _};
+//! Migrates a SQLite file.
+//!
+//! The copy and the steps of all crates share one write transaction. So the copy has every write from before the upgrade, even if an old
+//! server is still running, and a crash leaves no half-upgraded file that the next start would copy over the good one.
 
-use super::{Applied, Migration, Migrations, pending};
+use std::error::Error;
+use std::fs::{self, File};
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::Path;
+
+use rusqlite::{Connection, OpenFlags};
+use stanchion_kernel::Clock;
+
+use super::history::Applied;
+use super::{
+    Incompatible, MAX_WAIT, MigrationHistory, Migrations, PendingMigration, RETRY_PAUSE, Release,
+    Upgrade, named,
+};
 use crate::{Sqlite, StoreError};
 
-/// `{component}` is a compile-time constant, never user input.
 const CREATE: &str = include_str!("create_sqlite.sql");
-const APPLIED: &str =
-    "SELECT version, checksum FROM stanchion_{component}_migrations ORDER BY version";
-const RECORD: &str =
-    "INSERT INTO stanchion_{component}_migrations (version, name, checksum) VALUES (?1, ?2, ?3)";
+/// With `*`, a table without the release columns is reported as [`Incompatible::Unversioned`] and not as a SQL error.
+const APPLIED: &str = "SELECT * FROM stanchion_{component}_migrations ORDER BY version";
+const RECORD: &str = "INSERT INTO stanchion_{component}_migrations (version, name, checksum, applied_by, min_release)
+    VALUES (?1, ?2, ?3, ?4, ?5)";
 const EXISTS: &str = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?1";
+const COPY: &str = "VACUUM INTO CAST(?1 AS TEXT)";
 
-pub(super) async fn apply(sqlite: &Sqlite, set: Migrations) -> Result<usize, StoreError> {
-    // A command that only reads must not wait for the write lock, and can use a read-only file.
-    if pending(set, set.sqlite, &applied(sqlite, set).await?)?.is_empty() {
-        return Ok(0);
+/// Applies the missing steps. With `copy`, a database that already has tables is first copied to that path.
+pub(super) async fn apply(
+    sqlite: &Sqlite,
+    sets: &[Migrations],
+    copy: Option<&Path>,
+    clock: &Clock,
+) -> Result<Upgrade, StoreError> {
+    let path = sqlite.path().to_owned();
+    let copy = copy.map(Path::to_owned);
+    let sets = sets.to_vec();
+    let write = move |connection: &Connection| -> Result<Upgrade, StoreError> {
+        // Another process may have migrated the file while this one waited for the lock.
+        let history = history(connection, &sets)?;
+        let pending = history.pending(&sets, |set| set.sqlite)?;
+        let copy = copy.filter(|_| history.release().is_some() && !pending.is_empty());
+        if let Some(copy) = &copy {
+            replace_copy(&path, copy)?;
+        }
+        let mut applied = 0;
+        for set in sets {
+            applied += apply_to_file(connection, set)?;
+        }
+        Ok(Upgrade { applied, copy })
+    };
+    let deadline = clock.monotonic() + MAX_WAIT;
+    while clock.monotonic() < deadline {
+        match sqlite.write_many("migrate", write.clone()).await {
+            Err(StoreError::Busy(reason)) => tracing::warn!("the migration is waiting: {reason}"),
+            result => return result.map_err(|error| sqlite.explain(error)),
+        }
+        tokio::time::sleep(RETRY_PAUSE).await;
     }
-    let write = move |connection: &Connection| apply_to_file(connection, set);
-    let applied = sqlite.write("migrate", write).await;
-    applied.map_err(|error| sqlite.explain(error))
+    let blocker = format!("another process that writes to {}", sqlite.path().display());
+    Err(StoreError::MigrationBlocked(blocker))
 }
 
-/// Applies all missing steps in the current transaction.
-pub(super) fn apply_to_file(connection: &Connection, set: Migrations) -> Result<usize, StoreError> {
-    connection.execute_batch(&named(CREATE, set))?;
-    let missing = pending(set, set.sqlite, &read(connection, set)?)?;
-    for step in &missing {
-        run(connection, set, step)?;
-    }
-    Ok(missing.len())
+/// Copies the database. An earlier copy stays until the new one is complete. The caller holds the write lock.
+fn replace_copy(database: &Path, copy: &Path) -> Result<(), StoreError> {
+    let partial = copy.with_added_extension("partial");
+    let _exists_only_after_a_crash = fs::remove_file(&partial);
+    write_copy(database, &partial, copy).map_err(|error| {
+        let _may_not_exist = fs::remove_file(&partial);
+        StoreError::CopyFailed {
+            path: copy.to_owned(),
+            reason: error.to_string(),
+        }
+    })
 }
 
-fn run(connection: &Connection, set: Migrations, step: &Migration) -> Result<(), StoreError> {
-    connection.execute_batch(step.sql)?;
-    connection.execute(
-        &named(RECORD, set),
-        (step.version, step.name, step.checksum()),
-    )?;
+fn write_copy(database: &Path, partial: &Path, copy: &Path) -> Result<(), Box<dyn Error>> {
+    // Only the owner may read it, because it contains secrets.
+    let file = File::options()
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(partial)?;
+    // `VACUUM` cannot run in the caller's transaction.
+    let reader = Connection::open_with_flags(database, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
+    reader.execute(COPY, [partial.as_os_str().as_bytes()])?;
+    file.sync_all()?;
+    fs::rename(partial, copy)?;
+    if let Some(directory) = copy.parent() {
+        File::open(directory)?.sync_all()?;
+    }
     Ok(())
 }
 
-pub(super) async fn applied(sqlite: &Sqlite, set: Migrations) -> Result<Vec<Applied>, StoreError> {
-    let look = move |connection: &Connection| -> Result<Vec<Applied>, StoreError> {
+/// Applies a crate's missing steps in the current transaction.
+pub(super) fn apply_to_file(connection: &Connection, set: Migrations) -> Result<usize, StoreError> {
+    connection.execute_batch(&named(CREATE, set.component))?;
+    let pending = history(connection, &[set])?.pending(&[set], |set| set.sqlite)?;
+    for PendingMigration { component, step } in &pending {
+        connection.execute_batch(step.sql)?;
+        let row = (
+            step.version,
+            step.name,
+            step.checksum(),
+            Release::current().0,
+            Release::oldest_compatible().0,
+        );
+        connection.execute(&named(RECORD, component), row)?;
+    }
+    Ok(pending.len())
+}
+
+pub(super) fn history(
+    connection: &Connection,
+    sets: &[Migrations],
+) -> Result<MigrationHistory, StoreError> {
+    let mut applied = Vec::new();
+    for set in sets {
         let table = format!("stanchion_{}_migrations", set.component);
-        let found = connection
-            .query_row(EXISTS, [table], |_| Ok(()))
-            .optional()?;
-        if found.is_some() {
-            read(connection, set)
-        } else {
-            Ok(Vec::new())
+        if !connection.prepare(EXISTS)?.exists([table])? {
+            continue;
         }
-    };
-    sqlite.read("applied_migrations", look).await
-}
-
-fn read(connection: &Connection, set: Migrations) -> Result<Vec<Applied>, StoreError> {
-    let mut statement = connection.prepare(&named(APPLIED, set))?;
-    let rows = statement
-        .query_map([], |row| {
-            Ok(Applied {
-                version: row.get(0)?,
-                checksum: row.get(1)?,
-            })
-        })?
-        .collect::<Result<Vec<_>, _>>()?;
-    Ok(rows)
-}
-
-fn named(sql: &str, set: Migrations) -> String {
-    sql.replace("{component}", set.component)
+        let mut statement = connection.prepare(&named(APPLIED, set.component))?;
+        let mut rows = statement.query([])?;
+        while let Some(row) = rows.next()? {
+            let release = |column: &str| {
+                row.get(column)
+                    .map(Release)
+                    .map_err(|_| Incompatible::Unversioned)
+            };
+            applied.push(Applied {
+                component: set.component.to_owned(),
+                version: row.get("version")?,
+                checksum: row.get("checksum")?,
+                applied_by: release("applied_by")?,
+                min_release: release("min_release")?,
+            });
+        }
+    }
+    Ok(MigrationHistory(applied))
 }

@@ -7,6 +7,9 @@ BEGIN
             version bigint PRIMARY KEY,
             name text NOT NULL,
             checksum text NOT NULL,
+            -- The release that applied the step, and the oldest one that works with it.
+            applied_by text NOT NULL,
+            min_release text NOT NULL,
             applied_at timestamptz NOT NULL DEFAULT now()
         );
     END IF;

@@ -7,8 +7,8 @@ use futures_util::{FutureExt as _, StreamExt as _, TryStreamExt as _};
 use sqlx::pool::PoolConnection;
 use sqlx::postgres::{PgListener, PgPoolOptions, PgQueryResult, PgRow, PgStatement, PgTypeInfo};
 use sqlx::{
-    AssertSqlSafe, Either, Error, Execute, Executor, PgPool, Postgres as Pg, SqlSafeStr as _,
-    SqlStr, Transaction,
+    AssertSqlSafe, Either, Error, Execute, Executor, PgConnection, PgPool, Postgres as Pg,
+    SqlSafeStr as _, SqlStr, Transaction,
 };
 use stanchion_kernel::calls::{self, CallKind};
 
@@ -75,7 +75,7 @@ impl Pool {
         has_spare(&self.connections)
     }
 
-    pub(super) fn is_pooled(&self) -> bool {
+    pub(crate) fn is_pooled(&self) -> bool {
         self.begin.is_some()
     }
 
@@ -85,6 +85,11 @@ impl Pool {
             None => Inner::Direct(self.connect().await?),
             Some(_) => Inner::Pooled(self.begin().await?),
         }))
+    }
+
+    /// Takes a connection out of the pool for good, so that its session state cannot reach other work.
+    pub(crate) async fn detach(&self) -> Result<PgConnection, Error> {
+        Ok(self.connect().await?.detach())
     }
 
     pub(super) async fn begin(&self) -> Result<Transaction<'static, Pg>, Error> {

@@ -11,6 +11,7 @@ mod postgres;
 mod postgres_barrier;
 mod postgres_hints;
 mod postgres_history;
+mod postgres_migrations;
 mod postgres_pooler;
 mod postgres_promotion;
 mod sqlite;

@@ -1,13 +1,18 @@
-use stanchion_store::{MIGRATIONS, Migration, Migrations, Store, StoreError};
-use stanchion_testkit::assert_matches;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
 
-use crate::databases::{Guard, on_both};
+use rusqlite::Connection;
+use stanchion_store::{Incompatible, MIGRATIONS, Migration, Migrations, Store, StoreError};
+use stanchion_testkit::{assert_contains, assert_matches};
+
+use crate::databases::{Guard, backend, on_both, sqlite};
 
 on_both! {
     migrating_again_does_nothing
     the_error_for_an_old_schema_names_the_command
     a_changed_migration_is_rejected
     steps_of_a_newer_version_are_ignored
+    each_refusal_names_a_release_and_the_next_step
     concurrent_migrations_apply_each_step_once
 }
 
@@ -47,7 +52,8 @@ async fn the_error_for_an_old_schema_names_the_command(store: Store, _guard: Gua
         StoreError::SchemaTooOld {
             component: "shop",
             found: 0,
-            needed: 2
+            needed: 2,
+            ..
         }
     ));
     store.migrate(&[OLD]).await.unwrap();
@@ -77,7 +83,13 @@ async fn a_changed_migration_is_rejected(store: Store, _guard: Guard) {
         store.migrate(&[changed]).await.map(|_| ()),
         store.check_schema(&[changed]).await,
     ] {
-        assert_matches!(result, Err(StoreError::MigrationChanged { version: 1, .. }));
+        assert_matches!(
+            result,
+            Err(StoreError::Incompatible(Incompatible::Changed {
+                version: 1,
+                ..
+            }))
+        );
     }
 }
 
@@ -103,4 +115,97 @@ async fn concurrent_migrations_apply_each_step_once(_store: Store, guard: Guard)
         applied += task.await.unwrap();
     }
     assert_eq!(applied, 2);
+}
+
+async fn each_refusal_names_a_release_and_the_next_step(store: Store, guard: Guard) {
+    store.migrate(&[OLD]).await.unwrap();
+    for (change, expected) in [
+        (
+            "UPDATE {table} SET applied_by = '0.0.9'",
+            "run `stanchion migrate`, or keep using Stanchion 0.0.9",
+        ),
+        (
+            "INSERT INTO {table} (version, name, checksum, applied_by, min_release)
+             VALUES (3, '', '', '99.9.0', '99.8.0'), (4, '', '', '99.11.0', '99.10.0')",
+            "use Stanchion 99.10.0 or newer",
+        ),
+        (
+            "UPDATE {table} SET checksum = ''",
+            "Stanchion 0.0.9, whose migration 1 of `shop` is different",
+        ),
+        (
+            "UPDATE {table} SET applied_by = '0.0.9-dev'",
+            "`stanchion export`",
+        ),
+        (
+            "ALTER TABLE {table} RENAME COLUMN applied_by TO other",
+            "development build from before 0.1.0",
+        ),
+    ] {
+        if let Guard::File(file) = &guard {
+            file.execute(&change.replace("{table}", "stanchion_shop_migrations"));
+        } else {
+            let change =
+                sqlx::AssertSqlSafe(change.replace("{table}", "stanchion_shop.migrations"));
+            sqlx::query(change)
+                .execute(backend(&store).pool())
+                .await
+                .unwrap();
+        }
+        let error = store.check_schema(&[NEW]).await.unwrap_err();
+        assert_contains(&error.to_string(), expected);
+    }
+}
+
+/// Returns the schema version of `shop` and the number of rows in its first table.
+fn version_and_rows(path: &Path) -> (i64, i64) {
+    let query =
+        "SELECT max(version), (SELECT count(*) FROM shop_one) FROM stanchion_shop_migrations";
+    let file = Connection::open(path).unwrap();
+    file.query_row(query, [], |row| row.try_into()).unwrap()
+}
+
+#[tokio::test]
+async fn the_copy_of_a_sqlite_file_has_all_writes_from_before_the_upgrade_and_no_step_of_it() {
+    const BROKEN: Migrations = Migrations {
+        component: "broken",
+        sqlite: &[Migration {
+            sql: "nonsense",
+            ..ONE
+        }],
+        postgres: &[],
+    };
+    let (store, guard) = sqlite().await;
+    store.migrate(&[OLD]).await.unwrap();
+    let path = store.config().sqlite_path().unwrap().unwrap();
+    let old_server = Connection::open(&path).unwrap();
+    let mut insert = old_server
+        .prepare("INSERT INTO shop_one VALUES (1)")
+        .unwrap();
+    insert.execute([]).unwrap();
+    store.upgrade(&[NEW, BROKEN]).await.unwrap_err();
+    assert_eq!(version_and_rows(&path), (1, 1));
+
+    insert.execute([]).unwrap();
+    let copy = store.upgrade_copy_path().unwrap();
+    let partial = copy.with_added_extension("partial");
+    std::fs::write(&partial, "left by a crash").unwrap();
+    let other = guard.open_again().await;
+    let (first, second) = tokio::join!(store.upgrade(&[NEW]), other.upgrade(&[NEW]));
+    assert_eq!(first.unwrap().copy.xor(second.unwrap().copy).unwrap(), copy);
+    insert.execute([]).unwrap();
+    assert_eq!(version_and_rows(&path), (2, 3));
+    assert_eq!(version_and_rows(&copy), (1, 2));
+    assert_eq!(copy.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    assert!(!partial.exists());
+}
+
+#[tokio::test]
+async fn a_sqlite_file_is_not_upgraded_without_its_copy() {
+    let (store, _guard) = sqlite().await;
+    store.migrate(&[OLD]).await.unwrap();
+    std::fs::create_dir(store.upgrade_copy_path().unwrap()).unwrap();
+    let result = store.upgrade(&[NEW]).await;
+    assert_matches!(result, Err(StoreError::CopyFailed { .. }));
+    assert_eq!(store.pending_migrations(&[NEW]).await.unwrap().len(), 1);
 }

@@ -13,7 +13,7 @@ use crate::feed::{change, commit};
 pub(crate) const LISTENERS: &str = "SELECT count(*) FROM pg_stat_activity
     WHERE datname = current_database() AND query LIKE 'LISTEN%'";
 
-async fn pooled() -> (PgBouncer, Database, StoreConfig) {
+pub(crate) async fn pooled() -> (PgBouncer, Database, StoreConfig) {
     let server = Postgres::shared().await;
     let pooler = PgBouncer::start(server, 2).await;
     let database = server.empty_database().await;
