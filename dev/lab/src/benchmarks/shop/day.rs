@@ -15,6 +15,8 @@ use crate::report::Report;
 
 const CONNECTIONS: usize = 128;
 const FIRST_RATE: u32 = 400;
+/// Below this rate, a load has too few checkouts to judge them.
+const LOWEST_RATE: u32 = 50;
 const MAX_P99_MS: f64 = 100.0;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -75,7 +77,7 @@ impl<'a> Day<'a> {
         })
     }
 
-    /// Finds and reports the highest rate at which every action is fast enough; `None` if even the first rate is too high.
+    /// Finds and reports the highest rate at which every action is fast enough; `None` if even the lowest rate is too high.
     pub(crate) async fn highest_rate(
         &self,
         title: &str,
@@ -102,10 +104,14 @@ impl<'a> Day<'a> {
                 eprintln!("{rate}/s: {outcome:?}");
                 misses += 1;
             }
+            if misses == 2 && best.is_none() && rate > LOWEST_RATE {
+                rate /= 2;
+                misses = 0;
+            }
         }
         let measured = match best {
             Some(rate) => format!("{rate} actions/s"),
-            None => format!("below {FIRST_RATE} actions/s"),
+            None => format!("below {LOWEST_RATE} actions/s"),
         };
         let what = format!("{title}: shop day, highest rate with each p99 below 100 ms");
         report.note(&what, measured, beside);

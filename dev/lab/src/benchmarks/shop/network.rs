@@ -4,7 +4,7 @@ use anyhow::{Context as _, ensure};
 
 use super::day::Day;
 use super::journeys::{self, CONNECTIONS, ROUNDS};
-use super::{Shop, relay};
+use super::{ON_SALE, Shop, relay};
 use crate::cpu;
 use crate::peers::pgbench;
 use crate::peers::wrk::{self, Load, Plan};
@@ -14,6 +14,33 @@ use crate::summary::{Summary, median, ratio};
 
 const TITLE: &str = "PostgreSQL across a network";
 const FLEETS: [&str; 3] = ["one server", "two servers", "three servers"];
+
+/// What the clients buy, and how many of them there are.
+struct Traffic {
+    name: &'static str,
+    /// Number of SKUs that the carts choose from.
+    skus: usize,
+    /// Whether each server has [`CONNECTIONS`] of its own. Otherwise the servers divide them.
+    grows_with_servers: bool,
+}
+
+const TRAFFIC: [Traffic; 3] = [
+    Traffic {
+        name: "a cart of 3 SKUs",
+        skus: ON_SALE,
+        grows_with_servers: false,
+    },
+    Traffic {
+        name: "a cart of 3 of 30 bestsellers",
+        skus: 30,
+        grows_with_servers: false,
+    },
+    Traffic {
+        name: "a cart of 3 of 30 bestsellers, 64 clients per server",
+        skus: 30,
+        grows_with_servers: true,
+    },
+];
 
 pub(super) async fn day(shop: &mut Shop<'_>, report: &mut Report) -> anyhow::Result<()> {
     shop.stop_servers().await;
@@ -34,16 +61,23 @@ pub(super) async fn carts(shop: &mut Shop<'_>, report: &mut Report) -> anyhow::R
     for _ in FLEETS {
         shop.add_server(&url).await?;
     }
-    let _warm_up = load_all(shop, &shop.servers, 1)?;
+    for traffic in &TRAFFIC {
+        compare_fleets(shop, traffic, report)?;
+    }
+    reconnect_directly(shop).await
+}
+
+fn compare_fleets(shop: &Shop<'_>, traffic: &Traffic, report: &mut Report) -> anyhow::Result<()> {
+    let _warm_up = load_all(shop, &shop.servers, traffic, 1)?;
     let mut results = FLEETS.map(|_| Rounds::default());
     for _ in 0..ROUNDS {
         for (last, rounds) in results.iter_mut().enumerate() {
-            rounds.measure(shop, &shop.servers[..=last])?;
+            rounds.measure(shop, &shop.servers[..=last], traffic)?;
         }
     }
     let mut previous: Option<(&str, &Rounds)> = None;
     for (fleet, rounds) in FLEETS.into_iter().zip(&results) {
-        let what = format!("{TITLE}, {fleet}: a cart of 3 SKUs");
+        let what = format!("{TITLE}, {fleet}: {}", traffic.name);
         if let Some((smaller_fleet, before)) = previous {
             let ratio = ratio(&rounds.rates, &before.rates);
             // All processes share the CPUs, so the rate may fall as far as a cart's CPU time rises.
@@ -60,7 +94,7 @@ pub(super) async fn carts(shop: &mut Shop<'_>, report: &mut Report) -> anyhow::R
         }
         previous = Some((fleet, rounds));
     }
-    reconnect_directly(shop).await
+    Ok(())
 }
 
 /// Starts a proxy, reports the delay that it really adds, and returns the database's URL through it.
@@ -95,13 +129,18 @@ struct Rounds {
 }
 
 impl Rounds {
-    fn measure(&mut self, shop: &Shop<'_>, servers: &[Server]) -> anyhow::Result<()> {
+    fn measure(
+        &mut self,
+        shop: &Shop<'_>,
+        servers: &[Server],
+        traffic: &Traffic,
+    ) -> anyhow::Result<()> {
         let postgres = shop.bench.postgres.pid().context("PostgreSQL has ended")?;
         let in_servers = || -> f64 { servers.iter().map(|server| cpu::of(server.pid()).own).sum() };
         cpu::settle();
         let servers_before = in_servers();
         let postgres_before = cpu::of_family(postgres);
-        let loads = load_all(shop, servers, shop.bench.seconds)?;
+        let loads = load_all(shop, servers, traffic, shop.bench.seconds)?;
         let carts: f64 = loads.iter().map(|load| load.requests).sum();
         self.servers_us
             .push((in_servers() - servers_before) * 1e6 / carts);
@@ -131,10 +170,20 @@ impl Rounds {
     }
 }
 
-/// Sends carts to all of these servers at once, and divides the connections among them.
-fn load_all(shop: &Shop<'_>, servers: &[Server], seconds: u32) -> anyhow::Result<Vec<Load>> {
-    let script = journeys::script(&shop.on_sale, "cart")?;
-    let connections = CONNECTIONS / u32::try_from(servers.len())?;
+/// Sends carts to all of these servers at once.
+fn load_all(
+    shop: &Shop<'_>,
+    servers: &[Server],
+    traffic: &Traffic,
+    seconds: u32,
+) -> anyhow::Result<Vec<Load>> {
+    let variants = shop.on_sale.get(..traffic.skus).unwrap_or(&shop.on_sale);
+    let script = journeys::script(variants, "cart")?;
+    let connections = if traffic.grows_with_servers {
+        CONNECTIONS
+    } else {
+        CONNECTIONS / u32::try_from(servers.len())?
+    };
     std::thread::scope(|scope| {
         let mut clients = Vec::new();
         for server in servers {
