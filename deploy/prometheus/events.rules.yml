@@ -1,6 +1,6 @@
 # Alerts for sources and webhooks. Each one has a section in the chapter on operations. Every server exports these gauges, so the
 # rules never add them up. A pause raises only the last alert.
-# Replace `owner` with your team, and the host in `runbook_url` with that of your handbook (`mdbook build docs`).
+# Replace `owner` with your team, and the host in `runbook_url` with that of your handbook (`cargo xtask book`).
 groups:
   - name: stanchion-events
     rules:

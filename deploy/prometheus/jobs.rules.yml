@@ -1,5 +1,5 @@
 # Alerts for jobs. Every server exports the queue gauges for the whole database, so the rules use the maximum over all servers.
-# Replace `owner` with your team, and the host in `runbook_url` with that of your handbook (`mdbook build docs`).
+# Replace `owner` with your team, and the host in `runbook_url` with that of your handbook (`cargo xtask book`).
 groups:
   - name: stanchion-jobs
     rules:

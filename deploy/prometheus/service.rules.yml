@@ -1,5 +1,5 @@
 # Alerts for the service. Each one has a section in the chapter on operations.
-# Replace `owner` with your team, and the host in `runbook_url` with that of your handbook (`mdbook build docs`).
+# Replace `owner` with your team, and the host in `runbook_url` with that of your handbook (`cargo xtask book`).
 groups:
   - name: stanchion-service
     rules:
