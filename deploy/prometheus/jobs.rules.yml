@@ -9,7 +9,7 @@ groups:
         labels: {severity: page, owner: backend}
         annotations:
           summary: The oldest job of {{ $labels.queue }} has waited for {{ $value | humanizeDuration }}
-          runbook_url: https://stanchion.example/handbook/jobs.html#jobs-wait-too-long
+          runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-wait-too-long
 
       - alert: JobsNotProcessed
         expr: (max by (queue) (sum by (instance, queue) (stanchion_jobs_backlog)) > 0) unless (max by (queue) (sum by (instance, queue) (stanchion_jobs_in_flight)) > 0)
@@ -17,7 +17,7 @@ groups:
         labels: {severity: page, owner: backend}
         annotations:
           summary: "{{ $value }} jobs of {{ $labels.queue }} wait and none is running"
-          runbook_url: https://stanchion.example/handbook/jobs.html#jobs-wait-and-none-is-running
+          runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-wait-and-none-is-running
 
       - alert: JobsDeadLetters
         # increase() ignores the first value of a new counter, so the second expression covers it. The last one leaves invalid
@@ -26,7 +26,7 @@ groups:
         labels: {severity: ticket, owner: backend}
         annotations:
           summary: Jobs of {{ $labels.queue }} became dead letters ({{ $labels.reason }})
-          runbook_url: https://stanchion.example/handbook/jobs.html#dead-letters
+          runbook_url: https://stanchion.example/handbook/job-operations.html#dead-letters
 
       - alert: JobsRetrying
         # In the queue `images` some retries are normal, because a file waits for its product for up to a day.
@@ -35,7 +35,7 @@ groups:
         labels: {severity: ticket, owner: backend}
         annotations:
           summary: "{{ $value }} jobs of {{ $labels.queue }} wait for a retry"
-          runbook_url: https://stanchion.example/handbook/jobs.html#jobs-are-retried
+          runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-are-retried
 
       - alert: JobsDeadLettersRemain
         expr: max by (queue) (sum by (instance, queue) (stanchion_jobs_dead_letters)) > 0
@@ -43,7 +43,7 @@ groups:
         labels: {severity: ticket, owner: backend}
         annotations:
           summary: "{{ $value }} jobs of {{ $labels.queue }} are still dead letters"
-          runbook_url: https://stanchion.example/handbook/jobs.html#dead-letters
+          runbook_url: https://stanchion.example/handbook/job-operations.html#dead-letters
 
       - alert: JobsLeasesLost
         # increase() ignores the first value of a new counter, so the second expression covers it.
@@ -52,7 +52,7 @@ groups:
         labels: {severity: ticket, owner: backend}
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} leases of {{ $labels.queue }} expired within 10 minutes"
-          runbook_url: https://stanchion.example/handbook/jobs.html#leases-expire
+          runbook_url: https://stanchion.example/handbook/job-operations.html#leases-expire
 
       - alert: JobsParked
         expr: max by (queue) (sum by (instance, queue) (stanchion_jobs_parked)) > 0
@@ -60,14 +60,14 @@ groups:
         labels: {severity: ticket, owner: backend}
         annotations:
           summary: "{{ $value }} jobs of {{ $labels.queue }} are parked"
-          runbook_url: https://stanchion.example/handbook/jobs.html#jobs-are-parked
+          runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-are-parked
 
       - alert: JobsWorkersDie
         expr: sum by (instance) (increase(stanchion_jobs_worker_deaths_total[10m])) > 3
         labels: {severity: ticket, owner: backend}
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} worker processes of {{ $labels.instance }} died within 10 minutes"
-          runbook_url: https://stanchion.example/handbook/jobs.html#workers-die
+          runbook_url: https://stanchion.example/handbook/job-operations.html#workers-die
 
       - alert: JobsNoWorkers
         expr: (sum by (instance) (stanchion_jobs_workers{state="wanted"}) > 0) unless (sum by (instance) (stanchion_jobs_workers{state="running"}) > 0)
@@ -75,4 +75,4 @@ groups:
         labels: {severity: page, owner: backend}
         annotations:
           summary: "{{ $labels.instance }} wants {{ $value }} workers and none is running"
-          runbook_url: https://stanchion.example/handbook/jobs.html#workers-die
+          runbook_url: https://stanchion.example/handbook/job-operations.html#workers-die

@@ -38,7 +38,7 @@ tests:
           - exp_labels: {severity: page, owner: backend, queue: mail}
             exp_annotations:
               summary: The oldest job of mail has waited for 11m 0s
-              runbook_url: https://stanchion.example/handbook/jobs.html#jobs-wait-too-long
+              runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-wait-too-long
 
   - name: a backlog without running jobs raises an alert, and one running job ends it
     interval: 1m
@@ -58,7 +58,7 @@ tests:
           - exp_labels: {severity: page, owner: backend, queue: mail}
             exp_annotations:
               summary: 5 jobs of mail wait and none is running
-              runbook_url: https://stanchion.example/handbook/jobs.html#jobs-wait-and-none-is-running
+              runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-wait-and-none-is-running
       - {eval_time: 12m, alertname: JobsNotProcessed}
 
   - name: the first dead letter of a queue raises an alert, and a later one raises another
@@ -73,7 +73,7 @@ tests:
           - exp_labels: {severity: ticket, owner: backend, queue: mail, reason: permanent}
             exp_annotations: &permanent
               summary: Jobs of mail became dead letters (permanent)
-              runbook_url: https://stanchion.example/handbook/jobs.html#dead-letters
+              runbook_url: https://stanchion.example/handbook/job-operations.html#dead-letters
       - {eval_time: 30m, alertname: JobsDeadLetters}
       - eval_time: 50m
         alertname: JobsDeadLetters
@@ -93,7 +93,7 @@ tests:
           - exp_labels: {severity: ticket, owner: backend, queue: mail}
             exp_annotations:
               summary: 10 leases of mail expired within 10 minutes
-              runbook_url: https://stanchion.example/handbook/jobs.html#leases-expire
+              runbook_url: https://stanchion.example/handbook/job-operations.html#leases-expire
 
   - name: many lease losses at once raise an alert for ten minutes, even if they are the first ones
     interval: 1m
@@ -109,7 +109,7 @@ tests:
           - exp_labels: {severity: ticket, owner: backend, queue: mail}
             exp_annotations:
               summary: 100 leases of mail expired within 10 minutes
-              runbook_url: https://stanchion.example/handbook/jobs.html#leases-expire
+              runbook_url: https://stanchion.example/handbook/job-operations.html#leases-expire
       - {eval_time: 16m, alertname: JobsLeasesLost}
 
   - name: jobs that stay parked raise an alert
@@ -124,7 +124,7 @@ tests:
           - exp_labels: {severity: ticket, owner: backend, queue: mail}
             exp_annotations:
               summary: 2 jobs of mail are parked
-              runbook_url: https://stanchion.example/handbook/jobs.html#jobs-are-parked
+              runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-are-parked
 
   - name: repeated deaths of workers raise an alert, whatever the cause
     interval: 1m
@@ -138,7 +138,7 @@ tests:
           - exp_labels: {severity: ticket, owner: backend, instance: a}
             exp_annotations:
               summary: 5 worker processes of a died within 10 minutes
-              runbook_url: https://stanchion.example/handbook/jobs.html#workers-die
+              runbook_url: https://stanchion.example/handbook/job-operations.html#workers-die
 
   - name: a supervisor whose workers cannot start raises an alert
     interval: 1m
@@ -155,7 +155,7 @@ tests:
           - exp_labels: {severity: page, owner: backend, instance: a}
             exp_annotations:
               summary: a wants 2 workers and none is running
-              runbook_url: https://stanchion.example/handbook/jobs.html#workers-die
+              runbook_url: https://stanchion.example/handbook/job-operations.html#workers-die
 
   - name: jobs that wait for a retry raise an alert for their queue only
     interval: 4m
@@ -170,7 +170,7 @@ tests:
           - exp_labels: {severity: ticket, owner: backend, queue: mail}
             exp_annotations:
               summary: 2 jobs of mail wait for a retry
-              runbook_url: https://stanchion.example/handbook/jobs.html#jobs-are-retried
+              runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-are-retried
 
   - name: jobs that are still dead letters raise an alert for their queue only
     interval: 4m
@@ -185,7 +185,7 @@ tests:
           - exp_labels: {severity: ticket, owner: backend, queue: mail}
             exp_annotations:
               summary: 2 jobs of mail are still dead letters
-              runbook_url: https://stanchion.example/handbook/jobs.html#dead-letters
+              runbook_url: https://stanchion.example/handbook/job-operations.html#dead-letters
 
   - name: a few files that wait for their product raise no alert, and many do
     interval: 1m
@@ -200,7 +200,7 @@ tests:
           - exp_labels: {severity: ticket, owner: backend, queue: images}
             exp_annotations:
               summary: 101 jobs of images wait for a retry
-              runbook_url: https://stanchion.example/handbook/jobs.html#jobs-are-retried
+              runbook_url: https://stanchion.example/handbook/job-operations.html#jobs-are-retried
 
   - name: an undeliverable event raises the alert on dead letters, and an invalid message does not
     interval: 1m
@@ -214,4 +214,4 @@ tests:
           - exp_labels: {severity: ticket, owner: backend, queue: stanchion.events, reason: error}
             exp_annotations:
               summary: Jobs of stanchion.events became dead letters (error)
-              runbook_url: https://stanchion.example/handbook/jobs.html#dead-letters
+              runbook_url: https://stanchion.example/handbook/job-operations.html#dead-letters

@@ -7,7 +7,7 @@ use stanchion_web::auth::Scope;
 
 use crate::world::{Fetch as _, World};
 
-const HANDBOOK: &str = include_str!("../../../../docs/jobs.md");
+const HANDBOOK: &str = include_str!("../../../../docs/job-operations.md");
 
 /// Returns the part of KEDA's `ScaledObject` that this server is responsible for.
 fn metadata() -> Value {

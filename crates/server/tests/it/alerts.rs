@@ -15,7 +15,7 @@ use crate::work::{metrics_at, work};
 /// Rule files of `deploy/prometheus`, each with the chapter that contains its runbook.
 pub(crate) const FILES: [(&str, &str); 3] = [
     ("events", "operations"),
-    ("jobs", "jobs"),
+    ("jobs", "job-operations"),
     ("service", "operations"),
 ];
 
