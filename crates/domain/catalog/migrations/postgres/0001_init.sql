@@ -131,7 +131,7 @@ CREATE TABLE stanchion_catalog.former_prices (
 -- Only a manual update can repeat a time.
 CREATE FUNCTION stanchion_catalog.remember_prices() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-    INSERT INTO stanchion_catalog.former_prices
+    INSERT INTO stanchion_catalog.former_prices (variant_id, replaced_at, regular_price, sale_price, sale_starts_at, sale_ends_at)
     VALUES (old.id, new.updated_at, old.regular_price, old.sale_price, old.sale_starts_at, old.sale_ends_at) ON CONFLICT DO NOTHING;
     RETURN NULL;
 END
@@ -152,7 +152,8 @@ CREATE INDEX former_slugs_by_product ON stanchion_catalog.former_slugs (product_
 
 CREATE FUNCTION stanchion_catalog.remember_slug() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-    INSERT INTO stanchion_catalog.former_slugs VALUES (old.slug, old.id) ON CONFLICT (slug) DO UPDATE SET product_id = old.id;
+    INSERT INTO stanchion_catalog.former_slugs (slug, product_id)
+    VALUES (old.slug, old.id) ON CONFLICT (slug) DO UPDATE SET product_id = old.id;
     RETURN NULL;
 END
 $$;

@@ -132,7 +132,7 @@ AFTER UPDATE OF regular_price, sale_price, sale_starts_at_us, sale_ends_at_us ON
 WHEN (old.regular_price, old.sale_price, old.sale_starts_at_us, old.sale_ends_at_us)
     IS NOT (new.regular_price, new.sale_price, new.sale_starts_at_us, new.sale_ends_at_us)
 BEGIN
-    INSERT INTO stanchion_catalog_former_prices
+    INSERT INTO stanchion_catalog_former_prices (variant_id, replaced_at_us, regular_price, sale_price, sale_starts_at_us, sale_ends_at_us)
     VALUES (old.id, new.updated_at_us, old.regular_price, old.sale_price, old.sale_starts_at_us, old.sale_ends_at_us) ON CONFLICT DO NOTHING;
 END;
 
@@ -146,7 +146,8 @@ CREATE INDEX stanchion_catalog_former_slugs_by_product ON stanchion_catalog_form
 CREATE TRIGGER stanchion_catalog_slug_changed AFTER UPDATE OF slug ON stanchion_catalog_products
 WHEN old.slug IS NOT NULL AND old.slug IS NOT new.slug
 BEGIN
-    INSERT INTO stanchion_catalog_former_slugs VALUES (old.slug, old.id) ON CONFLICT (slug) DO UPDATE SET product_id = old.id;
+    INSERT INTO stanchion_catalog_former_slugs (slug, product_id)
+    VALUES (old.slug, old.id) ON CONFLICT (slug) DO UPDATE SET product_id = old.id;
 END;
 
 -- Index of the `categories` of undeleted products. The server writes it, because a trigger slows down every insert.
