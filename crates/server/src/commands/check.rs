@@ -11,6 +11,7 @@ use stanchion_events::Plan;
 use stanchion_kernel::settings::variables;
 use stanchion_limiter::backend::{FailoverStatus, Promise};
 use stanchion_limits_api::{BackendWord, buckets};
+use stanchion_shop::images::sandbox;
 use stanchion_shop::{ImageSettings, Redis};
 use stanchion_store::objects::{Objects, ObjectsError, place};
 use stanchion_store::{Backend, Store, StoreError};
@@ -57,6 +58,10 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
         print(shared_cache(&Redis::check(&redis).await))?;
     }
     check_media(session).await?;
+    match sandbox::check().await {
+        Ok(()) => print("# the image decoder has no access to files or the network")?,
+        Err(error) => print(format_args!("# {error:#}"))?,
+    }
     check_events(session).await?;
     let store = match database::connect(session, IfMissing::Fail).await {
         Ok(store) => store,
@@ -77,6 +82,15 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
     check_database(&store, session).await?;
     print(format_args!("# {}", durability(&store).await?))?;
     Ok(ExitCode::SUCCESS)
+}
+
+/// Warns if images will be decoded without a sandbox. Systems other than Linux never have one, and are only used for development.
+pub(super) async fn warn_without_sandbox() {
+    if cfg!(target_os = "linux")
+        && let Err(error) = sandbox::check().await
+    {
+        tracing::warn!("{error:#}");
+    }
 }
 
 /// Checks the secret, the schema and the privileges. An error means that `serve` does not start.

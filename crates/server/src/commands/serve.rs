@@ -77,6 +77,7 @@ async fn serve(
     }
     let mut opened = None;
     let start = async {
+        check::warn_without_sandbox().await;
         let store = database::create(session).await?;
         database::check_access(&store).await?;
         let role = listening.address.to_string();

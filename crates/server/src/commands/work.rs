@@ -15,7 +15,7 @@ use stanchion_web::{Draining, Host, HttpConfig, Listener, Module as _};
 use tokio_util::sync::CancellationToken;
 
 use super::signals::{SecondSignal, stop_during_start, stop_on_signals, survive_hangup};
-use super::{Session, print};
+use super::{Session, check, print};
 use crate::database;
 use crate::modules::{MIGRATIONS, job_kinds};
 use launcher::Launcher;
@@ -109,6 +109,7 @@ async fn start(
     stop: CancellationToken,
     opened: &mut Option<Host>,
 ) -> anyhow::Result<(Host, JobsApi, Shop)> {
+    check::warn_without_sandbox().await;
     let store = database::open(session).await?;
     database::check_access(&store).await?;
     let config = &session.config;

@@ -193,9 +193,7 @@ impl Images {
         }
         let put = async {
             for (file, key) in &files {
-                self.objects
-                    .put_file(key, &directory.path().join(&file.name))
-                    .await?;
+                self.objects.put(key, file.bytes.clone()).await?;
             }
             Ok::<(), ObjectsError>(())
         };
@@ -313,7 +311,7 @@ fn merge(renditions: &mut Vec<Rendition>, files: &[(RenderedFile, ObjectKey)], e
     renditions.extend(
         files
             .iter()
-            .map(|(file, key)| published(file.rendition, file.bytes, key)),
+            .map(|(file, key)| published(file.rendition, file.bytes.len() as u64, key)),
     );
     renditions.sort_by(|a, b| (&a.format, b.width).cmp(&(&b.format, a.width)));
 }

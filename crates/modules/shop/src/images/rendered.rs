@@ -125,7 +125,6 @@ impl Images {
         let mut renditions = Vec::new();
         let original = upload.hash;
         let directory = upload.directory.path();
-        let mut files = vec![(object_key(Key::Original(original))?, ORIGINAL.to_owned())];
         for &encoding in &self.settings.encodings {
             let recipe = self.settings.pipeline.recipe.clone();
             let task = RenderTask {
@@ -137,18 +136,20 @@ impl Images {
             let needed = upload.probed.memory_bytes.max(USUAL_MEMORY_BYTES);
             let reserved = self.renderings.reserve(IMPORT_QUEUE, needed).await;
             let render = sandbox::render(&self.settings, &task, directory);
-            for file in self.measured(encoding, render).await? {
-                let key = object_key(file.key())?;
-                renditions.push(published(file.rendition, file.bytes, &key));
-                files.push((key, file.name));
-            }
+            let files = self.measured(encoding, render).await?;
             drop(reserved);
-            // The next encoding uses the same file names.
-            for (key, name) in std::mem::take(&mut files) {
+            for file in files {
+                let key = object_key(file.key())?;
+                renditions.push(published(file.rendition, file.bytes.len() as u64, &key));
                 self.objects.stage(&key).await?;
-                self.objects.put_file(&key, &directory.join(name)).await?;
+                self.objects.put(&key, file.bytes).await?;
             }
         }
+        let key = object_key(Key::Original(original))?;
+        self.objects.stage(&key).await?;
+        self.objects
+            .put_file(&key, &directory.join(ORIGINAL))
+            .await?;
         let original = Original {
             source: Some(source),
             ..describe(original, upload.bytes, &upload.probed)

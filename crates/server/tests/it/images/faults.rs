@@ -83,6 +83,19 @@ async fn a_render_process_has_resource_limits_and_ends_with_its_worker() {
         let hard: u64 = hard.and_then(|hard| hard.parse().ok()).expect(&limits);
         assert!(hard <= bound, "{name}: {hard}");
     }
+    // In a container, the server has a filter too, which the process inherits.
+    let filters = |pid: u32| {
+        let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("a status");
+        let lines = status.lines().filter(|line| line.starts_with("Seccomp"));
+        lines.collect::<String>()
+    };
+    let inherited = filters(client.server.running.pid());
+    eventually("the process is in its sandbox", DEADLINE, || async {
+        filters(child) != inherited
+    })
+    .await;
+    let environment = fs::read_to_string(format!("/proc/{child}/environ")).expect("variables");
+    assert!(!environment.contains("STANCHION_"), "{environment}");
     client.server.running.sigkill();
     eventually("the render process has ended", DEADLINE, || async {
         !fs::exists(format!("/proc/{child}/stat")).is_ok_and(|is_there| is_there)

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::os::unix::process::ExitStatusExt as _;
-use std::path::Path;
 
 use jpeg_encoder::ColorType;
 use serde_json::{Value, json};
@@ -36,18 +35,17 @@ async fn render(name: &str, image: &[u8], encoding: &str) -> Value {
         // These variables are set by a worker, too.
         .env("MIMALLOC_ARENA_RESERVE", "32MiB")
         .env("MIMALLOC_PURGE_DELAY", "0");
-    let response: Value = serde_json::from_str(&succeed(process).await).expect("a response");
-    for rendition in response["rendered"].as_array().into_iter().flatten() {
-        let file = directory
-            .path()
-            .join(rendition["name"].as_str().expect("a name"));
-        assert_eq!(json!(length(&file)), rendition["bytes"], "{rendition}");
-    }
+    let output = succeed(process).await;
+    let (line, renditions) = output.split_once('\n').expect("a line");
+    let response: Value = serde_json::from_str(line).expect("a response");
+    let signature = if encoding == "jpeg" {
+        "JFIF\0"
+    } else {
+        "WEBPVP8"
+    };
+    let announced = response["rendered"].as_array().map_or(0, Vec::len);
+    assert_eq!(renditions.matches(signature).count(), announced, "{line}");
     response
-}
-
-fn length(file: &Path) -> u64 {
-    fs::metadata(file).expect("a file").len()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -2,9 +2,9 @@ use std::io::{self, Read as _, Write as _};
 
 use rustix::process::{Resource, Rlimit, setrlimit};
 use stanchion_jobs::fleet::die_with_parent;
-use stanchion_media::{ContentHash, ErrorClass, Extent, MediaError, Pipeline};
+use stanchion_media::{EncodedRendition, ErrorClass, Extent, MediaError, Pipeline};
 
-use super::{ORIGINAL, RenderedFile, Request, Response};
+use super::{ORIGINAL, Request, Response, seccomp};
 
 const MAX_REQUEST_BYTES: u64 = 64 << 10;
 const MAX_FILE_BYTES: u64 = 64 << 20;
@@ -18,7 +18,7 @@ const LEAST_BYTES: u64 = 200_000_000;
 
 /// Renders the image of a request on standard input, and writes the response to standard output.
 ///
-/// Limits the resources of the process first, so call it before other threads exist.
+/// The process loses its access to files and the network, so it can only exit afterwards.
 ///
 /// # Errors
 /// The request cannot be read, or the limits cannot be set.
@@ -29,18 +29,28 @@ pub fn run() -> io::Result<()> {
     let mut request = Vec::new();
     let mut input = io::stdin().take(MAX_REQUEST_BYTES);
     input.read_to_end(&mut request)?;
-    let request: Request = serde_json::from_slice(&request)
+    let request: Option<Request> = serde_json::from_slice(&request)
         .map_err(io::Error::from)
         .map_err(failed("cannot read the render request"))?;
+    let Some(request) = request else {
+        return seccomp::confine();
+    };
     let used_bytes = limit_resources(&request)
         .map_err(failed("cannot limit the resources of the render process"))?;
-    let response = match render(&request, used_bytes) {
-        Ok(files) => Response::Rendered(files),
+    let rendered = render(&request, used_bytes);
+    let response = match &rendered {
+        Ok(files) => {
+            let lengths = files.iter().map(|file| (file.rendition, file.bytes.len()));
+            Response::Rendered(lengths.collect())
+        }
         Err(error) if error.class() == ErrorClass::Internal => Response::Failed(error.to_string()),
         Err(error) => Response::Rejected(error.to_string()),
     };
     let mut out = io::stdout().lock();
-    out.write_all(&serde_json::to_vec(&response)?)?;
+    writeln!(out, "{}", serde_json::to_string(&response)?)?;
+    for file in rendered.unwrap_or_default() {
+        out.write_all(&file.bytes)?;
+    }
     out.flush()
 }
 
@@ -92,7 +102,7 @@ fn address_space() -> io::Result<u64> {
     Ok(0)
 }
 
-fn render(request: &Request, used_bytes: u64) -> Result<Vec<RenderedFile>, MediaError> {
+fn render(request: &Request, used_bytes: u64) -> Result<Vec<EncodedRendition>, MediaError> {
     let failed = |error: io::Error| MediaError::Failed {
         reason: error.to_string(),
     };
@@ -102,18 +112,13 @@ fn render(request: &Request, used_bytes: u64) -> Result<Vec<RenderedFile>, Media
     // Address space includes memory that is reserved and never used.
     let allowed = (2 * probed.memory_bytes).max(LEAST_BYTES);
     limit_memory(used_bytes, allowed.min(pipeline.limits.memory_bytes)).map_err(failed)?;
-    let mut files = Vec::new();
-    for rendered in pipeline.render(&original, request.encoding)? {
-        let name = format!("rendition-{}", files.len());
-        std::fs::write(&name, &rendered.bytes).map_err(failed)?;
-        files.push(RenderedFile {
-            rendition: rendered.rendition,
-            bytes: rendered.bytes.len() as u64,
-            hash: ContentHash::of(&rendered.bytes),
-            name,
-        });
+    // Servers and workers warn at their start if the sandbox is unsupported.
+    if let Err(error) = seccomp::confine()
+        && error.kind() != io::ErrorKind::Unsupported
+    {
+        return Err(failed(error));
     }
-    Ok(files)
+    pipeline.render(&original, request.encoding)
 }
 
 /// Reads the original, or one byte more than the limit if it is too large. The probe then rejects it.
