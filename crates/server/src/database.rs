@@ -71,7 +71,8 @@ pub(crate) async fn open_or_temporary(
         Err(error) if matches!(error.downcast_ref(), Some(StoreError::Missing(_))) => {}
         opened => return Ok((opened?, None)),
     }
-    let directory = TempDir::new().context("cannot create a temporary directory")?;
+    let parent = session.config.media.create_directory()?;
+    let directory = TempDir::new_in(parent).context("cannot create a temporary directory")?;
     let config = StoreConfig::new(format!("sqlite:{}/empty.db", directory.path().display()));
     let store = Store::open(config, session.clock.clone(), session.entropy.clone()).await?;
     session.close_at_end(&store);

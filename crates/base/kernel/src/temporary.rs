@@ -1,10 +1,30 @@
 //! Temporary files and directories beside their final path.
 
 use std::fs::{self, DirEntry, File, TryLockError};
+use std::io::{self, ErrorKind};
 use std::path::Path;
 
 /// Prefix of their names.
 pub const PREFIX: &str = ".stanchion-";
+
+/// Checks that this process may create files in `directory`, or create the directory if it is missing. Leaves nothing behind.
+///
+/// A full disk passes, because it is no mistake in the configuration, and a server can still serve reads.
+pub fn check_writable(directory: &Path) -> io::Result<()> {
+    let existing = directory.ancestors().find(|path| path.exists());
+    let created = tempfile::tempfile_in(existing.unwrap_or(Path::new(".")));
+    match created {
+        Err(error)
+            if !matches!(
+                error.kind(),
+                ErrorKind::StorageFull | ErrorKind::QuotaExceeded
+            ) =>
+        {
+            Err(error)
+        }
+        _ => Ok(()),
+    }
+}
 
 /// Locks a temporary file or directory, so that other processes do not delete it. The lock ends with the returned file.
 ///

@@ -51,6 +51,7 @@ impl Shop {
         let products = Products::new(host, &settings)?;
         let objects = settings.media.objects(&host.store)?;
         settings.media.create_directory()?;
+        settings.media.check_directory()?;
         let mut images = ImageSettings::new(&settings.media, jobs.settings().memory_mb << 20)?;
         // Slow hosts leave half of the worker to rendering.
         let half = jobs.settings().concurrency.div_ceil(2);

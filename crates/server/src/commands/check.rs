@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use stanchion_events::Plan;
 use stanchion_kernel::settings::variables;
+use stanchion_kernel::temporary;
 use stanchion_limiter::backend::{FailoverStatus, Promise};
 use stanchion_limits_api::{BackendWord, buckets};
 use stanchion_shop::images::sandbox;
@@ -66,6 +67,7 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
     let store = match database::connect(session, IfMissing::Fail).await {
         Ok(store) => store,
         Err(error) if is_missing(&error) => {
+            check_directories(session)?;
             let url = &session.config.database.url;
             print(format_args!(
                 "# {url} does not exist yet; `serve` creates it"
@@ -80,6 +82,7 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
         }
     }
     check_database(&store, session).await?;
+    check_directories(session)?;
     print(format_args!("# {}", durability(&store).await?))?;
     Ok(ExitCode::SUCCESS)
 }
@@ -133,6 +136,16 @@ async fn check_database(store: &Store, session: &Session) -> anyhow::Result<()> 
                 "# PostgreSQL's timeline cannot be read, so change feed consumers start over after every PostgreSQL restart",
             )?;
         }
+    }
+    Ok(())
+}
+
+/// Checks that `serve` can write to its local directories, or create them.
+fn check_directories(session: &Session) -> anyhow::Result<()> {
+    session.config.media.check_directory()?;
+    for (name, path) in session.config.directories() {
+        temporary::check_writable(&path)
+            .with_context(|| format!("cannot write to the {name} directory, {}", path.display()))?;
     }
     Ok(())
 }

@@ -66,6 +66,27 @@ async fn a_sqlite_file_in_a_read_only_directory_can_be_read() {
     assert_contains(&check, "the database is read-only");
 }
 
+#[tokio::test]
+async fn a_directory_that_cannot_be_written_is_reported_before_the_first_upload() {
+    let directory = directory_with_database().await;
+    let locked = directory.path().join("locked");
+    std::fs::create_dir(&locked).expect("a directory");
+    set_permissions(&locked, Permissions::from_mode(0o555)).expect("our own directory");
+    let process = || with_permissions(directory.path());
+    let check = ["serve", "--check"];
+    for command in [&check[..], &["serve", "--listen", "127.0.0.1:0"], &["work"]] {
+        let complaint = fail(process().env("TMPDIR", &locked).args(command)).await;
+        assert_contains(&complaint, "or set `media.directory`");
+    }
+    for (name, value) in [
+        ("STANCHION_DATABASE__URL", "sqlite:locked/new/shop.db"),
+        ("STANCHION_MEDIA__STORE", "file:locked/new"),
+    ] {
+        let complaint = fail(process().env(name, value).args(check)).await;
+        assert_contains(&complaint, "directory, ./locked/new");
+    }
+}
+
 /// Restarts a primary as a standby.
 async fn demote(postgres: &Postgres) {
     let signal = postgres.directory().join("data/standby.signal");

@@ -82,6 +82,17 @@ impl MediaSection {
         self.directory.clone().unwrap_or_else(std::env::temp_dir)
     }
 
+    /// Checks that temporary files can be created. In a read-only container, `/tmp` exists but accepts none.
+    pub fn check_directory(&self) -> anyhow::Result<()> {
+        let directory = self.directory();
+        stanchion_kernel::temporary::check_writable(&directory).with_context(|| {
+            format!(
+                "cannot create temporary files in {}; mount a writable volume there, or set `media.directory`",
+                directory.display()
+            )
+        })
+    }
+
     /// Creates the directory for temporary files.
     pub fn create_directory(&self) -> anyhow::Result<PathBuf> {
         let directory = self.directory();
