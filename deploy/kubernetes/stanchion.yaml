@@ -5,6 +5,11 @@
 #   kubectl create secret generic stanchion --from-file=database-url --from-file=auth-secret
 #   kubectl apply --filename deploy/kubernetes/stanchion.yaml
 #
+# If the database has a private certificate authority, as on RDS or with most PostgreSQL operators, add `--from-file=ca.pem` to the secret,
+# and `&sslrootcert=/etc/stanchion/ca.pem` to the URL. docs/deployment.md has the settings for Redis, brokers and S3.
+#
+# On OpenShift, delete `runAsUser`, `runAsGroup` and `fsGroup`, because the cluster assigns them.
+#
 # The pods reach the buckets with the workload identity of their service account; see docs/aws.md and docs/azure.md. Without one, put
 # AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into the optional secret `stanchion-environment`.
 apiVersion: v1

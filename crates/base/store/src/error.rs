@@ -232,6 +232,10 @@ fn describe(error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::UnexpectedEof => "the server closed the connection".to_owned(),
         kind if error.raw_os_error().is_some() => kind.to_string(),
+        // The TLS library's error type is private to the driver.
+        io::ErrorKind::InvalidData if error.to_string().contains("UnknownIssuer") => format!(
+            "{error}; if the database has a private certificate authority, name its PEM file with `sslrootcert` in the URL"
+        ),
         _ => error.to_string(),
     }
 }

@@ -101,6 +101,7 @@ async fn the_connection_is_encrypted_and_the_server_verified() {
         ("sslmode=require", "is encrypted, but NOT verified"),
         ("", "is encrypted, but NOT verified"),
         ("sslmode=verify-full", "UnknownIssuer"),
+        ("sslmode=verify-full", "with `sslrootcert` in the URL"),
         ("sslrootcert=system", "UnknownIssuer"),
         (&other_name, "not valid for name"),
     ] {
