@@ -30,7 +30,8 @@ FROM debian:bookworm-slim
 COPY --from=certificates /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=binary /out/stanchion /usr/local/bin/stanchion
 COPY --from=binary /out/LICENSE /out/THIRD-PARTY.txt /usr/share/doc/stanchion/
-RUN install -d --owner 10001 --group 10001 /var/lib/stanchion
+# OpenShift and `--user ID` run the container with another user id, which is in group 0.
+RUN install -d --owner 10001 --group 0 --mode 775 /var/lib/stanchion
 
 # A numeric id, so that an orchestrator can verify that it is not root.
 USER 10001:10001
@@ -39,7 +40,7 @@ VOLUME /var/lib/stanchion
 ENV STANCHION_SERVER__LISTEN=0.0.0.0:8080
 EXPOSE 8080
 STOPSIGNAL SIGTERM
-HEALTHCHECK --interval=10s --timeout=3s --start-period=10s --retries=3 \
-    CMD ["stanchion", "health"]
+HEALTHCHECK --interval=10s --timeout=5s --start-period=10s --retries=3 \
+    CMD ["stanchion", "health", "--pid", "1"]
 ENTRYPOINT ["stanchion"]
 CMD ["serve"]

@@ -52,12 +52,6 @@ services:
       - data:/var/lib/stanchion
     # Longer than the shutdown delay and the drain timeout of the server together.
     stop_grace_period: 40s
-    healthcheck:
-      test: ["CMD", "stanchion", "health"]
-      interval: 10s
-      timeout: 3s
-      start_period: 10s
-      retries: 3
 
 volumes:
   postgres:

@@ -12,6 +12,7 @@ use stanchion_kernel::settings::redact;
 use stanchion_ops::telemetry::Telemetry;
 use stanchion_shop::images::sandbox;
 
+use crate::commands::health::Target;
 use crate::commands::signals::until_signal;
 use crate::commands::{self, Session};
 use crate::config::{Config, Draft};
@@ -126,8 +127,7 @@ fn run_command(cli: Cli) -> anyhow::Result<ExitCode> {
     let result = runtime.block_on(async {
         // A health check has no logs. It reads the configuration only if it has no URL.
         if let Command::Health(arguments) = &cli.command {
-            let load = || load(cli.config.as_deref(), &cli.command);
-            return commands::health::run(arguments, load).await;
+            return commands::health::run(arguments, || health_target(&cli, arguments.pid)).await;
         }
         let session = Session::new(load(cli.config.as_deref(), &cli.command)?, cli.config);
         let telemetry = Telemetry::install(&session.config.telemetry, session.clock.clone())?;
@@ -169,7 +169,7 @@ async fn dispatch(
         Command::Events(arguments) => commands::events::run(arguments, session).await,
         Command::Export(arguments) => commands::export::run(arguments, session).await,
         Command::Health(arguments) => {
-            commands::health::run(&arguments, || Ok(session.config.clone())).await
+            commands::health::run(&arguments, || Ok(Target::Server(session.config.clone()))).await
         }
         Command::Import(arguments) => commands::import::run(arguments, session).await,
         Command::Investigate(arguments) => commands::investigate::run(arguments, session).await,
@@ -184,6 +184,27 @@ async fn dispatch(
         Command::Work(arguments) => commands::work::run(arguments, session, telemetry).await,
     };
     session.acknowledge(result).await
+}
+
+/// Finds out how to check the process `pid`. Without one, or if it is another program such as a shell, the configured server is checked.
+fn health_target(own: &Cli, pid: Option<u32>) -> anyhow::Result<Target> {
+    let other = pid.map(command_line).transpose()?.flatten();
+    let cli = other.as_ref().unwrap_or(own);
+    let config = || load(cli.config.as_deref(), &cli.command);
+    Ok(match &cli.command {
+        Command::Health(_) | Command::Serve(_) => Target::Server(config()?),
+        Command::Work(arguments) => Target::Worker(config()?, arguments.metrics_listen),
+        _ => Target::Task,
+    })
+}
+
+/// Parses the command line of another process. It may start with an init program, as in `docker-init -- stanchion work`.
+fn command_line(pid: u32) -> anyhow::Result<Option<Cli>> {
+    let path = format!("/proc/{pid}/cmdline");
+    let line = std::fs::read_to_string(&path).with_context(|| format!("cannot read {path}"))?;
+    let words = line.split_terminator('\0');
+    let words = words.skip_while(|word| !word.ends_with("stanchion"));
+    Ok(Cli::try_parse_from(words).ok())
 }
 
 /// Loads the configuration from the file, the environment and the flags.

@@ -39,7 +39,7 @@ pub(crate) struct Arguments {
     max: Option<u32>,
     /// Address of /metrics, /healthz and /readyz; a supervisor's workers use the ports after this one
     #[arg(long, value_name = "ADDRESS:PORT")]
-    metrics_listen: Option<SocketAddr>,
+    pub(crate) metrics_listen: Option<SocketAddr>,
     /// Process id of the supervisor
     #[arg(long, hide = true, value_name = "PID", conflicts_with = "max")]
     supervisor: Option<u32>,

@@ -142,3 +142,28 @@ async fn contradictory_arguments_are_rejected() {
     assert_contains(&help, "Example: stanchion work --min 1 --max 8");
     assert_lacks(&help, "--supervisor");
 }
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn the_health_check_follows_the_command_line_of_a_process() {
+    let site = Site::new().migrated().await;
+    let health = |running: &Running| site.command(&["health", "--pid", &running.pid().to_string()]);
+    for (command, option) in [("serve", "--listen"), ("work", "--metrics-listen")] {
+        let address = format!("127.0.0.1:{}", stanchion_testkit::free_port());
+        let running = site.command(&[command, option, &address]).start();
+        running.wait_for_line("/metrics", DEADLINE).await;
+        succeed(health(&running)).await;
+        running.pause().await;
+        let check = health(&running).args(["--timeout-ms", "100"]);
+        assert_contains(&crate::process::fail(check).await, &address);
+        running.resume();
+        terminate(&running).await;
+    }
+
+    let worker = site.command(&["work"]).start();
+    worker.wait_for_line("Stanchion worker", DEADLINE).await;
+    succeed(health(&worker)).await;
+    let check = health(&worker).env("STANCHION_DATABASE__URL", "sqlite:lost.db");
+    assert_contains(&crate::process::fail(check).await, "lost.db");
+    terminate(&worker).await;
+}
