@@ -30,7 +30,7 @@ jobs:
     steps:
       - run: apt-get update && apt-get install --yes --no-install-recommends build-essential ca-certificates curl git procps python3-venv
       - uses: actions/checkout@v5
-        # The upgrade test needs the previous tag.
+        # The upgrade test builds the previous release's commit.
         with: {fetch-depth: 0, persist-credentials: false}
       - run: git config --system safe.directory "$PWD"
       - uses: dtolnay/rust-toolchain@1.95.0

@@ -6,6 +6,7 @@ mod backup;
 mod check;
 mod cleanup;
 mod commands;
+mod compatibility;
 mod config;
 mod connections;
 mod crashes;

@@ -10,7 +10,6 @@ mod generators;
 mod haproxy;
 mod interface;
 mod p95_chapter;
-mod previous;
 mod prometheus;
 mod promtool;
 mod spreadsheet;

@@ -1,0 +1,75 @@
+//! This build as the old server of a rollout: the next release changes the database while it runs.
+
+use serde_json::Value;
+use stanchion_testkit::in_repository;
+
+use super::script::{split_word, steps};
+use super::shop::{Shop, current_scripts, read_text, serve, stop};
+use crate::site::Site;
+
+#[tokio::test]
+async fn every_route_survives_new_columns_on_sqlite() {
+    survive_new_columns(Site::new()).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn every_route_survives_new_columns_on_postgres() {
+    survive_new_columns(Site::on_postgres().await).await;
+}
+
+async fn survive_new_columns(site: Site) {
+    let shop = Shop::current(site).await;
+    let api_key = shop.install().await;
+    // With few connections, the second round uses the statements that the first one has prepared.
+    let command = shop
+        .command()
+        .env("STANCHION_DATABASE__MAX_CONNECTIONS", "2");
+    let server = serve(command, &api_key).await;
+    let mut variables = shop.fill(&server, 1).await;
+    shop.run("finish.txt", &server, &mut variables).await;
+
+    for table in shop.tables().await {
+        let alter =
+            format!("ALTER TABLE {table} ADD COLUMN added_later text NOT NULL DEFAULT 'new'");
+        shop.site.execute(&alter).await;
+    }
+    let mut variables = shop.fill(&server, 2).await;
+    shop.run("later_release.txt", &server, &mut variables).await;
+    shop.run("finish.txt", &server, &mut variables).await;
+    stop(&server).await;
+
+    // A rollback starts the old release on the new schema.
+    stop(&serve(shop.command(), &api_key).await).await;
+}
+
+#[test]
+fn the_sample_shop_calls_every_route() {
+    let scripts = ["fill.txt", "finish.txt"].map(|name| read_text(&current_scripts().join(name)));
+    let steps = steps(&scripts.concat());
+    let document = read_text(&in_repository("docs/openapi.json"));
+    let document: Value = serde_json::from_str(&document).expect("JSON");
+    let mut missing = Vec::new();
+    for (route, operations) in document["paths"].as_object().expect("paths") {
+        for method in operations.as_object().expect("operations").keys() {
+            if !steps.iter().any(|step| calls(step, method, route)) {
+                missing.push(format!("{method} {route}"));
+            }
+        }
+    }
+    assert!(
+        missing.is_empty(),
+        "add {missing:?} to fill.txt or finish.txt in compatibility/shop"
+    );
+}
+
+/// Whether a step calls a route such as `/v1/stock/{sku}`.
+fn calls(step: &str, method: &str, route: &str) -> bool {
+    let (verb, rest) = split_word(step.trim_start_matches("until "));
+    let (target, _body) = split_word(rest);
+    let (path, _query) = target.split_once('?').unwrap_or((target, ""));
+    let mut segments = route.split('/').zip(path.split('/'));
+    verb.eq_ignore_ascii_case(method)
+        && route.matches('/').count() == path.matches('/').count()
+        && segments.all(|(wanted, given)| wanted == given || wanted.starts_with('{'))
+}
