@@ -1,6 +1,7 @@
 //! Development tasks of the workspace, each a subcommand of `cargo xtask`.
 
 mod book;
+mod compatibility;
 mod deny;
 mod dist;
 mod fuzz;
@@ -56,6 +57,10 @@ enum Task {
     Lab(lab::Options),
     /// Update docs/openapi.json from the handlers, and the clients from it
     Openapi,
+    /// Check docs/openapi.json for changes that break the clients of a release
+    Breaking,
+    /// Record this commit as a release, with a sample shop for the upgrade tests; needs PostgreSQL
+    Freeze,
     /// Generate the messages of the gRPC service from `messages.proto`
     Protobuf,
     /// Run the long versions of tests and benchmarks
@@ -78,6 +83,8 @@ fn main() -> ExitCode {
         Task::Walk(options) => walk::run(&options),
         Task::Lab(options) => lab::run(&options),
         Task::Openapi => openapi::run(),
+        Task::Breaking => compatibility::find_breaking_changes(),
+        Task::Freeze => compatibility::freeze(),
         Task::Protobuf => protobuf::run(),
         Task::Soak(options) => soak::run(&options),
         Task::Fuzz(options) => fuzz::run(&options),

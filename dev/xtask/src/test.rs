@@ -9,7 +9,7 @@ use std::process::{Child, Command};
 
 use anyhow::Context as _;
 
-pub(crate) use self::needs::{ASSEMBLER, CARGO_DENY, GENERATORS, add_to, conda_tool};
+pub(crate) use self::needs::{ASSEMBLER, CARGO_DENY, GENERATORS, add_to, conda_tool, go_tool};
 use crate::metadata::Metadata;
 use crate::shell;
 

@@ -210,6 +210,23 @@ pub(crate) fn conda_tool(name: &str, version: &str, tools: &Path) -> anyhow::Res
     Ok(Command::new(prefix.join("bin").join(name)))
 }
 
+/// Returns a command for a tool in `PATH`, or else builds it into `tools` from the Go module `PATH@VERSION`.
+pub(crate) fn go_tool(name: &str, module: &str, tools: &Path) -> anyhow::Result<Command> {
+    if is_in_path(name) {
+        return Ok(Command::new(name));
+    }
+    let directory = tools.join(name);
+    brokers::provide_directory(&directory, module, || {
+        // Debian's Go is too old.
+        let compiler = tools.join("go-compiler");
+        brokers::provide_conda(&compiler, "go-nocgo=1.26")?;
+        let mut go = Command::new(compiler.join("bin/go"));
+        go.env("GOBIN", &directory).env_remove("GOROOT");
+        shell::run(go.env("CGO_ENABLED", "0").args(["install", module]))
+    })?;
+    Ok(Command::new(directory.join(name)))
+}
+
 /// Path at which Maven stores an artifact. It contains the version, so that a new version is downloaded.
 fn jar(artifact: &str, tools: &Path) -> PathBuf {
     let (_group, name) = artifact.split_once(':').unwrap_or_default();

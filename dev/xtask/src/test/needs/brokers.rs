@@ -61,7 +61,7 @@ pub(super) fn provide_jars(name: &str, project: &str, tools: &Path) -> anyhow::R
 
 /// Installs into a new directory, unless it has a complete installation of this `version`. A file marks the completion, because a conda
 /// environment cannot be renamed afterwards.
-fn provide_directory(
+pub(super) fn provide_directory(
     directory: &Path,
     version: &str,
     install: impl FnOnce() -> anyhow::Result<()>,
