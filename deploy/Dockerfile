@@ -1,6 +1,7 @@
 # In the root of the repository:      docker build --file deploy/Dockerfile --tag stanchion .
 # In an unpacked release archive:     docker build --file deploy/Dockerfile --tag stanchion --build-arg BINARY=archive .
 ARG BINARY=source
+ARG BASE=docker.io/library/debian:bookworm-slim
 
 FROM rust:1.95-bookworm AS source
 WORKDIR /build
@@ -22,10 +23,10 @@ COPY stanchion LICENSE THIRD-PARTY.txt /out/
 
 FROM ${BINARY} AS binary
 
-FROM debian:bookworm-slim AS certificates
+FROM ${BASE} AS certificates
 RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates
 
-FROM debian:bookworm-slim
+FROM ${BASE}
 # The image contains the base system, the root certificates and one binary.
 COPY --from=certificates /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=binary /out/stanchion /usr/local/bin/stanchion
