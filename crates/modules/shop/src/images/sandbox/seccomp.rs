@@ -117,7 +117,7 @@ mod tests {
                     ("UDP", UdpSocket::bind("127.0.0.1:0").is_ok()),
                     ("Unix socket", UnixDatagram::unbound().is_ok()),
                     ("signal", test_kill_process(parent).is_ok()),
-                    ("process", Command::new("true").status().is_ok()),
+                    ("process", Command::new("sh").output().is_ok()),
                 ] {
                     assert_eq!(has_succeeded, expected, "{attempt}");
                 }
