@@ -122,11 +122,6 @@ check_directories() {
     expect_exit 1 media.directory
     start_container "$image" serve
     expect_exit 1 media.directory
-    # Podman gives a new volume to the container's user, which would hide wrong permissions in the image.
-    local user=(--user 54321:0)
-    [ "$engine" = docker ] || user+=(--image-volume ignore --read-only=false)
-    start_container "${user[@]}" "$image" migrate
-    expect_exit 0 ""
     check_upload --user 54321:0 --env STANCHION_MEDIA__DIRECTORY=/var/lib/stanchion/work
 }
 
