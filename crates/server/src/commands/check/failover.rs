@@ -106,7 +106,7 @@ mod tests {
     fn each_mode_states_its_seconds_without_admission() {
         let mut section = LimiterSection {
             backend: BackendWord::Redis,
-            sentinel: Some("limits".to_owned()),
+            redis_sentinel: Some("limits".to_owned()),
             ..LimiterSection::default()
         };
         let fenced = costs(&section, Some(Duration::from_secs(2)));
