@@ -35,7 +35,10 @@ END
 choose_base() {
     base=$base_image
     image=stanchion:$version
-    "$engine" pull "$base" && return
+    # Podman files an import under localhost/, and may report a successful pull when it finds that.
+    if "$engine" pull "$base" && [[ $("$engine" image inspect --format '{{.RepoTags}}' "$base") != *localhost/* ]]; then
+        return
+    fi
     base=$local_base
     image=localhost/stanchion-check:never-publish
     "$engine" image inspect "$base" > /dev/null 2>&1 && return

@@ -1,7 +1,7 @@
 # In the root of the repository:      docker build --file deploy/Dockerfile --tag stanchion .
 # In an unpacked release archive:     docker build --file deploy/Dockerfile --tag stanchion --build-arg BINARY=archive .
 ARG BINARY=source
-ARG BASE=docker.io/library/debian:bookworm-slim
+ARG BASE=debian:bookworm-slim
 
 FROM rust:1.95-bookworm AS source
 WORKDIR /build
