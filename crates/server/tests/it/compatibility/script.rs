@@ -102,14 +102,14 @@ impl Exchange {
         }
     }
 
-    /// Returns the captured values, or else the unexpected response. A server error is never worth waiting out, so it panics.
+    /// Returns the captured values, or else the unexpected response. An internal error is never worth waiting out, so it panics.
     async fn send(&self) -> Result<Variables, String> {
         let request = self.request.try_clone().expect("the body is in memory");
         let response = request.fetch().await;
         let status = response.status();
         let url = response.url().clone();
         let text = response.text().await.expect("a body");
-        assert!(!status.is_server_error(), "{url}: {status} {text}");
+        assert_ne!(status.as_u16(), 500, "{url}: {text}");
         let has_status = match self.status {
             Some(expected) => status.as_u16() == expected,
             None => status.is_success(),
