@@ -29,6 +29,8 @@ const LINKED: [&str; 2] = ["docs", "examples"];
 const CLEANUP: &str = "trap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n";
 /// Line between the outputs of two blocks.
 const SEPARATOR: &str = "-- end of the block --";
+/// Waits up to two minutes for the search index. A new server takes requests before it has one, and responds to searches with 503.
+const AWAIT_INDEX: &str = "curl -fsS --retry 120 --retry-max-time 120 \"$BASE/v1/search\"\n";
 /// Commands against the demo server.
 const SERVICE: &str = include_str!("../walk/service.sh");
 /// Commands that start servers and workers themselves.
@@ -53,6 +55,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
     let metadata = Metadata::load()?;
     let walk = Walk::prepare(options, &metadata)?;
     let server = Server::start(&metadata.target_directory, &walk.binary, &walk.empty)?;
+    walk.script("the wait for the search index", AWAIT_INDEX, &server, "1")?;
     for page in pages()? {
         walk.page(&page, &server)?;
     }
