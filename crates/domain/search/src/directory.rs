@@ -111,6 +111,8 @@ impl Directory for Unsynced {
     }
 
     fn delete(&self, path: &Path) -> Result<(), DeleteError> {
+        // Tantivy remembers every file that it has ever mapped, and only this call makes it forget the closed ones.
+        self.mapped.get_cache_info();
         self.mapped.delete(path)
     }
 
@@ -153,5 +155,25 @@ impl Write for UnsyncedFile {
 impl TerminatingWrite for UnsyncedFile {
     fn terminate_ref(&mut self, _: AntiCallToken) -> io::Result<()> {
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn deleted_files_leave_nothing_in_memory() {
+        let temporary = tempfile::tempdir().unwrap();
+        let directory = open(temporary.path().to_owned()).unwrap();
+        let memory = allocation_counter::measure(|| {
+            for number in 0..1_000 {
+                let path = PathBuf::from(format!("{number}.idx"));
+                directory.atomic_write(&path, b"segment").unwrap();
+                directory.open_read(&path).unwrap();
+                directory.delete(&path).unwrap();
+            }
+        });
+        assert!(memory.bytes_current < 1_000, "{memory:?}");
     }
 }
