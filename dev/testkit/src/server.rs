@@ -27,10 +27,12 @@ impl Server {
     /// If the process prints no greeting.
     pub async fn start(process: Process) -> Self {
         let running = process.start();
-        let greeting = running.wait_for_line("Stanchion ", DEADLINE).await;
-        let base = greeting.rsplit(' ').next().expect("a URL");
-        let base = base.replace("0.0.0.0", "127.0.0.1");
         running.wait_for_line("database   ", DEADLINE).await;
+        // Only standard output, because a warning in the log can name a release of Stanchion too.
+        let stdout = running.stdout();
+        let greeting = stdout.lines().find(|line| line.contains("Stanchion "));
+        let base = greeting.and_then(|line| line.rsplit(' ').next());
+        let base = base.expect("a URL").replace("0.0.0.0", "127.0.0.1");
         Self { running, base }
     }
 

@@ -34,14 +34,8 @@ pub(crate) fn serve(directory: &Path) -> Process {
 impl Server {
     /// Starts `process` and waits until it has printed its address.
     pub(crate) async fn start(process: Process) -> Self {
-        let mut process = stanchion_testkit::Server::start(process).await;
-        // A warning in the log can name a release of Stanchion before the greeting does.
-        let stdout = process.running.stdout();
-        let greeting = stdout.lines().find(|line| line.contains("Stanchion "));
-        let base = greeting.and_then(|line| line.rsplit(' ').next());
-        process.base = base.expect("a URL").replace("0.0.0.0", "127.0.0.1");
         Self {
-            process,
+            process: stanchion_testkit::Server::start(process).await,
             key: String::new(),
             client: http_client(),
         }
