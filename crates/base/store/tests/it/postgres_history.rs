@@ -145,26 +145,29 @@ async fn transaction_ids_that_postgres_uses_again_after_a_crash_hide_no_change()
     let store = migrated(&server.url()).await;
     commit(&store, vec![change("before", 1)]).await;
     let mut tail = store.tail("test", Start::Now).await.unwrap();
-    for _ in 0..20 {
-        let mut tx = store.begin().await.unwrap();
-        append(&mut tx, vec![change("rolled back", 1)]).await;
-        tx.rollback().await.unwrap();
+    // PostgreSQL forgets the ids only if it has not written its log since the rollbacks, and no setting rules that out.
+    for crash in 1..=5 {
+        for _ in 0..20 {
+            let mut tx = store.begin().await.unwrap();
+            append(&mut tx, vec![change("rolled back", 1)]).await;
+            tx.rollback().await.unwrap();
+        }
+        let used = next_id(&server).await;
+        assert_eq!(delivered(&mut tail).await, []);
+        server.sigkill().await;
+        server.start_again().await;
+        reconnected(&store).await;
+        assert!(!tail.poll().await.unwrap().lagged);
+        commit(&store, vec![change("after", crash)]).await;
+        assert_eq!(delivered(&mut tail).await, expected(&[("after", crash)]));
+        let newest = server
+            .psql("SELECT max(xid::text::bigint) FROM stanchion_store.feed")
+            .await;
+        if newest.trim().parse::<u64>().unwrap() < used {
+            return;
+        }
     }
-    let used = next_id(&server).await;
-    assert_eq!(delivered(&mut tail).await, []);
-    server.sigkill().await;
-    server.start_again().await;
-    reconnected(&store).await;
-    assert!(!tail.poll().await.unwrap().lagged);
-    commit(&store, vec![change("after", 1)]).await;
-    let reused = server
-        .psql("SELECT max(xid::text::bigint) FROM stanchion_store.feed")
-        .await;
-    assert!(
-        reused.trim().parse::<u64>().unwrap() < used,
-        "{reused}, {used}"
-    );
-    assert_eq!(delivered(&mut tail).await, expected(&[("after", 1)]));
+    panic!("PostgreSQL has used no transaction id again");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
