@@ -104,6 +104,8 @@ pub(super) struct Bench {
     data: Data,
     directory: TempDir,
     seconds: u32,
+    /// Environment variables for every server.
+    settings: &'static [(&'static str, &'static str)],
 }
 
 /// Servers with a catalog and stock. There is one server, except in the measurements across a network.
@@ -131,7 +133,7 @@ struct Product {
 }
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
-    let bench = Bench::new(&options.workload).await?;
+    let bench = Bench::new(&options.workload, &[]).await?;
     let variants = bench.data.variants()?;
     let report = &mut Report::new(&format!("Everyday work with {variants} variants"));
     for database in Database::ALL {
@@ -169,7 +171,10 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
 }
 
 impl Bench {
-    pub(super) async fn new(workload: &Workload) -> anyhow::Result<Self> {
+    pub(super) async fn new(
+        workload: &Workload,
+        settings: &'static [(&'static str, &'static str)],
+    ) -> anyhow::Result<Self> {
         let directory = tempfile::tempdir()?;
         Ok(Self {
             binary: Binary::build()?,
@@ -181,6 +186,7 @@ impl Bench {
             )?,
             directory,
             seconds: workload.seconds,
+            settings,
         })
     }
 
@@ -247,6 +253,7 @@ impl Shop<'_> {
             ("STANCHION_DATABASE__URL", url),
             ("STANCHION_SEARCH__DIRECTORY", &index.to_string_lossy()),
         ];
+        let variables = [&variables, self.bench.settings].concat();
         let binary = &self.bench.binary;
         let server = binary
             .serve_with(&self.storage.url, &[], &variables)

@@ -19,6 +19,8 @@ use crate::report::Report;
 use crate::summary::median;
 
 const SAMPLES: u32 = 60;
+/// The default of 30 minutes would still be filling in the second third of the run, which looks like a leak.
+const SETTINGS: &[(&str, &str)] = &[("STANCHION_INCIDENT__WINDOW_MINUTES", "10")];
 const MIB: f64 = 1024.0 * 1024.0;
 const COLORS: [RGBColor; 2] = [RGBColor(31, 119, 180), RGBColor(255, 127, 14)];
 
@@ -92,7 +94,7 @@ const SERIES: [Series; 6] = [
 ];
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
-    let bench = Bench::new(&options.workload).await?;
+    let bench = Bench::new(&options.workload, SETTINGS).await?;
     let report = &mut Report::new("Soak test");
     let mut shops = Vec::new();
     for (index, database) in Database::ALL.into_iter().enumerate() {
