@@ -80,13 +80,10 @@ async fn empty_tables(shop: &Shop) -> Vec<String> {
     shop.query(&queries.join(" UNION ALL ")).await
 }
 
-/// Adds a release to the repository. It replaces its own candidate, as 0.1.0 replaces 0.1.0-dev.
+/// Adds a release to the repository.
 fn save(release: &Release, shops: &Path) {
-    let version = release.version.trim_end_matches("-dev");
-    let candidate = in_repository(format!("compatibility/releases/{version}-dev"));
-    if candidate.exists() {
-        fs::remove_dir_all(candidate).expect("the repository is writable");
-    }
+    let version = &release.version;
+    assert!(!version.ends_with("-dev"), "{version} is not a release");
     let directory = release.path("");
     assert!(
         !directory.exists(),

@@ -55,7 +55,7 @@ impl Release {
     }
 
     fn version_numbers(&self) -> Vec<u32> {
-        let parts = self.version.split(['.', '-']);
+        let parts = self.version.split('.');
         parts.map_while(|part| part.parse().ok()).collect()
     }
 
