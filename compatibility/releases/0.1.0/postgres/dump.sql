@@ -2001,66 +2001,66 @@ ALTER TABLE stanchion_web.migrations OWNER TO postgres;
 -- Data for Name: categories; Type: TABLE DATA; Schema: stanchion_catalog; Owner: postgres
 --
 
-INSERT INTO stanchion_catalog.categories VALUES ('camping-1', 'Camping 1', 'camping-1', NULL, 0, 'Für draußen', 'Tents and more', NULL, true, NULL, NULL, '2026-12-31 23:04:46.589931+00');
+INSERT INTO stanchion_catalog.categories VALUES ('camping-1', 'Camping 1', 'camping-1', NULL, 0, 'Für draußen', 'Tents and more', NULL, true, NULL, NULL, '2027-01-01 03:20:08.83588+00');
 
 
 --
 -- Data for Name: former_prices; Type: TABLE DATA; Schema: stanchion_catalog; Owner: postgres
 --
 
-INSERT INTO stanchion_catalog.former_prices VALUES ('01a2ce59-4942-7319-89de-f6ce8f13e71a', '2026-12-31 23:04:51.728997+00', 13900, 12900, '2020-01-01 00:00:00+00', '2100-01-01 00:00:00+00');
+INSERT INTO stanchion_catalog.former_prices VALUES ('01a2cf43-11b1-71d2-9d71-0c369b12dee4', '2027-01-01 03:20:09.056263+00', 13900, 12900, '2020-01-01 00:00:00+00', '2100-01-01 00:00:00+00');
 
 
 --
 -- Data for Name: former_slugs; Type: TABLE DATA; Schema: stanchion_catalog; Owner: postgres
 --
 
-INSERT INTO stanchion_catalog.former_slugs VALUES ('old-tent-1', '01a2ce59-4942-7319-89de-f6cd9bda250d');
+INSERT INTO stanchion_catalog.former_slugs VALUES ('old-tent-1', '01a2cf43-11b1-71d2-9d71-0c36792011d2');
 
 
 --
 -- Data for Name: image_lists; Type: TABLE DATA; Schema: stanchion_catalog; Owner: postgres
 --
 
-INSERT INTO stanchion_catalog.image_lists VALUES ('01a2ce59-612e-77d2-bfbd-f688bc4aaa1e', '[]', '{}');
+INSERT INTO stanchion_catalog.image_lists VALUES ('01a2cf43-13a0-73a4-ac54-26225688b1c2', '[]', '{}');
 
 
 --
 -- Data for Name: images; Type: TABLE DATA; Schema: stanchion_catalog; Owner: postgres
 --
 
-INSERT INTO stanchion_catalog.images VALUES ('01a2ce59-7b38-7386-a365-34bbbf4b1ee7', '01a2ce59-4942-7319-89de-f6cd9bda250d', 0, 'ready', '\xf8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7', 'image/png', 90, 32, 32, '[{"url": "/media/r-1c713f6c4e2615f07cd6c3805f71d956255b9e53c3b03bd2912b5459554b35b6.jpg", "bytes": 306, "width": 32, "format": "jpeg", "height": 32}, {"url": "/media/r-ea192c99190cd8a80fe119283c999dcee3b9a011cd78c486348c3a798d67629d.webp", "bytes": 58, "width": 32, "format": "webp", "height": 32}]', '2026-12-31 23:05:00.209028+00', 'Zelt', NULL, false, NULL);
-INSERT INTO stanchion_catalog.images VALUES ('01a2ce59-e5da-70cc-a474-b32b2f240bf8', '01a2ce59-4942-7319-89de-f6cd9bda250d', 1, 'pending', '\x87053a87474975cc8460d4fedda0d6ce6d6194132b4db9f871d39bbb0c8b8057', 'image/png', 90, 32, 32, '[]', '2026-12-31 23:05:27.630677+00', NULL, NULL, false, NULL);
+INSERT INTO stanchion_catalog.images VALUES ('01a2cf43-14da-7385-a071-978f1040ed0d', '01a2cf43-11b1-71d2-9d71-0c36792011d2', 0, 'ready', '\xf8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7', 'image/png', 90, 32, 32, '[{"url": "/media/r-698f9c9f7e138ccf23035dbb67175709150a677991d5ca7830a6de92e314ff7b.jpg", "bytes": 290, "width": 32, "format": "jpeg", "height": 32}, {"url": "/media/r-ea192c99190cd8a80fe119283c999dcee3b9a011cd78c486348c3a798d67629d.webp", "bytes": 58, "width": 32, "format": "webp", "height": 32}]', '2027-01-01 03:20:09.679678+00', 'Zelt', NULL, false, NULL);
+INSERT INTO stanchion_catalog.images VALUES ('01a2cf43-1dd4-72b9-bb1a-0cd12e52fdef', '01a2cf43-11b1-71d2-9d71-0c36792011d2', 1, 'pending', '\x87053a87474975cc8460d4fedda0d6ce6d6194132b4db9f871d39bbb0c8b8057', 'image/png', 90, 32, 32, '[]', '2027-01-01 03:20:11.983075+00', NULL, NULL, false, NULL);
 
 
 --
 -- Data for Name: memberships; Type: TABLE DATA; Schema: stanchion_catalog; Owner: postgres
 --
 
-INSERT INTO stanchion_catalog.memberships VALUES ('camping-1', 'active', '01a2ce59-4942-7319-89de-f6cd9bda250d');
+INSERT INTO stanchion_catalog.memberships VALUES ('camping-1', 'active', '01a2cf43-11b1-71d2-9d71-0c36792011d2');
 
 
 --
 -- Data for Name: migrations; Type: TABLE DATA; Schema: stanchion_catalog; Owner: postgres
 --
 
-INSERT INTO stanchion_catalog.migrations VALUES (1, 'init', '8f81d1838df2699db62063c9ce4d8b7a6a8ea74e3ac58494b1aebd50b17083c5', '0.1.0-dev', '0.1.0', '2026-12-31 23:04:21.67185+00');
+INSERT INTO stanchion_catalog.migrations VALUES (1, 'init', '8f81d1838df2699db62063c9ce4d8b7a6a8ea74e3ac58494b1aebd50b17083c5', '0.1.0', '0.1.0', '2027-01-01 03:20:04.771187+00');
 
 
 --
 -- Data for Name: products; Type: TABLE DATA; Schema: stanchion_catalog; Owner: postgres
 --
 
-INSERT INTO stanchion_catalog.products VALUES ('01a2ce59-612e-77d2-bfbd-f688bc4aaa1e', 'lamp-1', 'active', 'active', 0, 1, '2026-12-31 23:04:54.177716+00', '2026-12-31 23:04:54.177716+00', 1, '2026-12-31 23:04:54.177716+00', NULL, 'Lamp', 'lamp', NULL, NULL, NULL, NULL, NULL, NULL, NULL, '', NULL);
-INSERT INTO stanchion_catalog.products VALUES ('01a2ce59-66d0-7028-a629-0c1e06e96ae9', 'kit-1', 'active', 'active', 0, 1, '2026-12-31 23:04:55.931894+00', '2026-12-31 23:04:55.931894+00', 1, '2026-12-31 23:04:55.931894+00', NULL, 'Kit', 'kit', NULL, NULL, NULL, NULL, NULL, NULL, NULL, '', NULL);
-INSERT INTO stanchion_catalog.products VALUES ('01a2ce59-4942-7319-89de-f6cd9bda250d', 'tent-1', 'active', 'active', 0, 8, '2026-12-31 23:04:47.72423+00', '2026-12-31 23:05:28.074922+00', 3, '2026-12-31 23:04:53.284614+00', NULL, 'Tent für zwei', 'tent fur zwei', '["camping-1"]', '[{"name":"Size","values":["Small","Large"]}]', '{"color":"moss"}', '{"supplier":"Nord"}', NULL, NULL, NULL, '', NULL);
+INSERT INTO stanchion_catalog.products VALUES ('01a2cf43-13a0-73a4-ac54-26225688b1c2', 'lamp-1', 'active', 'active', 0, 1, '2027-01-01 03:20:09.388916+00', '2027-01-01 03:20:09.388916+00', 1, '2027-01-01 03:20:09.388916+00', NULL, 'Lamp', 'lamp', NULL, NULL, NULL, NULL, NULL, NULL, NULL, '', NULL);
+INSERT INTO stanchion_catalog.products VALUES ('01a2cf43-13c7-71f7-8e1d-64d57fb91334', 'kit-1', 'active', 'active', 0, 1, '2027-01-01 03:20:09.422832+00', '2027-01-01 03:20:09.422832+00', 1, '2027-01-01 03:20:09.422832+00', NULL, 'Kit', 'kit', NULL, NULL, NULL, NULL, NULL, NULL, NULL, '', NULL);
+INSERT INTO stanchion_catalog.products VALUES ('01a2cf43-11b1-71d2-9d71-0c36792011d2', 'tent-1', 'active', 'active', 0, 8, '2027-01-01 03:20:08.90134+00', '2027-01-01 03:20:11.996856+00', 3, '2027-01-01 03:20:09.168926+00', NULL, 'Tent für zwei', 'tent fur zwei', '["camping-1"]', '[{"name":"Size","values":["Small","Large"]}]', '{"color":"moss"}', '{"supplier":"Nord"}', NULL, NULL, NULL, '', NULL);
 
 
 --
 -- Data for Name: search_misses; Type: TABLE DATA; Schema: stanchion_catalog; Owner: postgres
 --
 
-INSERT INTO stanchion_catalog.search_misses VALUES ('yurt', '[]', 3, '2026-12-31 23:05:35.497871+00');
+INSERT INTO stanchion_catalog.search_misses VALUES ('yurt', '[]', 3, '2027-01-01 03:20:12.437731+00');
 
 
 --
@@ -2081,60 +2081,60 @@ INSERT INTO stanchion_catalog.synonyms VALUES (1, 1, '[["tent","shelter"]]');
 -- Data for Name: variants; Type: TABLE DATA; Schema: stanchion_catalog; Owner: postgres
 --
 
-INSERT INTO stanchion_catalog.variants VALUES ('01a2ce59-4942-7319-89de-f6ce8f13e71a', '01a2ce59-4942-7319-89de-f6cd9bda250d', 'TENT-1', 1, true, true, NULL, NULL, 14900, 12900, '2020-01-01 00:00:00+00', '2100-01-01 00:00:00+00', 7100, 'EUR', NULL, DEFAULT, DEFAULT, 2, '2026-12-31 23:04:47.72423+00', '2026-12-31 23:04:51.728997+00', '{"Size":"Small"}', NULL, NULL, NULL, NULL, NULL, '');
-INSERT INTO stanchion_catalog.variants VALUES ('01a2ce59-4942-7319-89de-f6cf4fc5a5fa', '01a2ce59-4942-7319-89de-f6cd9bda250d', 'LARGE-1', 2, true, true, NULL, NULL, 19900, NULL, NULL, NULL, NULL, 'EUR', NULL, DEFAULT, DEFAULT, 3, '2026-12-31 23:04:47.72423+00', '2026-12-31 23:04:53.284614+00', '{"Size":"Large"}', NULL, NULL, NULL, NULL, NULL, '');
-INSERT INTO stanchion_catalog.variants VALUES ('01a2ce59-61cc-742b-acc9-0af77d192e8b', '01a2ce59-612e-77d2-bfbd-f688bc4aaa1e', 'LAMP-1', 1, true, true, NULL, NULL, 2900, NULL, NULL, NULL, NULL, 'EUR', NULL, DEFAULT, DEFAULT, 1, '2026-12-31 23:04:54.177716+00', '2026-12-31 23:04:54.177716+00', NULL, NULL, NULL, NULL, NULL, NULL, '');
-INSERT INTO stanchion_catalog.variants VALUES ('01a2ce59-66d0-7028-a629-0c1e76182cc8', '01a2ce59-66d0-7028-a629-0c1e06e96ae9', 'KIT-1', 1, true, true, NULL, NULL, 4900, NULL, NULL, NULL, NULL, 'EUR', NULL, DEFAULT, DEFAULT, 1, '2026-12-31 23:04:55.931894+00', '2026-12-31 23:04:55.931894+00', NULL, '[{"sku":"LAMP-1","quantity":2}]', NULL, NULL, NULL, NULL, '');
+INSERT INTO stanchion_catalog.variants VALUES ('01a2cf43-11b1-71d2-9d71-0c369b12dee4', '01a2cf43-11b1-71d2-9d71-0c36792011d2', 'TENT-1', 1, true, true, NULL, NULL, 14900, 12900, '2020-01-01 00:00:00+00', '2100-01-01 00:00:00+00', 7100, 'EUR', NULL, DEFAULT, DEFAULT, 2, '2027-01-01 03:20:08.90134+00', '2027-01-01 03:20:09.056263+00', '{"Size":"Small"}', NULL, NULL, NULL, NULL, NULL, '');
+INSERT INTO stanchion_catalog.variants VALUES ('01a2cf43-11b1-71d2-9d71-0c36e97bf058', '01a2cf43-11b1-71d2-9d71-0c36792011d2', 'LARGE-1', 2, true, true, NULL, NULL, 19900, NULL, NULL, NULL, NULL, 'EUR', NULL, DEFAULT, DEFAULT, 3, '2027-01-01 03:20:08.90134+00', '2027-01-01 03:20:09.168926+00', '{"Size":"Large"}', NULL, NULL, NULL, NULL, NULL, '');
+INSERT INTO stanchion_catalog.variants VALUES ('01a2cf43-13ab-77d5-8290-2ad72e2ba76d', '01a2cf43-13a0-73a4-ac54-26225688b1c2', 'LAMP-1', 1, true, true, NULL, NULL, 2900, NULL, NULL, NULL, NULL, 'EUR', NULL, DEFAULT, DEFAULT, 1, '2027-01-01 03:20:09.388916+00', '2027-01-01 03:20:09.388916+00', NULL, NULL, NULL, NULL, NULL, NULL, '');
+INSERT INTO stanchion_catalog.variants VALUES ('01a2cf43-13c7-71f7-8e1d-64d6708da9dc', '01a2cf43-13c7-71f7-8e1d-64d57fb91334', 'KIT-1', 1, true, true, NULL, NULL, 4900, NULL, NULL, NULL, NULL, 'EUR', NULL, DEFAULT, DEFAULT, 1, '2027-01-01 03:20:09.422832+00', '2027-01-01 03:20:09.422832+00', NULL, '[{"sku":"LAMP-1","quantity":2}]', NULL, NULL, NULL, NULL, '');
 
 
 --
 -- Data for Name: views; Type: TABLE DATA; Schema: stanchion_catalog; Owner: postgres
 --
 
-INSERT INTO stanchion_catalog.views VALUES ('01a2ce59-4942-7319-89de-f6cd9bda250d', 20818, 1);
+INSERT INTO stanchion_catalog.views VALUES ('01a2cf43-11b1-71d2-9d71-0c36792011d2', 20819, 1);
 
 
 --
 -- Data for Name: attempts; Type: TABLE DATA; Schema: stanchion_events; Owner: postgres
 --
 
-INSERT INTO stanchion_events.attempts VALUES ('erp-1', '01a2ce59-33f1-7459-84ad-945ec15ac469', 12, '[{"time":"2026-12-31T23:05:22.578244Z","event_id":"2504c9a3cdbb0224-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":76,"error":null,"response":""},{"time":"2026-12-31T23:05:12.840205Z","event_id":"2504c9a3cdbb0224-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":4867,"error":null,"response":""},{"time":"2026-12-31T23:05:09.752238Z","event_id":"2504c9a3cdbb0224-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":347,"error":null,"response":""},{"time":"2026-12-31T23:05:07.949757Z","event_id":"2504c9a3cdbb0224-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":213,"error":null,"response":""},{"time":"2026-12-31T23:05:07.479266Z","event_id":"2504c9a3cdbb0224-21","event_type":"image.ready","subject":"01a2ce59-7b38-7386-a365-34bbbf4b1ee7","status":200,"duration_ms":239,"error":null,"response":""},{"time":"2026-12-31T23:05:06.246161Z","event_id":"2504c9a3cdbb0224-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":31,"error":null,"response":""},{"time":"2026-12-31T23:05:04.651622Z","event_id":"2504c9a3cdbb0224-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":24,"error":null,"response":""},{"time":"2026-12-31T23:05:02.461244Z","event_id":"2504c9a3cdbb0224-17","event_type":"image.ready","subject":"01a2ce59-7b38-7386-a365-34bbbf4b1ee7","status":200,"duration_ms":1946,"error":null,"response":""},{"time":"2026-12-31T23:04:57.506422Z","event_id":"2504c9a3cdbb0224-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":129,"error":null,"response":""},{"time":"2026-12-31T23:04:53.253947Z","event_id":"2504c9a3cdbb0224-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":30,"error":null,"response":""},{"time":"2026-12-31T23:04:50.890762Z","event_id":"2504c9a3cdbb0224-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":124,"error":null,"response":""},{"time":"2026-12-31T23:04:49.484250Z","event_id":"2504c9a3cdbb0224-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":67,"error":null,"response":""},{"time":"2026-12-31T23:04:47.971474Z","event_id":"2504c9a3cdbb0224-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":222,"error":null,"response":""},{"time":"2026-12-31T23:04:47.667280Z","event_id":"2504c9a3cdbb0224-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":6,"error":null,"response":""},{"time":"2026-12-31T23:04:44.630835Z","event_id":"test-01a2ce59-3d56-7531-a1f6-985a5d63d2a0","event_type":"webhook.test","subject":"erp-1","status":200,"duration_ms":460,"error":null,"response":""}]');
+INSERT INTO stanchion_events.attempts VALUES ('erp-1', '01a2cf43-10d6-7736-940d-a8f636bdb70a', 5, '[{"time":"2027-01-01T03:20:11.910716Z","event_id":"a1db655c7f797b3e-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":3,"error":null,"response":""},{"time":"2027-01-01T03:20:10.890574Z","event_id":"a1db655c7f797b3e-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":11,"error":null,"response":""},{"time":"2027-01-01T03:20:10.498156Z","event_id":"a1db655c7f797b3e-21","event_type":"image.ready","subject":"01a2cf43-14da-7385-a071-978f1040ed0d","status":200,"duration_ms":219,"error":null,"response":""},{"time":"2027-01-01T03:20:09.976214Z","event_id":"a1db655c7f797b3e-17","event_type":"image.ready","subject":"01a2cf43-14da-7385-a071-978f1040ed0d","status":200,"duration_ms":18,"error":null,"response":""},{"time":"2027-01-01T03:20:09.871599Z","event_id":"a1db655c7f797b3e-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":13,"error":null,"response":""},{"time":"2027-01-01T03:20:09.335479Z","event_id":"a1db655c7f797b3e-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":15,"error":null,"response":""},{"time":"2027-01-01T03:20:08.865296Z","event_id":"a1db655c7f797b3e-3","event_type":"category.created","subject":"camping-1","status":400,"duration_ms":4,"error":null,"response":""},{"time":"2027-01-01T03:20:08.755213Z","event_id":"test-01a2cf43-1132-73f0-8ae6-f55c0679610a","event_type":"webhook.test","subject":"erp-1","status":200,"duration_ms":8,"error":null,"response":""}]');
 
 
 --
 -- Data for Name: failed_events; Type: TABLE DATA; Schema: stanchion_events; Owner: postgres
 --
 
-INSERT INTO stanchion_events.failed_events VALUES ('erp-1', '2504c9a3cdbb0224-3', 'category.created', 'camping-1', '{"data":{"key":"camping-1","version":1798758286589931},"datacontenttype":"application/json","id":"2504c9a3cdbb0224-3","source":"/stanchion","specversion":"1.0","subject":"camping-1","time":"2026-12-31T23:04:47.642140Z","type":"category.created"}', 'the endpoint responded with 400', 0, '2026-12-31 23:05:06.571424+00', '2026-12-31 23:05:30.245003+00');
+INSERT INTO stanchion_events.failed_events VALUES ('erp-1', 'a1db655c7f797b3e-3', 'category.created', 'camping-1', '{"data":{"key":"camping-1","version":1798773608835880},"datacontenttype":"application/json","id":"a1db655c7f797b3e-3","source":"/stanchion","specversion":"1.0","subject":"camping-1","time":"2027-01-01T03:20:08.859018Z","type":"category.created"}', 'the endpoint responded with 400', 0, '2027-01-01 03:20:11.91597+00', '2027-01-01 03:20:11.91597+00');
 
 
 --
 -- Data for Name: migrations; Type: TABLE DATA; Schema: stanchion_events; Owner: postgres
 --
 
-INSERT INTO stanchion_events.migrations VALUES (1, 'init', '382c9508189ac1dc3920473caeac41dbf8bbec1458a6267f31fec5628a0b770f', '0.1.0-dev', '0.1.0', '2026-12-31 23:04:24.181244+00');
+INSERT INTO stanchion_events.migrations VALUES (1, 'init', '382c9508189ac1dc3920473caeac41dbf8bbec1458a6267f31fec5628a0b770f', '0.1.0', '0.1.0', '2027-01-01 03:20:05.789858+00');
 
 
 --
 -- Data for Name: webhooks; Type: TABLE DATA; Schema: stanchion_events; Owner: postgres
 --
 
-INSERT INTO stanchion_events.webhooks VALUES ('erp-1', '01a2ce59-33f1-7459-84ad-945ec15ac469', '{"types":["category.created","category.updated","category.deleted","image.ready","image.failed","image.deleted","feed.gap"],"window":8,"created_by":"key:01a2ce58-ff4f-74da-b263-de4a208a27fc","updated_by":"key:01a2ce58-ff4f-74da-b263-de4a208a27fc","url_set_by":"key:01a2ce58-ff4f-74da-b263-de4a208a27fc","secret_set_by":"key:01a2ce58-ff4f-74da-b263-de4a208a27fc","reveals_drafts":true,"origin":"http://127.0.0.1:33317","has_headers":false,"sealed":"9Gf9W+GzyYfiaeuWI8XNqy29HgEHTTzv4YLxOs02vYxpiH0mVUcBqRGhSTOow1xO930xYphA5dd+y5Sp8vVluCjqDwWPz3iBkuM/eqDzCKVhEQ0M0HnVreD2H871LI5N5+XXlg6sBj1/2Mtpd+InlZM9heRAgCCuKql6ATiBbcZvEFHb39mDbI1fwSdEBokR/GbyrVShC3QQenPwAKs5IQ4Kug9Ql4eKzw=="}', '01a2ce59-ee6a-77e1-9e2a-b20e835f6823', NULL, '{"cursor":{"position":{"incarnation":2667478584678613540,"seen":{"snapshot":"913:913:","newest":{"seq":30,"at_us":1798758328131300}},"reading":null},"gap":null},"connection":"connected","last_error":{"time":"2026-12-31T23:05:06.277643Z","message":"the endpoint responded with 400"}}', 'serve-31989-6474fa13', 1, '2026-12-31 23:05:29.507314+00');
+INSERT INTO stanchion_events.webhooks VALUES ('erp-1', '01a2cf43-10d6-7736-940d-a8f636bdb70a', '{"types":["category.created","category.updated","category.deleted","image.ready","image.failed","image.deleted","feed.gap"],"window":8,"created_by":"key:01a2cf43-084a-70d3-b337-360e62d54d5a","updated_by":"key:01a2cf43-084a-70d3-b337-360e62d54d5a","url_set_by":"key:01a2cf43-084a-70d3-b337-360e62d54d5a","secret_set_by":"key:01a2cf43-084a-70d3-b337-360e62d54d5a","reveals_drafts":true,"origin":"http://127.0.0.1:39929","has_headers":false,"sealed":"qnWA+xT4WdW9YQL5+svRRLyGN7ocmO9E+8dfVPHtwl88SYqw+SKkX2k8QUpcsezxg1CPPpSxmTnzadlGVSZjdqtKlH2D+qWw7TGXyTOmQJXTyMUhfK/6ateczqs+XaYhkpL96SVBnaVf5tCK1qlBGVXwLcaMBzV/XSmTHMEUwlPleICfll6ivdu0MTPb0BePclL4IRB0CXvFePYApP9uJ4jmd0mh/46iXQ=="}', '01a2cf43-1e3f-7203-b143-f36b19ffac1b', NULL, '{"cursor":{"position":{"incarnation":11663027107956095806,"seen":{"snapshot":"850:850:","newest":{"seq":30,"at_us":1798773612000080}},"reading":null},"gap":null},"connection":"failing","last_error":{"time":"2027-01-01T03:20:11.913987Z","message":"the endpoint responded with 400"}}', 'serve-20473-da0e31c0', 1, '2027-01-01 03:20:12.068572+00');
 
 
 --
 -- Data for Name: entries; Type: TABLE DATA; Schema: stanchion_guard; Owner: postgres
 --
 
-INSERT INTO stanchion_guard.entries VALUES ('01a2ce59-9524-7072-80ce-88d3d513301e', 'switch:queue.renditions', '{"id":"01a2ce59-9524-7072-80ce-88d3d513301e","at":"2026-12-31T23:05:07.108818Z","server":"sample-shop/127.0.0.1:35041","action":{"set":["queue.renditions",false]},"origin":{"credential":"key:01a2ce58-ff4f-74da-b263-de4a208a27fc","author":null,"reason":null}}', '2126-12-07 23:05:07.111536+00');
-INSERT INTO stanchion_guard.entries VALUES ('01a2ce59-ec42-7207-99ce-a04339e8dac1', 'switch:webhook.erp-1', '{"id":"01a2ce59-ec42-7207-99ce-a04339e8dac1","at":"2026-12-31T23:05:29.410364Z","server":"sample-shop/127.0.0.1:35041","action":{"set":["webhook.erp-1",false]},"origin":{"credential":"key:01a2ce58-ff4f-74da-b263-de4a208a27fc","author":null,"reason":null}}', '2126-12-07 23:05:29.507526+00');
+INSERT INTO stanchion_guard.entries VALUES ('01a2cf43-16c0-7423-951a-ad13d71ec55a', 'switch:queue.renditions', '{"id":"01a2cf43-16c0-7423-951a-ad13d71ec55a","at":"2027-01-01T03:20:10.176357Z","server":"sample-shop/127.0.0.1:46099","action":{"set":["queue.renditions",false]},"origin":{"credential":"key:01a2cf43-084a-70d3-b337-360e62d54d5a","author":null,"reason":null}}', '2126-12-08 03:20:10.190099+00');
+INSERT INTO stanchion_guard.entries VALUES ('01a2cf43-1e1e-71ba-9dcf-b2ca25cf5c7c', 'switch:webhook.erp-1', '{"id":"01a2cf43-1e1e-71ba-9dcf-b2ca25cf5c7c","at":"2027-01-01T03:20:12.062202Z","server":"sample-shop/127.0.0.1:46099","action":{"set":["webhook.erp-1",false]},"origin":{"credential":"key:01a2cf43-084a-70d3-b337-360e62d54d5a","author":null,"reason":null}}', '2126-12-08 03:20:12.064828+00');
 
 
 --
 -- Data for Name: migrations; Type: TABLE DATA; Schema: stanchion_guard; Owner: postgres
 --
 
-INSERT INTO stanchion_guard.migrations VALUES (1, 'init', '0290c71d45174eaceb82ca097093112d2e891113c526460f41831683fd3d19b3', '0.1.0-dev', '0.1.0', '2026-12-31 23:04:23.746825+00');
+INSERT INTO stanchion_guard.migrations VALUES (1, 'init', '0290c71d45174eaceb82ca097093112d2e891113c526460f41831683fd3d19b3', '0.1.0', '0.1.0', '2027-01-01 03:20:05.709518+00');
 
 
 --
@@ -2148,7 +2148,7 @@ INSERT INTO stanchion_guard.servers VALUES ('killed', '{}', '1970-01-01 00:00:00
 -- Data for Name: incidents; Type: TABLE DATA; Schema: stanchion_incident; Owner: postgres
 --
 
-INSERT INTO stanchion_incident.incidents VALUES ('01a2ce58-fdcf-70df-a165-f5384edc5624', '{}', 0);
+INSERT INTO stanchion_incident.incidents VALUES ('01a2cf43-0824-7750-8108-79c01c397dc8', '{}', 0);
 
 
 --
@@ -2162,89 +2162,89 @@ INSERT INTO stanchion_incident.lease VALUES (1, 'killed', 1, '1970-01-01 00:00:0
 -- Data for Name: migrations; Type: TABLE DATA; Schema: stanchion_incident; Owner: postgres
 --
 
-INSERT INTO stanchion_incident.migrations VALUES (1, 'init', '1aca646f8b4a27dbb62c5055178d2cb48bd92133f1c51d728a785d89cb3cbabf', '0.1.0-dev', '0.1.0', '2026-12-31 23:04:23.898803+00');
+INSERT INTO stanchion_incident.migrations VALUES (1, 'init', '1aca646f8b4a27dbb62c5055178d2cb48bd92133f1c51d728a785d89cb3cbabf', '0.1.0', '0.1.0', '2027-01-01 03:20:05.729096+00');
 
 
 --
 -- Data for Name: history; Type: TABLE DATA; Schema: stanchion_jobs; Owner: postgres
 --
 
-INSERT INTO stanchion_jobs.history VALUES ('01a2ce59-8102-704b-82cb-89411b66e74a', 'renditions', 'image.render', 7, 'completed', '{"image":"01a2ce59-7b38-7386-a365-34bbbf4b1ee7","task":{"original":"f8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7","encoding":"webp","recipe":{"widths":[1200,600,200],"jpeg_codec":"rust","jpeg_quality":80,"webp_quality":75,"background":[255,255,255],"headroom_percent":175}}}', '\xf8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7', 5, 5, 690000000, 1000000, 3600000000, 'full', 1, 0, 0, false, NULL, NULL, '00-97ad601637e0125ce600c16bbdec396a-1f8a1e956812ca90-00', NULL, NULL, 'serve-31989-636273e4', '2026-12-31 23:05:01.955595+00', '2026-12-31 23:05:01.955595+00', '2026-12-31 23:05:02.618353+00', '2026-12-31 23:05:05.76921+00', NULL, NULL, '[]', NULL, NULL);
-INSERT INTO stanchion_jobs.history VALUES ('01a2ce59-d272-7249-ad08-21748192ab9d', 'mail-1', 'mail.send', 4, 'dead', 'null', '\xcabd24485ee9e5c7a0148c6c87567a10890c2ead53ba875d9bbb879b9e47306c', 10, 5, 300000000, 1000000, 3600000000, 'full', 1, 1, 0, false, NULL, NULL, '00-b5271315b46956d9e544fc04abd5f0e8-cb3b4cad54b741ee-00', NULL, NULL, 'mailer	e1cefcb616eee76e29b7b62ade7e178f', '2026-12-31 23:05:22.811768+00', '2026-12-31 23:05:22.811768+00', '2026-12-31 23:05:23.719069+00', '2026-12-31 23:05:24.198702+00', 'permanent', '', '[{"number": 1, "reason": "permanent", "worker": "mailer\te1cefcb616eee76e29b7b62ade7e178f", "message": "", "ended_at": "2026-12-31T23:05:24.198822Z", "started_at": "2026-12-31T23:05:23.719069Z"}]', 'key:01a2ce58-ff4f-74da-b263-de4a208a27fc', NULL);
-INSERT INTO stanchion_jobs.history VALUES ('01a2ce59-7b38-7386-a365-34bbbf4b1ee7', 'renditions', 'image.render', 4, 'completed', '{"image":"01a2ce59-7b38-7386-a365-34bbbf4b1ee7","task":{"original":"f8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7","encoding":"jpeg","recipe":{"widths":[1200,600,200],"jpeg_codec":"rust","jpeg_quality":80,"webp_quality":75,"background":[255,255,255],"headroom_percent":175}}}', '\xf8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7', 5, 5, 690000000, 1000000, 3600000000, 'full', 1, 0, 0, false, NULL, NULL, '00-97ad601637e0125ce600c16bbdec396a-1f8a1e956812ca90-00', NULL, NULL, 'serve-31989-636273e4', '2026-12-31 23:05:00.713639+00', '2026-12-31 23:05:00.713639+00', '2026-12-31 23:05:01.093475+00', '2026-12-31 23:05:01.669364+00', NULL, NULL, '[]', NULL, NULL);
+INSERT INTO stanchion_jobs.history VALUES ('01a2cf43-15e8-7201-a011-362fdc4ee3c8', 'renditions', 'image.render', 7, 'completed', '{"image":"01a2cf43-14da-7385-a071-978f1040ed0d","task":{"original":"f8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7","encoding":"webp","recipe":{"widths":[1200,600,200],"jpeg_codec":"turbojpeg","jpeg_quality":80,"webp_quality":75,"background":[255,255,255],"headroom_percent":175}}}', '\xf8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7', 5, 5, 690000000, 1000000, 3600000000, 'full', 1, 0, 0, false, NULL, NULL, '00-b7f1211c849fe5e01d55648eaf1f58e2-53528b7412f1569d-00', NULL, NULL, 'serve-20473-9df1c424', '2027-01-01 03:20:09.96383+00', '2027-01-01 03:20:09.96383+00', '2027-01-01 03:20:09.997169+00', '2027-01-01 03:20:10.344144+00', NULL, NULL, '[]', NULL, NULL);
+INSERT INTO stanchion_jobs.history VALUES ('01a2cf43-1ce0-75b8-acac-7a93b92dd001', 'mail-1', 'mail.send', 4, 'dead', 'null', '\x3c1c5de0d3a4400fedddd658d0251b9ae9cf867c4fe91c61acc83197723c2309', 10, 5, 300000000, 1000000, 3600000000, 'full', 1, 1, 0, false, NULL, NULL, '00-99cd3b9b55b2fbd80b0695a2ce280456-bf1b8244403e9a26-00', NULL, NULL, 'mailer	980569e8357bb44c9d7b62a96f04f293', '2027-01-01 03:20:11.748248+00', '2027-01-01 03:20:11.748248+00', '2027-01-01 03:20:11.762951+00', '2027-01-01 03:20:11.784637+00', 'permanent', '', '[{"number": 1, "reason": "permanent", "worker": "mailer\t980569e8357bb44c9d7b62a96f04f293", "message": "", "ended_at": "2027-01-01T03:20:11.784748Z", "started_at": "2027-01-01T03:20:11.762951Z"}]', 'key:01a2cf43-084a-70d3-b337-360e62d54d5a', NULL);
+INSERT INTO stanchion_jobs.history VALUES ('01a2cf43-14da-7385-a071-978f1040ed0d', 'renditions', 'image.render', 4, 'completed', '{"image":"01a2cf43-14da-7385-a071-978f1040ed0d","task":{"original":"f8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7","encoding":"jpeg","recipe":{"widths":[1200,600,200],"jpeg_codec":"turbojpeg","jpeg_quality":80,"webp_quality":75,"background":[255,255,255],"headroom_percent":175}}}', '\xf8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7', 5, 5, 690000000, 1000000, 3600000000, 'full', 1, 0, 0, false, NULL, NULL, '00-b7f1211c849fe5e01d55648eaf1f58e2-53528b7412f1569d-00', NULL, NULL, 'serve-20473-9df1c424', '2027-01-01 03:20:09.700575+00', '2027-01-01 03:20:09.700575+00', '2027-01-01 03:20:09.747015+00', '2027-01-01 03:20:09.900374+00', NULL, NULL, '[]', NULL, NULL);
 
 
 --
 -- Data for Name: jobs; Type: TABLE DATA; Schema: stanchion_jobs; Owner: postgres
 --
 
-INSERT INTO stanchion_jobs.jobs VALUES ('01a2ce59-cda6-719d-b202-681f788e9720', 'invoices-1', 'invoice.send', 4, 'waiting', '{"order":"Nº 1"}', '\x2426da809e34d9d07d2fba6aad2dab4a8f6bfece2099efcfda9c73583cff7190', 10, 5, 300000000, 1000000, 3600000000, 'full', 1, 1, 0, false, 1, NULL, NULL, 1, 0, false, NULL, NULL, '00-c5fee8f51d443fb86631dac3ee648d8c-6d8422a91a2bcb23-00', NULL, NULL, 'mailer	e1cefcb616eee76e29b7b62ade7e178f', NULL, '2026-12-31 23:05:21.841358+00', '2026-12-31 23:05:22.723056+00', NULL, NULL, '[{"number": 1, "reason": "error", "worker": "mailer\te1cefcb616eee76e29b7b62ade7e178f", "message": "no response", "ended_at": "2026-12-31T23:05:22.723158Z", "started_at": "2026-12-31T23:05:22.343750Z"}]', false, 300000000, '2026-12-31 23:05:22.344281+00', NULL, 'key:01a2ce58-ff4f-74da-b263-de4a208a27fc');
-INSERT INTO stanchion_jobs.jobs VALUES ('01a2ce59-d9f9-7057-a7cb-3112a7e7f7cc', 'mail-1', 'mail.send', 4, 'waiting', 'null', '\xc10470c677fe343857796ffe49616f86b11b44272f679f163014dacec85e43df', 10, 5, 300000000, 1000000, 3600000000, 'full', 0, 0, 0, false, 1, NULL, NULL, 1, 0, false, NULL, NULL, '00-afc444b5fad82ed7b7a383a212aaafc5-6f08a0329738f5b0-00', '\xa72d8eb9a71d62418006d09c075ea79ebdd76ba52d09fe132b31ce786e61775b', 1, NULL, NULL, '2026-12-31 23:05:24.907729+00', '2026-12-31 23:05:24.907729+00', NULL, NULL, '[]', false, NULL, NULL, NULL, 'key:01a2ce58-ff4f-74da-b263-de4a208a27fc');
-INSERT INTO stanchion_jobs.jobs VALUES ('01a2ce59-e5da-70cc-a474-b32b2f240bf8', 'renditions', 'image.render', 4, 'waiting', '{"image":"01a2ce59-e5da-70cc-a474-b32b2f240bf8","task":{"original":"87053a87474975cc8460d4fedda0d6ce6d6194132b4db9f871d39bbb0c8b8057","encoding":"jpeg","recipe":{"widths":[1200,600,200],"jpeg_codec":"rust","jpeg_quality":80,"webp_quality":75,"background":[255,255,255],"headroom_percent":175}}}', '\x87053a87474975cc8460d4fedda0d6ce6d6194132b4db9f871d39bbb0c8b8057', 5, 5, 690000000, 1000000, 3600000000, 'full', 0, 0, 0, false, 1, NULL, NULL, 1, 0, false, NULL, NULL, '00-7171b727e21b709b798efd556c066b15-0768452b3c7c632b-00', NULL, NULL, NULL, NULL, '2026-12-31 23:05:27.894249+00', '2026-12-31 23:05:27.894249+00', NULL, NULL, '[]', false, NULL, NULL, NULL, NULL);
+INSERT INTO stanchion_jobs.jobs VALUES ('01a2cf43-1c8f-760d-a2aa-46ee01921f57', 'invoices-1', 'invoice.send', 4, 'waiting', '{"order":"Nº 1"}', '\x33375e12ca76886da81fb419439318586a01557073abf7661e09699a7f6a7423', 10, 5, 300000000, 1000000, 3600000000, 'full', 1, 1, 0, false, 1, NULL, NULL, 1, 0, false, NULL, NULL, '00-6b694092e43933301550b17fbc0935b5-83331037315d25c1-00', NULL, NULL, 'mailer	980569e8357bb44c9d7b62a96f04f293', NULL, '2027-01-01 03:20:11.668618+00', '2027-01-01 03:20:11.71114+00', NULL, NULL, '[{"number": 1, "reason": "error", "worker": "mailer\t980569e8357bb44c9d7b62a96f04f293", "message": "no response", "ended_at": "2027-01-01T03:20:11.711245Z", "started_at": "2027-01-01T03:20:11.692138Z"}]', false, 300000000, '2027-01-01 03:20:11.692726+00', NULL, 'key:01a2cf43-084a-70d3-b337-360e62d54d5a');
+INSERT INTO stanchion_jobs.jobs VALUES ('01a2cf43-1d24-731a-8430-776fef2a69a3', 'mail-1', 'mail.send', 4, 'waiting', 'null', '\xbb40dbd294b121ddc229c40e2295602581aea650f4f404b90ead25e815cdfe12', 10, 5, 300000000, 1000000, 3600000000, 'full', 0, 0, 0, false, 1, NULL, NULL, 1, 0, false, NULL, NULL, '00-c9ff6b47b44a6f3f9c7ca3b86ca6475e-cfe50fd01b63ba61-00', '\xa72d8eb9a71d62418006d09c075ea79ebdd76ba52d09fe132b31ce786e61775b', 1, NULL, NULL, '2027-01-01 03:20:11.815968+00', '2027-01-01 03:20:11.815968+00', NULL, NULL, '[]', false, NULL, NULL, NULL, 'key:01a2cf43-084a-70d3-b337-360e62d54d5a');
+INSERT INTO stanchion_jobs.jobs VALUES ('01a2cf43-1dd4-72b9-bb1a-0cd12e52fdef', 'renditions', 'image.render', 4, 'waiting', '{"image":"01a2cf43-1dd4-72b9-bb1a-0cd12e52fdef","task":{"original":"87053a87474975cc8460d4fedda0d6ce6d6194132b4db9f871d39bbb0c8b8057","encoding":"jpeg","recipe":{"widths":[1200,600,200],"jpeg_codec":"turbojpeg","jpeg_quality":80,"webp_quality":75,"background":[255,255,255],"headroom_percent":175}}}', '\x87053a87474975cc8460d4fedda0d6ce6d6194132b4db9f871d39bbb0c8b8057', 5, 5, 690000000, 1000000, 3600000000, 'full', 0, 0, 0, false, 1, NULL, NULL, 1, 0, false, NULL, NULL, '00-e956f56222d21200314b06e072b5919a-97b47a451b43043f-00', NULL, NULL, NULL, NULL, '2027-01-01 03:20:11.990487+00', '2027-01-01 03:20:11.990487+00', NULL, NULL, '[]', false, NULL, NULL, NULL, NULL);
 
 
 --
 -- Data for Name: migrations; Type: TABLE DATA; Schema: stanchion_jobs; Owner: postgres
 --
 
-INSERT INTO stanchion_jobs.migrations VALUES (1, 'init', 'e413d4707065e2cca3f8b992e096c6a22e906ff3843edac7d0c4ae430d8aa0c0', '0.1.0-dev', '0.1.0', '2026-12-31 23:04:22.674798+00');
+INSERT INTO stanchion_jobs.migrations VALUES (1, 'init', 'e413d4707065e2cca3f8b992e096c6a22e906ff3843edac7d0c4ae430d8aa0c0', '0.1.0', '0.1.0', '2027-01-01 03:20:05.122755+00');
 
 
 --
 -- Data for Name: schedules; Type: TABLE DATA; Schema: stanchion_jobs; Owner: postgres
 --
 
-INSERT INTO stanchion_jobs.schedules VALUES ('report-1', '{"cron":"0 3 1 1 *","time_zone":"Europe/Berlin","job":{"kind":"report","queue":"reports"}}', 'key:01a2ce58-ff4f-74da-b263-de4a208a27fc', '2026-12-31 23:05:25.178531+00');
+INSERT INTO stanchion_jobs.schedules VALUES ('report-1', '{"cron":"0 3 1 1 *","time_zone":"Europe/Berlin","job":{"kind":"report","queue":"reports"}}', 'key:01a2cf43-084a-70d3-b337-360e62d54d5a', '2027-01-01 03:20:11.828167+00');
 
 
 --
 -- Data for Name: suspects; Type: TABLE DATA; Schema: stanchion_jobs; Owner: postgres
 --
 
-INSERT INTO stanchion_jobs.suspects VALUES ('\xc96c6d5be8d08a12e7b5cdc1b207fa6b2430974c86803d8891675e76fd992c20', 1, '2026-12-31 23:05:34.541737+00');
+INSERT INTO stanchion_jobs.suspects VALUES ('\xc96c6d5be8d08a12e7b5cdc1b207fa6b2430974c86803d8891675e76fd992c20', 1, '2027-01-01 03:20:12.378542+00');
 
 
 --
 -- Data for Name: uniques; Type: TABLE DATA; Schema: stanchion_jobs; Owner: postgres
 --
 
-INSERT INTO stanchion_jobs.uniques VALUES ('\xa72d8eb9a71d62418006d09c075ea79ebdd76ba52d09fe132b31ce786e61775b', '01a2ce59-d9f9-7057-a7cb-3112a7e7f7cc');
+INSERT INTO stanchion_jobs.uniques VALUES ('\xa72d8eb9a71d62418006d09c075ea79ebdd76ba52d09fe132b31ce786e61775b', '01a2cf43-1d24-731a-8430-776fef2a69a3');
 
 
 --
 -- Data for Name: buckets; Type: TABLE DATA; Schema: stanchion_limiter; Owner: postgres
 --
 
-INSERT INTO stanchion_limiter.buckets VALUES ('\x6d61696c732d3123313739383735383332353237373838363a616461', '\x00a493d6000000000100000000000000070000000000000000d8750705000000c223100ff6630600', '2027-01-01 00:10:00+00', '2027-01-01 00:05:26.084546+00');
+INSERT INTO stanchion_limiter.buckets VALUES ('\x6d61696c732d3123313739383737333631313834353836363a616461', '\x00a493d6000000000100000000000000070000000000000000d8750705000000b9722b9ef9630600', '2027-01-01 04:30:00+00', '2027-01-01 04:20:11.918009+00');
 
 
 --
 -- Data for Name: histories; Type: TABLE DATA; Schema: stanchion_limiter; Owner: postgres
 --
 
-INSERT INTO stanchion_limiter.histories VALUES ('anonymous', '1798758275781335 0 1798758275781335 10000 1 200');
-INSERT INTO stanchion_limiter.histories VALUES ('mails-1', '1798758325277886 0 1798758325277886 3600000000 1 7');
+INSERT INTO stanchion_limiter.histories VALUES ('anonymous', '1798773607710469 0 1798773607710469 10000 1 200');
+INSERT INTO stanchion_limiter.histories VALUES ('mails-1', '1798773611845866 0 1798773611845866 3600000000 1 7');
 
 
 --
 -- Data for Name: limits; Type: TABLE DATA; Schema: stanchion_limiter; Owner: postgres
 --
 
-INSERT INTO stanchion_limiter.limits VALUES ('mails-1', 1, 3600000000, 7, 'deny', NULL, false, 1, 1, '2026-12-31 23:05:25.277886+00', 'full', NULL, true);
+INSERT INTO stanchion_limiter.limits VALUES ('mails-1', 1, 3600000000, 7, 'deny', NULL, false, 1, 1, '2027-01-01 03:20:11.845866+00', 'full', NULL, true);
 
 
 --
 -- Data for Name: migrations; Type: TABLE DATA; Schema: stanchion_limiter; Owner: postgres
 --
 
-INSERT INTO stanchion_limiter.migrations VALUES (1, 'init', '4016eb38062f3df12b31bb0856c067c293f37cc21571339267fa64eedf289610', '0.1.0-dev', '0.1.0', '2026-12-31 23:04:23.599692+00');
+INSERT INTO stanchion_limiter.migrations VALUES (1, 'init', '4016eb38062f3df12b31bb0856c067c293f37cc21571339267fa64eedf289610', '0.1.0', '0.1.0', '2027-01-01 03:20:05.628073+00');
 
 
 --
 -- Data for Name: overrides; Type: TABLE DATA; Schema: stanchion_limiter; Owner: postgres
 --
 
-INSERT INTO stanchion_limiter.overrides VALUES ('mails-1', 'vip', 2, 3600000000, 9, '2026-12-31 23:05:25.755222+00');
+INSERT INTO stanchion_limiter.overrides VALUES ('mails-1', 'vip', 2, 3600000000, 9, '2027-01-01 03:20:11.886785+00');
 
 
 --
@@ -2258,21 +2258,21 @@ INSERT INTO stanchion_limiter.revision VALUES (1, 2);
 -- Data for Name: servers; Type: TABLE DATA; Schema: stanchion_limiter; Owner: postgres
 --
 
-INSERT INTO stanchion_limiter.servers VALUES ('ae40c326-093b-484e-a6f7-4c0b22749a42', '1970-01-01 00:00:00+00');
+INSERT INTO stanchion_limiter.servers VALUES ('a31abcd8-be38-4190-b2fc-60548174caa2', '1970-01-01 00:00:00+00');
 
 
 --
 -- Data for Name: last_backup; Type: TABLE DATA; Schema: stanchion_server; Owner: postgres
 --
 
-INSERT INTO stanchion_server.last_backup VALUES (1, 1798758340446045);
+INSERT INTO stanchion_server.last_backup VALUES (1, 1798773612776696);
 
 
 --
 -- Data for Name: migrations; Type: TABLE DATA; Schema: stanchion_server; Owner: postgres
 --
 
-INSERT INTO stanchion_server.migrations VALUES (1, 'init', '186b4c0b738be4c8b1231a29b0791d2d0273e76d73387919a7c2cb01820d9f88', '0.1.0-dev', '0.1.0', '2026-12-31 23:04:24.462005+00');
+INSERT INTO stanchion_server.migrations VALUES (1, 'init', '186b4c0b738be4c8b1231a29b0791d2d0273e76d73387919a7c2cb01820d9f88', '0.1.0', '0.1.0', '2027-01-01 03:20:05.869437+00');
 
 
 --
@@ -2293,9 +2293,9 @@ INSERT INTO stanchion_stock.former_skus VALUES ('OLD-1', 0, 2, 'LARGE-1', 0, 0);
 -- Data for Name: last_counts; Type: TABLE DATA; Schema: stanchion_stock; Owner: postgres
 --
 
-INSERT INTO stanchion_stock.last_counts VALUES ('OLD-1', 0, 'default', '2026-12-31 23:04:49.488855+00');
-INSERT INTO stanchion_stock.last_counts VALUES ('TENT-1', 0, 'default', '2026-12-31 23:04:49.488855+00');
-INSERT INTO stanchion_stock.last_counts VALUES ('LAMP-1', 0, 'default', '2026-12-31 23:05:11.415063+00');
+INSERT INTO stanchion_stock.last_counts VALUES ('OLD-1', 0, 'default', '2027-01-01 03:20:08.959554+00');
+INSERT INTO stanchion_stock.last_counts VALUES ('TENT-1', 0, 'default', '2027-01-01 03:20:08.959554+00');
+INSERT INTO stanchion_stock.last_counts VALUES ('LAMP-1', 0, 'default', '2027-01-01 03:20:10.746003+00');
 
 
 --
@@ -2309,124 +2309,124 @@ INSERT INTO stanchion_stock.locations VALUES ('berlin-1', 'Berlin 1', 0, NULL, t
 -- Data for Name: migrations; Type: TABLE DATA; Schema: stanchion_stock; Owner: postgres
 --
 
-INSERT INTO stanchion_stock.migrations VALUES (1, 'init', '81cfe2fa485621f21dccc488e9df7628004db0304377c9fbde0f2a8fc7b4e2fe', '0.1.0-dev', '0.1.0', '2026-12-31 23:04:22.30381+00');
+INSERT INTO stanchion_stock.migrations VALUES (1, 'init', '81cfe2fa485621f21dccc488e9df7628004db0304377c9fbde0f2a8fc7b4e2fe', '0.1.0', '0.1.0', '2027-01-01 03:20:04.980208+00');
 
 
 --
 -- Data for Name: opening_balances; Type: TABLE DATA; Schema: stanchion_stock; Owner: postgres
 --
 
-INSERT INTO stanchion_stock.opening_balances VALUES ('TENT-1', 'default', 10, 0, 1, '2026-12-31 23:04:49.488855+00', 0, 0);
+INSERT INTO stanchion_stock.opening_balances VALUES ('TENT-1', 'default', 10, 0, 1, '2027-01-01 03:20:08.959554+00', 0, 0);
 
 
 --
 -- Data for Name: requests; Type: TABLE DATA; Schema: stanchion_stock; Owner: postgres
 --
 
-INSERT INTO stanchion_stock.requests VALUES ('', 'internal', '01a2ce59-9f79-7198-923b-c4b3e7c92fb6', '\x0000000000000000000000000000000000000000000000000000000000000000', '{"changed":{"sku":"TENT-1","on_hand":10,"reserved":0,"confirmed":0,"version":3,"low_stock":0,"has_own_low_stock":false,"backorder_limit":0,"has_backorder_limit":false,"shortage_version":0,"backorders":{"on_hand":0,"reserved":0,"confirmed":0},"unsellable":{},"epoch":0,"imported_reservation":null,"elsewhere":{"berlin-1":{"on_hand":2,"reserved":0,"confirmed":0}},"default_stocked":true,"components":[],"bundle_count":0,"updated_at":"2026-12-31T23:05:09.756259Z"}}', '2027-01-01 23:05:09.756259+00');
-INSERT INTO stanchion_stock.requests VALUES ('', 'internal', '01a2ce59-be74-764d-9861-a9a0ba253ef9', '\x0000000000000000000000000000000000000000000000000000000000000000', '{"changed":{"sku":"LAMP-1","on_hand":3,"reserved":0,"confirmed":0,"version":4,"low_stock":2,"has_own_low_stock":false,"backorder_limit":5,"has_backorder_limit":true,"shortage_version":0,"backorders":{"on_hand":0,"reserved":0,"confirmed":0},"unsellable":{},"epoch":0,"imported_reservation":null,"elsewhere":{},"default_stocked":true,"components":[],"bundle_count":1,"updated_at":"2026-12-31T23:05:18.114170Z"}}', '2027-01-01 23:05:18.11417+00');
-INSERT INTO stanchion_stock.requests VALUES ('key:01a2ce58-ff4f-74da-b263-de4a208a27fc', 'POST /v1/reservations', 'order-1', '\xdd816a8e742dd34666ac5cf1064f10f923ceb96931507abf229736433fea8752', '{"reserved":{"id":"01a2ce59-c546-721d-9919-0e1037bbbe08","lines":[{"sku":"TENT-1","quantity":2}],"ttl_us":900000000}}', '2027-01-01 23:05:19.492264+00');
-INSERT INTO stanchion_stock.requests VALUES ('', 'internal', '01a2ce59-c5f8-774e-9e20-9cd6671c94e9', '\x0000000000000000000000000000000000000000000000000000000000000000', '{"updated":{"id":"01a2ce59-c546-721d-9919-0e1037bbbe08","state":"held","version":2,"imported":false,"reference":"order-1","locations":["default"],"lines":[{"sku":"TENT-1","quantity":3,"counted":true,"backordered":0,"fulfilled":0,"returned":0,"allocations":[{"location":"default","quantity":3,"fulfilled":0}]}],"created_at":"2026-12-31T23:05:19.492264Z","expires_at":"2026-12-31T23:20:19.492264Z"}}', '2027-01-01 23:05:19.896795+00');
-INSERT INTO stanchion_stock.requests VALUES ('key:01a2ce58-ff4f-74da-b263-de4a208a27fc', 'POST /v1/reservations/{id}/fulfill', 'first-parcel-1', '\x275d227278a45c33e1a590a90c3ed11ec3e54f13932b9e21964aaa0da1efe175', '{"updated":{"id":"01a2ce59-c546-721d-9919-0e1037bbbe08","state":"confirmed","version":4,"held_version":2,"imported":false,"reference":"order-1","locations":["default"],"lines":[{"sku":"TENT-1","quantity":3,"counted":true,"backordered":0,"fulfilled":1,"returned":0,"allocations":[{"location":"default","quantity":3,"fulfilled":1}]}],"created_at":"2026-12-31T23:05:19.492264Z","expires_at":"2026-12-31T23:20:19.492264Z","confirmed_at":"2026-12-31T23:05:20.097306Z"}}', '2027-01-01 23:05:20.566831+00');
+INSERT INTO stanchion_stock.requests VALUES ('', 'internal', '01a2cf43-17d3-73ee-a999-85343e30cced', '\x0000000000000000000000000000000000000000000000000000000000000000', '{"changed":{"sku":"TENT-1","on_hand":10,"reserved":0,"confirmed":0,"version":4,"low_stock":2,"has_own_low_stock":false,"backorder_limit":0,"has_backorder_limit":false,"shortage_version":0,"backorders":{"on_hand":0,"reserved":0,"confirmed":0},"unsellable":{},"epoch":0,"imported_reservation":null,"elsewhere":{"berlin-1":{"on_hand":2,"reserved":0,"confirmed":0}},"default_stocked":true,"components":[],"bundle_count":0,"updated_at":"2027-01-01T03:20:10.479499Z"}}', '2027-01-02 03:20:10.479499+00');
+INSERT INTO stanchion_stock.requests VALUES ('', 'internal', '01a2cf43-1948-76b2-99f3-b879299d2c97', '\x0000000000000000000000000000000000000000000000000000000000000000', '{"changed":{"sku":"LAMP-1","on_hand":3,"reserved":0,"confirmed":0,"version":4,"low_stock":2,"has_own_low_stock":false,"backorder_limit":5,"has_backorder_limit":true,"shortage_version":0,"backorders":{"on_hand":0,"reserved":0,"confirmed":0},"unsellable":{},"epoch":0,"imported_reservation":null,"elsewhere":{},"default_stocked":true,"components":[],"bundle_count":1,"updated_at":"2027-01-01T03:20:10.843413Z"}}', '2027-01-02 03:20:10.843413+00');
+INSERT INTO stanchion_stock.requests VALUES ('key:01a2cf43-084a-70d3-b337-360e62d54d5a', 'POST /v1/reservations', 'order-1', '\xdd816a8e742dd34666ac5cf1064f10f923ceb96931507abf229736433fea8752', '{"reserved":{"id":"01a2cf43-19ae-728f-8120-32f2ae033fab","lines":[{"sku":"TENT-1","quantity":2}],"ttl_us":900000000}}', '2027-01-02 03:20:10.931897+00');
+INSERT INTO stanchion_stock.requests VALUES ('', 'internal', '01a2cf43-19e9-763a-950e-0793c823950c', '\x0000000000000000000000000000000000000000000000000000000000000000', '{"updated":{"id":"01a2cf43-19ae-728f-8120-32f2ae033fab","state":"held","version":2,"imported":false,"reference":"order-1","locations":["default"],"lines":[{"sku":"TENT-1","quantity":3,"counted":true,"backordered":0,"fulfilled":0,"returned":0,"allocations":[{"location":"default","quantity":3,"fulfilled":0}]}],"created_at":"2027-01-01T03:20:10.931897Z","expires_at":"2027-01-01T03:35:10.931897Z"}}', '2027-01-02 03:20:11.063619+00');
+INSERT INTO stanchion_stock.requests VALUES ('key:01a2cf43-084a-70d3-b337-360e62d54d5a', 'POST /v1/reservations/{id}/fulfill', 'first-parcel-1', '\x864b8155339a1e99807be0637d40129afb9da881c0e9c5c8260cd9554ee12fe0', '{"updated":{"id":"01a2cf43-19ae-728f-8120-32f2ae033fab","state":"confirmed","version":4,"held_version":2,"imported":false,"reference":"order-1","locations":["default"],"lines":[{"sku":"TENT-1","quantity":3,"counted":true,"backordered":0,"fulfilled":1,"returned":0,"allocations":[{"location":"default","quantity":3,"fulfilled":1}]}],"created_at":"2027-01-01T03:20:10.931897Z","expires_at":"2027-01-01T03:35:10.931897Z","confirmed_at":"2027-01-01T03:20:11.190979Z"}}', '2027-01-02 03:20:11.264264+00');
 
 
 --
 -- Data for Name: reservations; Type: TABLE DATA; Schema: stanchion_stock; Owner: postgres
 --
 
-INSERT INTO stanchion_stock.reservations VALUES ('01a2ce59-c546-721d-9919-0e1037bbbe08', 'confirmed', '[{"sku": "TENT-1", "quantity": 3, "fulfilled": 1}]', '2026-12-31 23:05:19.492264+00', '2026-12-31 23:20:19.492264+00', NULL, 4, 'order-1', 'default', '2026-12-31 23:05:20.097306+00', 2, false, NULL);
-INSERT INTO stanchion_stock.reservations VALUES ('01a2ce59-cafe-7755-a2d2-caedef324a5a', 'confirmed', '[{"sku": "KIT-1", "quantity": 2, "components": [{"sku": "LAMP-1", "quantity": 4, "allocations": [{"location": "default", "quantity": 3, "fulfilled": 0}], "backordered": 1}], "allocations": [], "backordered": 1}]', '2026-12-31 23:05:21.083643+00', '2026-12-31 23:20:21.083643+00', NULL, 2, NULL, NULL, '2026-12-31 23:05:21.180818+00', 1, false, NULL);
-INSERT INTO stanchion_stock.reservations VALUES ('01a2ce59-ccab-721f-ad99-72d734733ea6', 'held', '[{"sku": "LARGE-1", "quantity": 1}]', '2026-12-31 23:05:21.349288+00', '2027-01-01 00:05:21.349288+00', NULL, 1, NULL, NULL, NULL, NULL, false, NULL);
+INSERT INTO stanchion_stock.reservations VALUES ('01a2cf43-19ae-728f-8120-32f2ae033fab', 'confirmed', '[{"sku": "TENT-1", "quantity": 3, "fulfilled": 1}]', '2027-01-01 03:20:10.931897+00', '2027-01-01 03:35:10.931897+00', NULL, 4, 'order-1', 'default', '2027-01-01 03:20:11.190979+00', 2, false, NULL);
+INSERT INTO stanchion_stock.reservations VALUES ('01a2cf43-1c26-74c4-a645-82928a3b04d8', 'confirmed', '[{"sku": "KIT-1", "quantity": 2, "components": [{"sku": "LAMP-1", "quantity": 4, "allocations": [{"location": "default", "quantity": 3, "fulfilled": 0}], "backordered": 1}], "allocations": [], "backordered": 1}]', '2027-01-01 03:20:11.574867+00', '2027-01-01 03:35:11.574867+00', NULL, 2, NULL, NULL, '2027-01-01 03:20:11.616747+00', 1, false, NULL);
+INSERT INTO stanchion_stock.reservations VALUES ('01a2cf43-1c7d-754c-a2ea-9b5a56e26969', 'held', '[{"sku": "LARGE-1", "quantity": 1}]', '2027-01-01 03:20:11.652729+00', '2027-01-01 04:20:11.652729+00', NULL, 1, NULL, NULL, NULL, NULL, false, NULL);
 
 
 --
 -- Data for Name: settings; Type: TABLE DATA; Schema: stanchion_stock; Owner: postgres
 --
 
-INSERT INTO stanchion_stock.settings VALUES (1, 2, 1, true, '2026-12-31 23:06:07.81119+00');
+INSERT INTO stanchion_stock.settings VALUES (1, 2, 1, true, '2027-01-01 03:21:10.211225+00');
 
 
 --
 -- Data for Name: stock; Type: TABLE DATA; Schema: stanchion_stock; Owner: postgres
 --
 
-INSERT INTO stanchion_stock.stock VALUES ('KIT-1', 0, 0, 1, 0, '2026-12-31 23:04:57.036598+00', 0, 0, 0, false, NULL, '[{"sku": "LAMP-1", "quantity": 2}]', false, 0, false, NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock VALUES ('TENT-1', 9, 2, 8, 2, '2026-12-31 23:05:20.566831+00', 0, 0, 0, true, '{"berlin-1": {"on_hand": 2, "reserved": 0, "confirmed": 0}}', NULL, false, 2, false, NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock VALUES ('LAMP-1', 3, 4, 8, 2, '2026-12-31 23:05:21.180818+00', 5, 0, 1, true, '{"": {"on_hand": 0, "reserved": 1, "confirmed": 1}}', NULL, false, 4, true, NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock VALUES ('OLD-1', 0, 0, 3, 2, '2026-12-31 23:05:12.11018+00', 0, 0, 0, false, NULL, NULL, false, 0, false, NULL, 2, NULL);
-INSERT INTO stanchion_stock.stock VALUES ('LARGE-1', 3, 1, 3, 2, '2026-12-31 23:05:21.349288+00', 0, 0, 0, true, NULL, NULL, false, 0, false, NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock VALUES ('LARGE-1', 3, 1, 3, 2, '2027-01-01 03:20:11.652729+00', 0, 0, 0, true, NULL, NULL, false, 0, false, NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock VALUES ('KIT-1', 0, 0, 1, 0, '2027-01-01 03:20:09.439882+00', 0, 0, 0, false, NULL, '[{"sku": "LAMP-1", "quantity": 2}]', false, 0, false, NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock VALUES ('TENT-1', 9, 2, 8, 2, '2027-01-01 03:20:11.264264+00', 0, 0, 0, true, '{"berlin-1": {"on_hand": 2, "reserved": 0, "confirmed": 0}}', NULL, false, 2, false, NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock VALUES ('OLD-1', 0, 0, 3, 2, '2027-01-01 03:20:10.272427+00', 0, 0, 0, false, NULL, NULL, false, 0, false, NULL, 2, NULL);
+INSERT INTO stanchion_stock.stock VALUES ('LAMP-1', 3, 4, 8, 2, '2027-01-01 03:20:11.616747+00', 5, 0, 1, true, '{"": {"on_hand": 0, "reserved": 1, "confirmed": 1}}', NULL, false, 4, true, NULL, 0, NULL);
 
 
 --
 -- Data for Name: stock_movements; Type: TABLE DATA; Schema: stanchion_stock; Owner: postgres
 --
 
-INSERT INTO stanchion_stock.stock_movements VALUES ('OLD-1', 1, 'counted', 3, 0, NULL, 'count', '2026-12-31 23:04:49.488855+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('OLD-1', 2, 'renamed', -3, 0, NULL, 'the SKU is now LARGE-1', '2026-12-31 23:04:53.358325+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('LARGE-1', 1, 'renamed', 3, 0, NULL, 'the SKU was OLD-1', '2026-12-31 23:04:53.358325+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 1, 'configured', 0, 0, NULL, 'added to the bundle KIT-1', '2026-12-31 23:04:57.036598+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('KIT-1', 1, 'configured', 0, 0, NULL, 'the components were set', '2026-12-31 23:04:57.036598+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 2, 'transferred', -2, 0, NULL, NULL, '2026-12-31 23:05:09.756259+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 3, 'transferred', 2, 0, NULL, NULL, '2026-12-31 23:05:09.756259+00', 'berlin-1', 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 2, 'counted', 3, 0, NULL, 'count', '2026-12-31 23:05:11.415063+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 3, 'configured', 0, 0, NULL, 'low-stock threshold 2, backorder limit 0', '2026-12-31 23:05:12.11018+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('LARGE-1', 2, 'configured', 0, 0, NULL, 'low-stock threshold 2, backorder limit 0', '2026-12-31 23:05:12.11018+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('OLD-1', 3, 'configured', 0, 0, NULL, 'low-stock threshold 2, backorder limit 0', '2026-12-31 23:05:12.11018+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 4, 'configured', 0, 0, NULL, 'low-stock threshold 2, backorder limit 0', '2026-12-31 23:05:12.11018+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 4, 'configured', 0, 0, NULL, 'low-stock threshold 2, backorder limit 5', '2026-12-31 23:05:18.11417+00', NULL, 0, 5);
-INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 5, 'reserved', 0, 2, '01a2ce59-c546-721d-9919-0e1037bbbe08', NULL, '2026-12-31 23:05:19.492264+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 6, 'amended', 0, 1, '01a2ce59-c546-721d-9919-0e1037bbbe08', NULL, '2026-12-31 23:05:19.896795+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 7, 'confirmed', 0, 0, '01a2ce59-c546-721d-9919-0e1037bbbe08', NULL, '2026-12-31 23:05:20.097306+00', NULL, 3, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 8, 'fulfilled', -1, -1, '01a2ce59-c546-721d-9919-0e1037bbbe08', NULL, '2026-12-31 23:05:20.566831+00', NULL, -1, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 5, 'reserved', 0, 1, '01a2ce59-cafe-7755-a2d2-caedef324a5a', NULL, '2026-12-31 23:05:21.083643+00', '', 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 6, 'reserved', 0, 3, '01a2ce59-cafe-7755-a2d2-caedef324a5a', NULL, '2026-12-31 23:05:21.083643+00', NULL, 0, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 7, 'confirmed', 0, 0, '01a2ce59-cafe-7755-a2d2-caedef324a5a', NULL, '2026-12-31 23:05:21.180818+00', NULL, 3, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 8, 'confirmed', 0, 0, '01a2ce59-cafe-7755-a2d2-caedef324a5a', NULL, '2026-12-31 23:05:21.180818+00', '', 1, NULL);
-INSERT INTO stanchion_stock.stock_movements VALUES ('LARGE-1', 3, 'reserved', 0, 1, '01a2ce59-ccab-721f-ad99-72d734733ea6', NULL, '2026-12-31 23:05:21.349288+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('OLD-1', 1, 'counted', 3, 0, NULL, 'count', '2027-01-01 03:20:08.959554+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('OLD-1', 2, 'renamed', -3, 0, NULL, 'the SKU is now LARGE-1', '2027-01-01 03:20:09.271602+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('LARGE-1', 1, 'renamed', 3, 0, NULL, 'the SKU was OLD-1', '2027-01-01 03:20:09.271602+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 1, 'configured', 0, 0, NULL, 'added to the bundle KIT-1', '2027-01-01 03:20:09.439882+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('KIT-1', 1, 'configured', 0, 0, NULL, 'the components were set', '2027-01-01 03:20:09.439882+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 2, 'configured', 0, 0, NULL, 'low-stock threshold 2, backorder limit 0', '2027-01-01 03:20:10.272427+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('LARGE-1', 2, 'configured', 0, 0, NULL, 'low-stock threshold 2, backorder limit 0', '2027-01-01 03:20:10.272427+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('OLD-1', 3, 'configured', 0, 0, NULL, 'low-stock threshold 2, backorder limit 0', '2027-01-01 03:20:10.272427+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 2, 'configured', 0, 0, NULL, 'low-stock threshold 2, backorder limit 0', '2027-01-01 03:20:10.272427+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 3, 'transferred', -2, 0, NULL, NULL, '2027-01-01 03:20:10.479499+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 4, 'transferred', 2, 0, NULL, NULL, '2027-01-01 03:20:10.479499+00', 'berlin-1', 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 3, 'counted', 3, 0, NULL, 'count', '2027-01-01 03:20:10.746003+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 4, 'configured', 0, 0, NULL, 'low-stock threshold 2, backorder limit 5', '2027-01-01 03:20:10.843413+00', NULL, 0, 5);
+INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 5, 'reserved', 0, 2, '01a2cf43-19ae-728f-8120-32f2ae033fab', NULL, '2027-01-01 03:20:10.931897+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 6, 'amended', 0, 1, '01a2cf43-19ae-728f-8120-32f2ae033fab', NULL, '2027-01-01 03:20:11.063619+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 7, 'confirmed', 0, 0, '01a2cf43-19ae-728f-8120-32f2ae033fab', NULL, '2027-01-01 03:20:11.190979+00', NULL, 3, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('TENT-1', 8, 'fulfilled', -1, -1, '01a2cf43-19ae-728f-8120-32f2ae033fab', NULL, '2027-01-01 03:20:11.264264+00', NULL, -1, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 5, 'reserved', 0, 1, '01a2cf43-1c26-74c4-a645-82928a3b04d8', NULL, '2027-01-01 03:20:11.574867+00', '', 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 6, 'reserved', 0, 3, '01a2cf43-1c26-74c4-a645-82928a3b04d8', NULL, '2027-01-01 03:20:11.574867+00', NULL, 0, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 7, 'confirmed', 0, 0, '01a2cf43-1c26-74c4-a645-82928a3b04d8', NULL, '2027-01-01 03:20:11.616747+00', NULL, 3, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('LAMP-1', 8, 'confirmed', 0, 0, '01a2cf43-1c26-74c4-a645-82928a3b04d8', NULL, '2027-01-01 03:20:11.616747+00', '', 1, NULL);
+INSERT INTO stanchion_stock.stock_movements VALUES ('LARGE-1', 3, 'reserved', 0, 1, '01a2cf43-1c7d-754c-a2ea-9b5a56e26969', NULL, '2027-01-01 03:20:11.652729+00', NULL, 0, NULL);
 
 
 --
 -- Data for Name: collection_pauses; Type: TABLE DATA; Schema: stanchion_store; Owner: postgres
 --
 
-INSERT INTO stanchion_store.collection_pauses VALUES ('53e515a8-a432-42ef-89ff-222c540f9edb', '2026-12-31 23:15:37.155408+00');
+INSERT INTO stanchion_store.collection_pauses VALUES ('83d3d0e2-0cca-4f13-b255-3c2c0c735a14', '2027-01-01 03:30:12.581589+00');
 
 
 --
 -- Data for Name: feed; Type: TABLE DATA; Schema: stanchion_store; Owner: postgres
 --
 
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (1, '737', 'key', '01a2ce58-ff4f-74da-b263-de4a208a27fc', 1, 'created', '2026-12-31 23:04:28.781203+00', NULL);
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (2, '746', 'cache', '00000000-0000-0000-0000-000000000000', 0, 'updated', '2026-12-31 23:04:41.337804+00', NULL);
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (3, '758', 'category', 'camping-1', 1798758286589931, 'created', '2026-12-31 23:04:47.64214+00', NULL);
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (4, '762', 'product', '01a2ce59-4942-7319-89de-f6cd9bda250d', 1, 'created', '2026-12-31 23:04:48.318522+00', '{"slug":"old-tent-1","is_public":true}');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (5, '762', 'stock', 'OLD-1', 1, 'created', '2026-12-31 23:04:49.845971+00', 'available');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (6, '762', 'stock', 'TENT-1', 1, 'created', '2026-12-31 23:04:49.846009+00', 'available');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (7, '772', 'product', '01a2ce59-4942-7319-89de-f6cd9bda250d', 2, 'updated', '2026-12-31 23:04:52.43253+00', '{"slug":"tent-1","former_slug":"old-tent-1","is_public":true,"was_public":true}');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (8, '776', 'product', '01a2ce59-4942-7319-89de-f6cd9bda250d', 3, 'updated', '2026-12-31 23:04:53.321218+00', '{"slug":"tent-1","is_public":true,"was_public":true}');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (9, '776', 'stock', 'LARGE-1', 1, 'created', '2026-12-31 23:04:53.581535+00', 'available');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (10, '776', 'stock', 'OLD-1', 2, 'updated', '2026-12-31 23:04:53.581573+00', 'out');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (11, '781', 'product', '01a2ce59-612e-77d2-bfbd-f688bc4aaa1e', 1, 'created', '2026-12-31 23:04:54.670197+00', '{"slug":"lamp-1","is_public":true}');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (12, '786', 'product', '01a2ce59-66d0-7028-a629-0c1e06e96ae9', 1, 'created', '2026-12-31 23:04:56.623748+00', '{"slug":"kit-1","is_public":true}');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (13, '786', 'stock', 'KIT-1', 1, 'created', '2026-12-31 23:04:57.473711+00', 'bundle');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (14, '794', 'synonyms', 'all', 1, 'updated', '2026-12-31 23:04:58.678269+00', NULL);
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (15, '799', 'product', '01a2ce59-4942-7319-89de-f6cd9bda250d', 4, 'updated', '2026-12-31 23:05:00.764405+00', '{"slug":"tent-1","is_public":true,"was_public":true}');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (16, '808', 'product', '01a2ce59-4942-7319-89de-f6cd9bda250d', 5, 'updated', '2026-12-31 23:05:01.886156+00', '{"slug":"tent-1","is_public":true,"was_public":true}');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (17, '808', 'image', '01a2ce59-7b38-7386-a365-34bbbf4b1ee7', 5, 'updated', '2026-12-31 23:05:01.889084+00', 'ready');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (18, '819', 'product', '01a2ce59-4942-7319-89de-f6cd9bda250d', 6, 'updated', '2026-12-31 23:05:06.398752+00', '{"slug":"tent-1","is_public":true,"was_public":true}');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (19, '819', 'image', '01a2ce59-7b38-7386-a365-34bbbf4b1ee7', 6, 'updated', '2026-12-31 23:05:06.603175+00', NULL);
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (20, '821', 'product', '01a2ce59-4942-7319-89de-f6cd9bda250d', 7, 'updated', '2026-12-31 23:05:07.124619+00', '{"slug":"tent-1","is_public":true,"was_public":true}');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (21, '821', 'image', '01a2ce59-7b38-7386-a365-34bbbf4b1ee7', 7, 'updated', '2026-12-31 23:05:07.147898+00', 'ready');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (22, '838', 'stock', 'TENT-1', 3, 'updated', '2026-12-31 23:05:10.391554+00', 'available');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (23, '847', 'stock', 'LAMP-1', 2, 'updated', '2026-12-31 23:05:11.776867+00', 'available');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (24, '873', 'stock', 'LAMP-1', 6, 'updated', '2026-12-31 23:05:21.089334+00', 'backorder');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (25, '877', 'stock', 'LARGE-1', 3, 'updated', '2026-12-31 23:05:21.390852+00', 'low');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (26, '892', 'job', '01a2ce59-d272-7249-ad08-21748192ab9d', 1, 'updated', '2026-12-31 23:05:24.198671+00', NULL);
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (27, '898', 'limit', 'mails-1', 1, 'created', '2026-12-31 23:05:25.382175+00', NULL);
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (28, '902', 'limit', 'mails-1', 2, 'updated', '2026-12-31 23:05:25.757946+00', NULL);
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (29, '907', 'key', '01a2ce59-e0b6-7138-aac7-f612f016aacb', 1, 'created', '2026-12-31 23:05:26.640087+00', NULL);
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (30, '912', 'product', '01a2ce59-4942-7319-89de-f6cd9bda250d', 8, 'updated', '2026-12-31 23:05:28.1313+00', '{"slug":"tent-1","is_public":true,"was_public":true}');
-INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (31, '924', 'category', 'camping-1', 1798758331090989, 'updated', '2026-12-31 23:05:31.178355+00', 'same_breadcrumbs');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (1, '737', 'key', '01a2cf43-084a-70d3-b337-360e62d54d5a', 1, 'created', '2027-01-01 03:20:06.478131+00', NULL);
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (2, '747', 'cache', '00000000-0000-0000-0000-000000000000', 0, 'updated', '2027-01-01 03:20:08.54285+00', NULL);
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (3, '755', 'category', 'camping-1', 1798773608835880, 'created', '2027-01-01 03:20:08.859018+00', NULL);
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (4, '757', 'product', '01a2cf43-11b1-71d2-9d71-0c36792011d2', 1, 'created', '2027-01-01 03:20:08.942234+00', '{"slug":"old-tent-1","is_public":true}');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (5, '757', 'stock', 'OLD-1', 1, 'created', '2027-01-01 03:20:08.998042+00', 'available');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (6, '757', 'stock', 'TENT-1', 1, 'created', '2027-01-01 03:20:08.998076+00', 'available');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (7, '761', 'product', '01a2cf43-11b1-71d2-9d71-0c36792011d2', 2, 'updated', '2027-01-01 03:20:09.084083+00', '{"slug":"tent-1","former_slug":"old-tent-1","is_public":true,"was_public":true}');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (8, '763', 'product', '01a2cf43-11b1-71d2-9d71-0c36792011d2', 3, 'updated', '2027-01-01 03:20:09.246093+00', '{"slug":"tent-1","is_public":true,"was_public":true}');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (9, '763', 'stock', 'LARGE-1', 1, 'created', '2027-01-01 03:20:09.319626+00', 'available');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (10, '763', 'stock', 'OLD-1', 2, 'updated', '2027-01-01 03:20:09.319663+00', 'out');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (11, '767', 'product', '01a2cf43-13a0-73a4-ac54-26225688b1c2', 1, 'created', '2027-01-01 03:20:09.401727+00', '{"slug":"lamp-1","is_public":true}');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (12, '769', 'product', '01a2cf43-13c7-71f7-8e1d-64d57fb91334', 1, 'created', '2027-01-01 03:20:09.429417+00', '{"slug":"kit-1","is_public":true}');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (13, '769', 'stock', 'KIT-1', 1, 'created', '2027-01-01 03:20:09.450224+00', 'bundle');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (14, '773', 'synonyms', 'all', 1, 'updated', '2027-01-01 03:20:09.486315+00', NULL);
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (15, '777', 'product', '01a2cf43-11b1-71d2-9d71-0c36792011d2', 4, 'updated', '2027-01-01 03:20:09.722235+00', '{"slug":"tent-1","is_public":true,"was_public":true}');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (16, '784', 'product', '01a2cf43-11b1-71d2-9d71-0c36792011d2', 5, 'updated', '2027-01-01 03:20:09.958006+00', '{"slug":"tent-1","is_public":true,"was_public":true}');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (17, '784', 'image', '01a2cf43-14da-7385-a071-978f1040ed0d', 5, 'updated', '2027-01-01 03:20:09.960093+00', 'ready');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (18, '787', 'product', '01a2cf43-11b1-71d2-9d71-0c36792011d2', 6, 'updated', '2027-01-01 03:20:10.121289+00', '{"slug":"tent-1","is_public":true,"was_public":true}');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (19, '787', 'image', '01a2cf43-14da-7385-a071-978f1040ed0d', 6, 'updated', '2027-01-01 03:20:10.121737+00', NULL);
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (20, '797', 'product', '01a2cf43-11b1-71d2-9d71-0c36792011d2', 7, 'updated', '2027-01-01 03:20:10.487607+00', '{"slug":"tent-1","is_public":true,"was_public":true}');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (21, '797', 'image', '01a2cf43-14da-7385-a071-978f1040ed0d', 7, 'updated', '2027-01-01 03:20:10.48852+00', 'ready');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (22, '800', 'stock', 'TENT-1', 4, 'updated', '2027-01-01 03:20:10.556559+00', 'available');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (23, '804', 'stock', 'LAMP-1', 3, 'updated', '2027-01-01 03:20:10.7659+00', 'available');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (24, '818', 'stock', 'LAMP-1', 6, 'updated', '2027-01-01 03:20:11.602411+00', 'backorder');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (25, '821', 'stock', 'LARGE-1', 3, 'updated', '2027-01-01 03:20:11.655724+00', 'low');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (26, '832', 'job', '01a2cf43-1ce0-75b8-acac-7a93b92dd001', 1, 'updated', '2027-01-01 03:20:11.784594+00', NULL);
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (27, '837', 'limit', 'mails-1', 1, 'created', '2027-01-01 03:20:11.853666+00', NULL);
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (28, '840', 'limit', 'mails-1', 2, 'updated', '2027-01-01 03:20:11.887347+00', NULL);
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (29, '845', 'key', '01a2cf43-1d9b-7639-818b-109cd572ef28', 1, 'created', '2027-01-01 03:20:11.934282+00', NULL);
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (30, '849', 'product', '01a2cf43-11b1-71d2-9d71-0c36792011d2', 8, 'updated', '2027-01-01 03:20:12.00008+00', '{"slug":"tent-1","is_public":true,"was_public":true}');
+INSERT INTO stanchion_store.feed OVERRIDING SYSTEM VALUE VALUES (31, '856', 'category', 'camping-1', 1798773612119180, 'updated', '2027-01-01 03:20:12.12103+00', 'same_breadcrumbs');
 
 
 --
@@ -2440,39 +2440,39 @@ INSERT INTO stanchion_store.feed_pruned VALUES (true, '3', '3', 0);
 -- Data for Name: heartbeats; Type: TABLE DATA; Schema: stanchion_store; Owner: postgres
 --
 
-INSERT INTO stanchion_store.heartbeats VALUES ('search', '2026-12-31 23:05:38.969659+00');
+INSERT INTO stanchion_store.heartbeats VALUES ('search', '2027-01-01 03:20:21.4629+00');
 
 
 --
 -- Data for Name: idempotency; Type: TABLE DATA; Schema: stanchion_store; Owner: postgres
 --
 
-INSERT INTO stanchion_store.idempotency VALUES ('stanchion', 'periodic task', 'popularity', '\x0000000000000000000000000000000000000000000000000000000000000000', 202, '{}', '\x', '2026-12-31 23:14:41.069553+00');
-INSERT INTO stanchion_store.idempotency VALUES ('key:01a2ce58-ff4f-74da-b263-de4a208a27fc', 'POST /v1/products', 'tent-1', '\x3c17bd12f74b98a7d4ffe59c26484c42e2d9b14b1b6182954f2a2c4ba4c879ed', 201, '{"cache-control":"private, no-cache","content-type":"application/json","etag":"\"2504c9a3cdbb0224.1.663f60cc6cec6.aaa64251602a6049\"","location":"/v1/products/01a2ce59-4942-7319-89de-f6cd9bda250d"}', '\x7b226964223a2230316132636535392d343934322d373331392d383964652d663663643962646132353064222c22736c7567223a226f6c642d74656e742d31222c226e616d65223a2254656e742066c3bc72207a776569222c22737461747573223a22616374697665222c2263617465676f72696573223a5b2263616d70696e672d31225d2c226f7074696f6e73223a5b7b226e616d65223a2253697a65222c2276616c756573223a5b22536d616c6c222c224c61726765225d7d5d2c2261747472696275746573223a7b22636f6c6f72223a226d6f7373227d2c22707269766174655f61747472696275746573223a7b22737570706c696572223a224e6f7264227d2c2276657273696f6e223a312c22637265617465645f6174223a22323032362d31322d33315432333a30343a34372e3732343233305a222c22757064617465645f6174223a22323032362d31322d33315432333a30343a34372e3732343233305a222c226465736372697074696f6e223a22222c22696d61676573223a5b5d2c2276617269616e7473223a5b7b226964223a2230316132636535392d343934322d373331392d383964652d663663653866313365373161222c2270726f647563745f6964223a2230316132636535392d343934322d373331392d383964652d663663643962646132353064222c22736b75223a2254454e542d31222c226f7074696f6e73223a7b2253697a65223a22536d616c6c227d2c22706f736974696f6e223a312c22656e61626c6564223a747275652c22726567756c61725f7072696365223a31333930302c2273616c65223a7b227072696365223a31323930302c227374617274735f6174223a22323032302d30312d30315430303a30303a30302e3030303030305a222c22656e64735f6174223a22323130302d30312d30315430303a30303a30302e3030303030305a227d2c227072696365223a7b22616d6f756e74223a31323930302c22646563696d616c223a223132392e3030222c2263757272656e6379223a22455552222c22636f6d706172655f6174223a7b22616d6f756e74223a31333930302c22646563696d616c223a223133392e3030227d7d2c22636f7374223a373130302c22747261636b5f73746f636b223a747275652c22696d6167655f696473223a5b5d2c2261747472696275746573223a7b7d2c2276657273696f6e223a317d2c7b226964223a2230316132636535392d343934322d373331392d383964652d663663663466633561356661222c2270726f647563745f6964223a2230316132636535392d343934322d373331392d383964652d663663643962646132353064222c22736b75223a224f4c442d31222c226f7074696f6e73223a7b2253697a65223a224c61726765227d2c22706f736974696f6e223a322c22656e61626c6564223a747275652c22726567756c61725f7072696365223a31393930302c227072696365223a7b22616d6f756e74223a31393930302c22646563696d616c223a223139392e3030222c2263757272656e6379223a22455552227d2c22747261636b5f73746f636b223a747275652c22696d6167655f696473223a5b5d2c2261747472696275746573223a7b7d2c2276657273696f6e223a317d5d7d', '2027-01-01 23:04:47.684173+00');
+INSERT INTO stanchion_store.idempotency VALUES ('stanchion', 'periodic task', 'popularity', '\x0000000000000000000000000000000000000000000000000000000000000000', 202, '{}', '\x', '2027-01-01 03:30:08.417598+00');
+INSERT INTO stanchion_store.idempotency VALUES ('key:01a2cf43-084a-70d3-b337-360e62d54d5a', 'POST /v1/products', 'tent-1', '\x3c17bd12f74b98a7d4ffe59c26484c42e2d9b14b1b6182954f2a2c4ba4c879ed', 201, '{"cache-control":"private, no-cache","content-type":"application/json","etag":"\"a1db655c7f797b3e.1.663f99dfd6adc.e3ea6526a3dc8c98\"","location":"/v1/products/01a2cf43-11b1-71d2-9d71-0c36792011d2"}', '\x7b226964223a2230316132636634332d313162312d373164322d396437312d306333363739323031316432222c22736c7567223a226f6c642d74656e742d31222c226e616d65223a2254656e742066c3bc72207a776569222c22737461747573223a22616374697665222c2263617465676f72696573223a5b2263616d70696e672d31225d2c226f7074696f6e73223a5b7b226e616d65223a2253697a65222c2276616c756573223a5b22536d616c6c222c224c61726765225d7d5d2c2261747472696275746573223a7b22636f6c6f72223a226d6f7373227d2c22707269766174655f61747472696275746573223a7b22737570706c696572223a224e6f7264227d2c2276657273696f6e223a312c22637265617465645f6174223a22323032372d30312d30315430333a32303a30382e3930313334305a222c22757064617465645f6174223a22323032372d30312d30315430333a32303a30382e3930313334305a222c226465736372697074696f6e223a22222c22696d61676573223a5b5d2c2276617269616e7473223a5b7b226964223a2230316132636634332d313162312d373164322d396437312d306333363962313264656534222c2270726f647563745f6964223a2230316132636634332d313162312d373164322d396437312d306333363739323031316432222c22736b75223a2254454e542d31222c226f7074696f6e73223a7b2253697a65223a22536d616c6c227d2c22706f736974696f6e223a312c22656e61626c6564223a747275652c22726567756c61725f7072696365223a31333930302c2273616c65223a7b227072696365223a31323930302c227374617274735f6174223a22323032302d30312d30315430303a30303a30302e3030303030305a222c22656e64735f6174223a22323130302d30312d30315430303a30303a30302e3030303030305a227d2c227072696365223a7b22616d6f756e74223a31323930302c22646563696d616c223a223132392e3030222c2263757272656e6379223a22455552222c22636f6d706172655f6174223a7b22616d6f756e74223a31333930302c22646563696d616c223a223133392e3030227d7d2c22636f7374223a373130302c22747261636b5f73746f636b223a747275652c22696d6167655f696473223a5b5d2c2261747472696275746573223a7b7d2c2276657273696f6e223a317d2c7b226964223a2230316132636634332d313162312d373164322d396437312d306333366539376266303538222c2270726f647563745f6964223a2230316132636634332d313162312d373164322d396437312d306333363739323031316432222c22736b75223a224f4c442d31222c226f7074696f6e73223a7b2253697a65223a224c61726765227d2c22706f736974696f6e223a322c22656e61626c6564223a747275652c22726567756c61725f7072696365223a31393930302c227072696365223a7b22616d6f756e74223a31393930302c22646563696d616c223a223139392e3030222c2263757272656e6379223a22455552227d2c22747261636b5f73746f636b223a747275652c22696d6167655f696473223a5b5d2c2261747472696275746573223a7b7d2c2276657273696f6e223a317d5d7d', '2027-01-02 03:20:08.884929+00');
 
 
 --
 -- Data for Name: instance; Type: TABLE DATA; Schema: stanchion_store; Owner: postgres
 --
 
-INSERT INTO stanchion_store.instance VALUES (true, '01a2ce58-fdcf-70df-a165-f5384edc5624', '\x1b8cb5dc71fe70c836a61d41fe974ce15ae72dee365cbc20c172415421787184', '735', 7725607838535576011);
+INSERT INTO stanchion_store.instance VALUES (true, '01a2cf43-0824-7750-8108-79c01c397dc8', '\x978e745ad635639c50fc5cc88ab64eff93059d03038b26c891c66409a1d42831', '735', 7725673791237762842);
 
 
 --
 -- Data for Name: migrations; Type: TABLE DATA; Schema: stanchion_store; Owner: postgres
 --
 
-INSERT INTO stanchion_store.migrations VALUES (1, 'init', '45dd01902f9b5605619d8b452aa168f21e21cd7f8662a9b01701a8dbca26df99', '0.1.0-dev', '0.1.0', '2026-12-31 23:04:20.577911+00');
+INSERT INTO stanchion_store.migrations VALUES (1, 'init', '45dd01902f9b5605619d8b452aa168f21e21cd7f8662a9b01701a8dbca26df99', '0.1.0', '0.1.0', '2027-01-01 03:20:04.618402+00');
 
 
 --
 -- Data for Name: object_references; Type: TABLE DATA; Schema: stanchion_store; Owner: postgres
 --
 
-INSERT INTO stanchion_store.object_references VALUES ('01a2ce59-7b38-7386-a365-34bbbf4b1ee7', 'o-f8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7');
-INSERT INTO stanchion_store.object_references VALUES ('01a2ce59-7b38-7386-a365-34bbbf4b1ee7', 'r-1c713f6c4e2615f07cd6c3805f71d956255b9e53c3b03bd2912b5459554b35b6.jpg');
-INSERT INTO stanchion_store.object_references VALUES ('01a2ce59-7b38-7386-a365-34bbbf4b1ee7', 'r-ea192c99190cd8a80fe119283c999dcee3b9a011cd78c486348c3a798d67629d.webp');
-INSERT INTO stanchion_store.object_references VALUES ('01a2ce59-e5da-70cc-a474-b32b2f240bf8', 'o-87053a87474975cc8460d4fedda0d6ce6d6194132b4db9f871d39bbb0c8b8057');
+INSERT INTO stanchion_store.object_references VALUES ('01a2cf43-14da-7385-a071-978f1040ed0d', 'o-f8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7');
+INSERT INTO stanchion_store.object_references VALUES ('01a2cf43-14da-7385-a071-978f1040ed0d', 'r-698f9c9f7e138ccf23035dbb67175709150a677991d5ca7830a6de92e314ff7b.jpg');
+INSERT INTO stanchion_store.object_references VALUES ('01a2cf43-14da-7385-a071-978f1040ed0d', 'r-ea192c99190cd8a80fe119283c999dcee3b9a011cd78c486348c3a798d67629d.webp');
+INSERT INTO stanchion_store.object_references VALUES ('01a2cf43-1dd4-72b9-bb1a-0cd12e52fdef', 'o-87053a87474975cc8460d4fedda0d6ce6d6194132b4db9f871d39bbb0c8b8057');
 
 
 --
@@ -2480,7 +2480,7 @@ INSERT INTO stanchion_store.object_references VALUES ('01a2ce59-e5da-70cc-a474-b
 --
 
 INSERT INTO stanchion_store.objects VALUES ('o-f8c0ecdfabf2688e37f0836addfde43fc975f23e1fddeee6190717112dbc51a7', NULL, NULL);
-INSERT INTO stanchion_store.objects VALUES ('r-1c713f6c4e2615f07cd6c3805f71d956255b9e53c3b03bd2912b5459554b35b6.jpg', NULL, NULL);
+INSERT INTO stanchion_store.objects VALUES ('r-698f9c9f7e138ccf23035dbb67175709150a677991d5ca7830a6de92e314ff7b.jpg', NULL, NULL);
 INSERT INTO stanchion_store.objects VALUES ('r-ea192c99190cd8a80fe119283c999dcee3b9a011cd78c486348c3a798d67629d.webp', NULL, NULL);
 INSERT INTO stanchion_store.objects VALUES ('o-87053a87474975cc8460d4fedda0d6ce6d6194132b4db9f871d39bbb0c8b8057', NULL, NULL);
 
@@ -2496,15 +2496,15 @@ INSERT INTO stanchion_store.timelines VALUES ('00000002', '00000001');
 -- Data for Name: keys; Type: TABLE DATA; Schema: stanchion_web; Owner: postgres
 --
 
-INSERT INTO stanchion_web.keys VALUES ('01a2ce58-ff4f-74da-b263-de4a208a27fc', 't', '\xc58f7aabbe7317c4f161164ce23f54ba9fc647caf0195b610c4275db18f28cab', '{catalog:read,catalog:write,stock:read,stock:write,jobs:read,jobs:enqueue,jobs:work,jobs:admin,limits:check,limits:admin,changes:read,webhooks:admin,metrics:read,telemetry:write,telemetry:peer,ops}', NULL, '2026-12-31 23:04:28.752258+00', NULL, NULL, NULL, NULL);
-INSERT INTO stanchion_web.keys VALUES ('01a2ce59-e0b6-7138-aac7-f612f016aacb', 'till-1', '\x24187514bf273accf1c8a76121fd2db59b718730a9218d5d3818023e44b73473', '{stock:read}', NULL, '2026-12-31 23:05:26.454903+00', NULL, NULL, '01a2ce58-ff4f-74da-b263-de4a208a27fc', NULL);
+INSERT INTO stanchion_web.keys VALUES ('01a2cf43-084a-70d3-b337-360e62d54d5a', 't', '\xec908e9427c8c7dcffe911453ff8b96872bb89499d475442a2a02c7593ae1c6a', '{catalog:read,catalog:write,stock:read,stock:write,jobs:read,jobs:enqueue,jobs:work,jobs:admin,limits:check,limits:admin,changes:read,webhooks:admin,metrics:read,telemetry:write,telemetry:peer,ops}', NULL, '2027-01-01 03:20:06.474654+00', NULL, NULL, NULL, NULL);
+INSERT INTO stanchion_web.keys VALUES ('01a2cf43-1d9b-7639-818b-109cd572ef28', 'till-1', '\xaf99fec9b5262b56374de29b60ec1f77de9bb4a50b54fda64bd11914fe5e92d3', '{stock:read}', NULL, '2027-01-01 03:20:11.931928+00', NULL, NULL, '01a2cf43-084a-70d3-b337-360e62d54d5a', NULL);
 
 
 --
 -- Data for Name: migrations; Type: TABLE DATA; Schema: stanchion_web; Owner: postgres
 --
 
-INSERT INTO stanchion_web.migrations VALUES (1, 'init', 'e66bf3d2db9c4422ed00c3a0342236957f66e8bed41219da7e66352adec957dd', '0.1.0-dev', '0.1.0', '2026-12-31 23:04:21.328103+00');
+INSERT INTO stanchion_web.migrations VALUES (1, 'init', 'e66bf3d2db9c4422ed00c3a0342236957f66e8bed41219da7e66352adec957dd', '0.1.0', '0.1.0', '2027-01-01 03:20:04.712079+00');
 
 
 --
