@@ -112,6 +112,7 @@ journeys! {
     a_sale_is_scheduled_in_local_time_and_survives_other_edits: on_empty_server("sale"),
     a_product_gets_images_a_size_and_a_copy_and_is_deleted: on_empty_server("variants"),
     a_formatted_description_keeps_its_table_and_runs_no_script: on_empty_server("description"),
+    a_paste_keeps_bold_and_italic_and_is_undone_by_itself: on_empty_server("pasting"),
     a_typed_number_is_saved_as_meant_or_rejected: on_empty_server("numbers"),
     no_way_out_of_a_form_loses_its_input_without_asking: on_empty_server("leaving"),
     markup_in_a_product_stays_text: on_empty_server("injection"),

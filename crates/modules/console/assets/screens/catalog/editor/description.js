@@ -2,7 +2,7 @@
 import { can, Problem } from "../../../lib/api.js";
 import { h, svg } from "../../../lib/dom.js";
 import { field, formDialog, input } from "../../../lib/forms.js";
-import { isSafeUrl, toHtml, toNodes } from "./html.js";
+import { fromClipboard, isSafeUrl, toHtml, toNodes } from "./html.js";
 
 /** The label and the outline of each button, by its command. */
 const TOOLS = {
@@ -25,13 +25,20 @@ const TOOLS = {
   ],
 };
 
+/** The command for each letter that is pressed with Ctrl or Cmd. Firefox has no such shortcuts of its own. @type {Values} */
+const SHORTCUTS = { b: "bold", i: "italic" };
+
+/** @param {string} text */
+const paragraphs = (text) =>
+  text.split(/\r?\n/).map((line) => h("p", {}, line || h("br")));
+
 /** Nothing is written until the user edits, so an untouched description stays exactly as it is.
  * @param {import("./draft.js").Draft} draft @param {AbortSignal} signal */
 export function descriptionEditor(draft, signal) {
   const { description, description_html } = draft.fields;
   const content = description_html
     ? toNodes(description_html)
-    : description.split("\n").map((line) => h("p", {}, line || h("br")));
+    : paragraphs(description);
   if (!can("catalog:write"))
     return h("div", { class: "prose", tabindex: 0 }, content);
   const area = h(
@@ -55,7 +62,14 @@ export function descriptionEditor(draft, signal) {
     draft.set("description", "");
     draft.set("description_html", isEmpty ? "" : toHtml(area));
   };
-  area.onpaste = (event) => paste(area, event);
+  area.onkeydown = (event) => {
+    const command = shortcutOf(event);
+    if (!command) return;
+    event.preventDefault();
+    document.execCommand(command);
+    showState();
+  };
+  area.onpaste = paste;
   area.ondrop = (event) => event.preventDefault();
 
   const buttons = Object.entries(TOOLS).map(([command, [label, outline]]) => {
@@ -114,35 +128,27 @@ export function descriptionEditor(draft, signal) {
 const elementAt = ({ startContainer: node }) =>
   node instanceof Element ? node : node.parentElement;
 
-/** @param {HTMLElement} area @param {ClipboardEvent} event */
-function paste(area, event) {
+/** @param {KeyboardEvent} event */
+function shortcutOf({ key, code, ctrlKey, metaKey, altKey, shiftKey }) {
+  // On a Mac, Ctrl+B moves the cursor.
+  const hasModifier = navigator.userAgent.includes("Mac") ? metaKey : ctrlKey;
+  if (!hasModifier || altKey || shiftKey) return undefined;
+  // A Greek or Cyrillic layout has no "b", so the key's position decides.
+  const letter = /^\p{ASCII}/u.test(key) ? key : code.replace("Key", "");
+  return SHORTCUTS[letter.toLowerCase()];
+}
+
+/** Pastes as one step that can be undone. The browser's undo would not know of inserted nodes, and would merge `insertText` with the
+ * words that were typed before.
+ * @param {ClipboardEvent} event */
+function paste(event) {
   event.preventDefault();
-  const html = event.clipboardData?.getData("text/html");
-  const nodes = html ? toNodes(html) : [];
-  const selection = getSelection();
-  if (!selection || nodes.every((node) => node instanceof Text))
-    return void document.execCommand(
-      "insertText",
-      false,
-      event.clipboardData?.getData("text/plain"),
-    );
-  if (!selection.isCollapsed) document.execCommand("delete");
-  const range = selection.getRangeAt(0);
-  const fragment = new DocumentFragment();
-  fragment.append(...nodes);
-  // A paragraph cannot contain blocks, so they follow it.
-  const paragraph = elementAt(range)?.closest(".prose p");
-  if (
-    paragraph &&
-    fragment.querySelector("p, div, ul, ol, table, h1, h2, h3, h4")
-  ) {
-    range.setStartAfter(paragraph);
-    if (!paragraph.textContent && !paragraph.querySelector("img"))
-      paragraph.remove();
-  }
-  range.insertNode(fragment);
-  selection.collapseToEnd();
-  area.dispatchEvent(new Event("input", { bubbles: true }));
+  const html = event.clipboardData?.getData("text/html") ?? "";
+  const text = event.clipboardData?.getData("text/plain") ?? "";
+  const plain = text.includes("\n") ? paragraphs(text) : text;
+  const content = h("div", {}, html ? fromClipboard(html) : plain);
+  if (content.innerHTML)
+    document.execCommand("insertHTML", false, content.innerHTML);
 }
 
 /** Links the selected text, or changes the link at the cursor. @param {HTMLElement} area */

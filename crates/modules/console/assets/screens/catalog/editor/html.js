@@ -46,11 +46,7 @@ function clean(parent) {
       node.localName === "span" &&
       !node.hasAttribute("lang") &&
       !node.hasAttribute("title");
-    // Google Docs wraps all copied text in a `b` that is not bold.
-    const isFromDocs =
-      node.localName === "b" && node.id.startsWith("docs-internal-guid");
-    if (!TAGS.has(node.localName) || isWrapper || isFromDocs)
-      return clean(node);
+    if (!TAGS.has(node.localName) || isWrapper) return clean(node);
     const attributes = [...node.attributes]
       .map(
         ({ name, value }) =>
@@ -68,23 +64,79 @@ function clean(parent) {
   });
 }
 
-/** Builds elements from HTML. An image becomes a placeholder, because the console loads nothing from other servers. @param {string} html */
-export function toNodes(html) {
-  /** @param {Clean} node @returns {Node} */
-  function build(node) {
-    if (typeof node === "string") return new Text(node);
-    const element = document.createElement(node.tag);
-    for (const [name, value] of node.attributes)
-      element.setAttribute(name === "src" ? "data-src" : name, value);
-    if (node.tag === "img")
-      element.ariaLabel = element.getAttribute("alt") || "Image";
-    element.append(...node.children.map(build));
-    return element;
-  }
-  // A parsed document runs no scripts and loads nothing.
-  return clean(new DOMParser().parseFromString(html, "text/html").body).map(
-    build,
+/** A parsed document runs no scripts and loads nothing. @param {string} html */
+const parse = (html) => new DOMParser().parseFromString(html, "text/html").body;
+
+/** An image becomes a placeholder, because the console loads nothing from other servers. @param {Clean} node @returns {Node} */
+function build(node) {
+  if (typeof node === "string") return new Text(node);
+  const element = document.createElement(node.tag);
+  for (const [name, value] of node.attributes)
+    element.setAttribute(name === "src" ? "data-src" : name, value);
+  if (node.tag === "img")
+    element.ariaLabel = element.getAttribute("alt") || "Image";
+  element.append(...node.children.map(build));
+  return element;
+}
+
+/** Builds elements from HTML. @param {string} html */
+export const toNodes = (html) => clean(parse(html)).map(build);
+
+/** The elements that word processors write as styles, each with its CSS property and the values that turn it on. */
+const EMPHASES = [
+  {
+    tag: "b",
+    selector: "b, strong",
+    property: "font-weight",
+    on: /^(bold|[6-9]00)/,
+  },
+  {
+    tag: "i",
+    selector: "i, em",
+    property: "font-style",
+    on: /^(italic|oblique)/,
+  },
+];
+
+/** Builds elements from pasted HTML. Google Docs, for example, writes a bold word as `<span style="font-weight:700">`, and wraps the
+ * whole text in `<b style="font-weight:normal">`. So this finds out how each piece of text looks, and gives it plain `b` and `i` elements.
+ * @param {string} html */
+export function fromClipboard(html) {
+  // The content security policy would block the styles even in a parsed document.
+  const body = parse(
+    html
+      .replaceAll(/<style\b[^]*?(<\/style>|$)/gi, "")
+      .replaceAll(/<[a-z][^<>]*>/gi, (tag) =>
+        tag.replace(/\sstyle=/i, " data-style="),
+      ),
   );
+  const { style } = document.createElement("span");
+  for (const { tag, selector, property, on } of EMPHASES) {
+    /** @param {Node} node @param {boolean} isOn Whether its parent has this emphasis. */
+    function rewrite(node, isOn) {
+      if (node instanceof Text && isOn && node.data.trim()) {
+        const wrapper = document.createElement(tag);
+        node.replaceWith(wrapper);
+        wrapper.append(node);
+      }
+      // A form's controls can hide its methods.
+      if (!(node instanceof Element) || node instanceof HTMLFormElement) return;
+      style.cssText = node.getAttribute("data-style") ?? "";
+      const value = style.getPropertyValue(property);
+      const isEmphasis = node.matches(selector);
+      for (const child of [...node.childNodes])
+        rewrite(
+          child,
+          value && value !== "inherit" ? on.test(value) : isOn || isEmphasis,
+        );
+      if (isEmphasis) node.replaceWith(...node.childNodes);
+    }
+    rewrite(body, false);
+  }
+  // Windows puts line breaks around the copied part, which would become spaces.
+  for (const edge of [body.firstChild, body.lastChild])
+    if (edge instanceof Text && /^\n\s*$/.test(edge.data)) edge.remove();
+  return clean(body).map(build);
 }
 
 /** Writes the content of an element as HTML. @param {Element} element */

@@ -487,7 +487,7 @@ exports.description = async (user) => {
     const clipboardData = new DataTransfer();
     clipboardData.setData("text/html", html);
     element.dispatchEvent(new ClipboardEvent("paste", { clipboardData }));
-  }, `<b id="docs-internal-guid-1"><p onclick="top.injected=1"><a href=" javascript:top.injected=1">Pasted</a></p></b>${HOSTILE}<form><input></form>`);
+  }, `<b style="font-weight:normal" id="docs-internal-guid-1"><p onclick="top.injected=1"><a href=" javascript:top.injected=1">Pasted</a></p></b>${HOSTILE}<form><input></form>`);
   await editor.getByText("Pasted").click();
   assert.equal(await editor.locator("b", { hasText: "Pasted" }).count(), 0);
   assert.equal(
@@ -497,9 +497,75 @@ exports.description = async (user) => {
     0,
   );
   await user.assertNoInjection();
-  // Chromium reports the two event handlers while it parses them, in a document that is never shown.
-  assert.deepEqual(
-    user.faults.splice(0),
-    Array(2).fill("script-src-attr: inline"),
+  // Chromium reports the two event handlers while it parses them, in a document that is never shown. The style is its own: it
+  // writes one when it joins two paragraphs.
+  assert.deepEqual(user.faults.splice(0), [
+    "script-src-attr: inline",
+    "script-src-attr: inline",
+    "style-src-attr: inline",
+  ]);
+};
+
+exports.pasting = async (user) => {
+  const { page } = user;
+  const { id } = await user.api("POST", "/v1/products", {
+    sku: "TEE",
+    name: "Tee",
+    regular_price: 1900,
+    currency: "EUR",
+  });
+  await user.signIn();
+  await user.open(`catalog/${id}`);
+  const editor = page.getByRole("textbox", {
+    name: "Description",
+    exact: true,
+  });
+  const paste = (type, data) =>
+    editor.evaluate(
+      (element, [type, data]) => {
+        const clipboardData = new DataTransfer();
+        clipboardData.setData(type, data);
+        element.dispatchEvent(new ClipboardEvent("paste", { clipboardData }));
+      },
+      [type, data],
+    );
+  await editor.click();
+  await user.types("Typed:");
+
+  const docs = `<meta charset="utf-8"><b style="font-weight:normal;" id="docs-internal-guid-1"><span style="font-weight:700">soft</span><span style="font-weight:400">,</span><span style="font-style:italic">light</span></b>`;
+  const word = `<html><head><style>p.MsoNormal {margin:0}</style></head><body>\r\n<!--StartFragment--><p class=MsoNormal><b\r\nstyle='mso-bidi-font-weight:normal'>soft</b><o:p></o:p></p>\r\n\r\n<p class=MsoNormal><i>light</i></p><!--EndFragment-->\r\n</body></html>`;
+  const nested = `<p style="font:bold 12px serif">soft<em style="font-weight:normal">light</em></p>`;
+  for (const [type, data, expected] of [
+    ["text/plain", "<b>", "<p>Typed:&lt;b&gt;</p>"],
+    ["text/plain", "a\r\nb", "<p>Typed:a</p><p>b</p>"],
+    ["text/html", word, "<p>Typed:<b>soft</b></p><p><i>light</i></p>"],
+    ["text/html", nested, "<p>Typed:<b>soft</b><i>light</i></p>"],
+    ["text/html", docs, "<p>Typed:<b>soft</b>,<i>light</i></p>"],
+  ]) {
+    await paste(type, data);
+    // The browser adds spans and styles, which are not saved.
+    const html = await editor.innerHTML();
+    assert.equal(
+      html.replaceAll(/<\/?span.*?>| style=".*?"|\n/g, ""),
+      expected,
+    );
+    await page.keyboard.press("Control+z");
+    assert.equal(await editor.innerHTML(), "<p>Typed:</p>");
+  }
+  await page.keyboard.press("Control+Shift+z");
+
+  // A real key press must toggle only once. Chromium ignores a dispatched one, as Firefox ignores both.
+  await page.keyboard.press("Control+i");
+  await user.types(",");
+  await editor.dispatchEvent("keydown", { key: "b", ctrlKey: true });
+  await user.types("new");
+  await user.saves();
+  assert.equal(
+    (await user.api("GET", `/v1/products/${id}`)).description_html,
+    "<p>Typed:<b>soft</b>,<i>light</i>,<b>new</b></p>",
+  );
+  // The policy blocks the styles that Chromium writes when it joins paragraphs.
+  user.faults = user.faults.filter(
+    (fault) => fault !== "style-src-attr: inline",
   );
 };
