@@ -110,6 +110,7 @@ const FILES: &[(&str, &str)] = embed![
     "screens/overview/attention.js",
     "screens/overview/drills.js",
     "screens/overview/health.js",
+    "screens/overview/start.js",
     "screens/overview/story.js",
     "screens/search.js",
     "screens/settings.js",

@@ -5,6 +5,7 @@ import { number, plural } from "../../lib/format.js";
 import { href } from "../../lib/router.js";
 import { framed } from "../../lib/thumbnail.js";
 import { badge, card, empty, notice, region } from "../../lib/ui.js";
+import { firstSteps, isShopEmpty } from "./start.js";
 
 /** Number of products in each card. */
 const SHOWN = 3;
@@ -14,6 +15,19 @@ const SHOWN = 3;
  * @param {View} view
  */
 export function attention(view) {
+  return [
+    (can("catalog:write") || can("stock:read")) &&
+      region(view, {
+        // If the answer is unknown, each card reports its own failure.
+        load: (signal) => isShopEmpty(signal).catch(() => false),
+        render: (isEmpty) => (isEmpty ? firstSteps(view) : productCards(view)),
+      }),
+    region(view, { load: loadFailures, render: failures }),
+  ];
+}
+
+/** @param {View} view */
+function productCards(view) {
   const cards = [
     can("stock:read") &&
       stockCard(view, "sold_out", "Sold out", "Nothing is sold out"),
@@ -21,10 +35,7 @@ export function attention(view) {
       stockCard(view, "low", "Running low", "Nothing is running low"),
     can("catalog:write") && imageCard(view),
   ];
-  return [
-    cards.some(Boolean) && h("div", { class: "columns attention" }, cards),
-    region(view, { load: loadFailures, render: failures }),
-  ];
+  return h("div", { class: "columns attention" }, cards);
 }
 
 /** @param {View} view @param {"sold_out" | "low"} state @param {string} title @param {string} allClear */

@@ -18,9 +18,19 @@ exports.attention = async (user) => {
       regular_price: 900,
       currency: "EUR",
     });
+  await user.signIn();
+  await user.sees("Add your products", card("First steps"));
+  assert.equal(await card("Sold out").count(), 0);
+  await user.audit();
+  await user.press("Import a file");
+  await user.confirm("Close");
+  await create("VASE", "Unfinished vase", "draft");
+  await page.reload();
+  await user.sees("Nothing is sold out");
+  await page.goto("about:blank");
+
   const lamp = await create("LAMP", "Desk lamp");
   await create("MUG", HOSTILE);
-  await create("VASE", "Unfinished vase", "draft");
   await user.api("PATCH", "/v1/stock/LAMP", { low_stock: 5 });
   await user.api("POST", "/v1/stock/LAMP/adjustments", {
     delta: 2,
