@@ -1,5 +1,5 @@
 // Lists of jobs, with their filters in the URL.
-import { api } from "../../lib/api.js";
+import { api, hasStatus } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { number, words } from "../../lib/format.js";
 import { input, select } from "../../lib/forms.js";
@@ -9,6 +9,8 @@ import { actions, TONES } from "./job.js";
 import { selection } from "./selection.js";
 
 /** @typedef {Schemas["Job"]} Job */
+
+const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
 
 /** The reasons for which a job can become a dead letter. */
 const REASONS = {
@@ -76,6 +78,31 @@ function textFilter(view, name) {
   return { elements: [control, options], suggest };
 }
 
+/** Loads a page of jobs. A whole id finds its job whatever the filter says. The end of an id, as the list shows it, has no index, so
+ * each page is read and filtered here.
+ * @param {string | null} id @param {Query} query @param {AbortSignal} signal @returns {Promise<Schemas["JobPage"]>} */
+async function findJobs(id, query, signal) {
+  if (id && UUID.test(id)) {
+    try {
+      return {
+        items: [await api.get("/v1/jobs/{id}", { path: { id }, signal })],
+        next_cursor: null,
+      };
+    } catch (error) {
+      if (!hasStatus(error, 404)) throw error;
+      return { items: [], next_cursor: null };
+    }
+  }
+  const page = await api.get("/v1/jobs", {
+    query: { ...query, limit: id ? 200 : 25 },
+    signal,
+  });
+  return {
+    ...page,
+    items: page.items.filter((job) => job.id.includes(id ?? "")),
+  };
+}
+
 /** @param {View} view @param {HTMLSelectElement} control A further filter. @param {() => Query} valueOf Its part of the query.
  * @param {string} title For an empty list. */
 function jobs(view, control, valueOf, title) {
@@ -89,10 +116,7 @@ function jobs(view, control, valueOf, title) {
   const selected = selection(filter, () => list.restart());
   const list = paged(view, {
     load: (cursor, signal) =>
-      api.get("/v1/jobs", {
-        query: { ...filter(), cursor, limit: 25 },
-        signal,
-      }),
+      findJobs(view.query.get("id"), { ...filter(), cursor }, signal),
     /** @param {Schemas["JobPage"]} page @returns {Child} */
     render({ items, next_cursor }) {
       queue.suggest(items.map((job) => job.queue));
@@ -100,7 +124,8 @@ function jobs(view, control, valueOf, title) {
       const text = view.query.size > 0 && "Nothing matches these filters.";
       return table(
         [
-          selected.column(items, Boolean(next_cursor)),
+          // “Select all that match” sends the filter, which cannot name an id.
+          selected.column(items, Boolean(next_cursor) && !view.query.has("id")),
           ...columns(list.refresh),
         ],
         items,
@@ -108,8 +133,8 @@ function jobs(view, control, valueOf, title) {
       );
     },
     every: 4000,
-    // Rows must not move while the user picks them.
-    paused: selected.hasAny,
+    // Rows must not move while the user picks them, and a search by id can read many pages.
+    paused: () => selected.hasAny() || view.query.has("id"),
   });
   /** @param {{ target: HTMLInputElement }} event */
   function onchange({ target }) {
@@ -121,6 +146,12 @@ function jobs(view, control, valueOf, title) {
     h(
       "div",
       { class: "row job-filters", onchange },
+      input("id", {
+        type: "search",
+        placeholder: "Job id",
+        "aria-label": "Job id",
+        value: view.query.get("id"),
+      }),
       queue.elements,
       kind.elements,
       control,

@@ -150,7 +150,19 @@ exports.jobs = async (user) => {
     lease,
     result: { pages: 3 },
   });
-  await user.open(`jobs/${id}`);
+  await user.link("All jobs").click();
+  const search = async (text) => {
+    await user.page.getByLabel("Job id").fill(text);
+    await user.page.keyboard.press("Enter");
+  };
+  for (const text of [id.slice(-8), ` ${id.toUpperCase()} `]) {
+    await search(crypto.randomUUID());
+    await user.sees("Nothing matches these filters");
+    await search(text);
+    await user.row("reports").waitFor();
+    assert.equal(await user.page.locator("tbody tr").count(), 1);
+  }
+  await user.link("report").click();
   await user.sees('"pages": 3');
 
   for (const kind of ["fax", "telex", "telegram"])
