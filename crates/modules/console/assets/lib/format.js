@@ -30,6 +30,12 @@ export const plural = (count, noun) =>
 export const words = (name) =>
   name.charAt(0).toUpperCase() + name.slice(1).replaceAll(/[_-]/g, " ");
 
+/** Shows an attribute's value, such as "No" or "wash, dry". @param {unknown} value @returns {string} */
+export function inWords(value) {
+  if (typeof value === "boolean") return value ? "Yes" : "No";
+  return Array.isArray(value) ? value.map(inWords).join(", ") : String(value);
+}
+
 /** @param {string} decimal An amount in major units, such as "19.00". @param {string} currency */
 export function money(decimal, currency) {
   const [, fraction = ""] = decimal.split(".");

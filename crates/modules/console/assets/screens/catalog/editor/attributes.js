@@ -1,6 +1,7 @@
 // Attributes as rows of name and value. Only rows that the user has changed are written, so the others keep their type.
 import { parseJson, Problem } from "../../../lib/api.js";
 import { fill, h } from "../../../lib/dom.js";
+import { inWords } from "../../../lib/format.js";
 import { input } from "../../../lib/forms.js";
 import { button } from "../../../lib/ui.js";
 import { optionsOf, suggestions } from "./controls.js";
@@ -33,16 +34,23 @@ export function attributeEditor({ field, noun, stored, known }) {
       maxlength: 64,
     });
     const value = input("", {
-      value: isList ? kept.join(", ") : writeValue(kept),
+      value:
+        isList || typeof kept === "boolean" ? inWords(kept) : writeValue(kept),
       list: values.id,
       placeholder: "Value",
     });
     const initial = value.value;
     const currentName = () => name.value.trim();
+    const knownValues = () => known.get(currentName()) ?? [];
+    // Many imported catalogs have "Yes" as text, and one boolean among those would split their filter in two.
+    const isBoolean = () =>
+      kept === undefined
+        ? knownValues().some((text) => text === "true" || text === "false")
+        : typeof kept === "boolean";
     function rename() {
       value.name = `${field}/${currentName().replaceAll("~", "~0").replaceAll("/", "~1")}`;
       value.ariaLabel = `Value of ${currentName() || `the ${noun}`}`;
-      fill(values, optionsOf(known.get(currentName()) ?? []));
+      fill(values, optionsOf(isBoolean() ? ["Yes", "No"] : knownValues()));
     }
     name.oninput = rename;
     value.oninput = () => (name.required = value.value !== "");
@@ -63,10 +71,14 @@ export function attributeEditor({ field, noun, stored, known }) {
       h("div", { class: "field" }, value, values),
       remove,
     );
-    const parse = () =>
-      isList
-        ? value.value.split(",").flatMap((it) => it.trim() || [])
+    function parse() {
+      const word = value.value.trim().toLowerCase();
+      if (isBoolean() && (word === "yes" || word === "no"))
+        return word === "yes";
+      return isList
+        ? value.value.split(",").flatMap((item) => item.trim() || [])
         : readValue(value.value);
+    }
     rows.push({
       element,
       name: currentName,

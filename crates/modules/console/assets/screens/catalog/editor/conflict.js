@@ -1,6 +1,6 @@
 // Compares the form with what somebody else has saved in the meantime.
 import { h } from "../../../lib/dom.js";
-import { plural, words } from "../../../lib/format.js";
+import { inWords, plural, words } from "../../../lib/format.js";
 import { formDialog } from "../../../lib/forms.js";
 import { badge, table } from "../../../lib/ui.js";
 import { someOf, variantName } from "../product.js";
@@ -18,13 +18,20 @@ const MAX_SHOWN = 50;
 const labeled = (cells) =>
   Object.entries(cells)
     .filter(([cell]) => !/^(sale_|category|further_categories)/.test(cell))
-    .map(([cell, text]) => [LABELS[cell], text]);
+    .map(([cell, text]) => [LABELS[cell], choiceInWords(cell, text)]);
+
+/** A select's value is not the text that the user has chosen. @param {string} cell @param {string} value */
+function choiceInWords(cell, value) {
+  if (cell === "enabled" || cell === "track_stock")
+    return inWords(value === "true");
+  return cell === "status" ? words(value) : value;
+}
 
 /** @param {object | undefined} values @param {string} kind */
 const named = (values, kind) =>
   Object.entries(values ?? {}).map(([name, value]) => [
     `${words(name)} (${kind})`,
-    [value].flat().join(", "),
+    inWords(value),
   ]);
 
 /** Returns the text of each field by its label. The list of categories is saved as a whole. @param {Fields} product @returns {Values} */

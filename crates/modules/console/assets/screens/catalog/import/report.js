@@ -1,6 +1,12 @@
 // The report of an import, and the preview of its changes.
 import { h } from "../../../lib/dom.js";
-import { dateTime, money, number, words } from "../../../lib/format.js";
+import {
+  dateTime,
+  inWords,
+  money,
+  number,
+  words,
+} from "../../../lib/format.js";
 import { badge, facts, notice, stat, table } from "../../../lib/ui.js";
 import { MAX_SHOWN_CHANGES, MAX_SHOWN_ERRORS } from "./upload.js";
 
@@ -148,8 +154,8 @@ function textOf(value, field) {
   if (value === null || value === "") return "none";
   if (field === "sale/starts_at" || field === "sale/ends_at")
     return dateTime(value);
-  if (typeof value === "boolean") return value ? "yes" : "no";
-  if (typeof value !== "object") return String(value);
+  if (field === "status") return words(value);
+  if (typeof value !== "object") return inWords(value);
   if ("values" in value) return `${value.name} (${value.values.join(", ")})`;
   return "currency" in value
     ? money(value.decimal, value.currency)

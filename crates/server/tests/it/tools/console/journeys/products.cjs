@@ -436,7 +436,12 @@ exports.description = async (user) => {
     regular_price: 1900,
     currency: "EUR",
     description_html: `<p>Soft</p>${table}`,
-    attributes: { material: "Linen", care: ["wash", "dry"] },
+    attributes: {
+      material: "Linen",
+      care: ["wash", "dry"],
+      vegan: "No",
+      waterproof: false,
+    },
   });
   const stored = () => user.api("GET", `/v1/products/${id}`);
   await user.until("/v1/search", ({ total }) => total === 1);
@@ -461,8 +466,11 @@ exports.description = async (user) => {
   await user.sees("must be a web address", user.dialog);
   await user.confirm("Add link", { Address: "example.com/care" });
   await editor.getByRole("link").waitFor();
+  assert.equal(await page.getByLabel("Value of waterproof").inputValue(), "No");
   await user.fill({
     "Page title": "A soft tee",
+    "Value of vegan": "Yes",
+    "Value of waterproof": "yes",
     "Value of care": "wash, iron",
   });
   assert.ok(await page.locator("datalist option[value=Linen]").count());
@@ -478,7 +486,12 @@ exports.description = async (user) => {
     [
       "Softer\nCare\nChest 96 < 100",
       "A soft tee",
-      { care: ["wash", "iron"], material: "Linen" },
+      {
+        care: ["wash", "iron"],
+        material: "Linen",
+        vegan: "Yes",
+        waterproof: true,
+      },
     ],
   );
 

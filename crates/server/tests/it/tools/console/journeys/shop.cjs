@@ -192,10 +192,17 @@ exports.conflict = async (user) => {
     );
   await user.fill({ Name: "My mug", "Regular price": "15" });
   const route = `/v1/products/${/catalog\/(.*)/.exec(user.page.url())[1]}`;
-  await user.api("PATCH", route, { name: "Their mug", weight_grams: 300 });
+  await user.api("PATCH", route, {
+    name: "Their mug",
+    weight_grams: 300,
+    track_stock: false,
+    attributes: { waterproof: false },
+  });
   await user.audit();
   await user.press("Save changes");
   await user.row(/My mug.*Their mug/).waitFor();
+  await user.row(/Waterproof.*No/).waitFor();
+  await user.row(/Track quantity.*Yes.*No/).waitFor();
   await user.audit();
   await user.confirm("Cancel");
   assert.equal((await user.api("GET", route)).name, "Their mug");
