@@ -182,6 +182,10 @@ exports.list = async (user) => {
   await page.unrouteAll();
   await page.getByRole("searchbox").fill("apron");
   await user.row(/Apron.*Archived/).waitFor();
+  // The index finds a draft by a variant's SKU too.
+  await page.getByRole("searchbox").fill("cap-m");
+  await user.row("Apron").waitFor({ state: "detached" });
+  await user.row(/Cap.*Draft/).waitFor();
   await page.getByRole("searchbox").clear();
   await user.link("Bowl").waitFor();
 
