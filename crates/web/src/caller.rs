@@ -7,7 +7,7 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use stanchion_guard::ClientId;
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Author, Uuid};
 
 use crate::keys::{KeyCreator, KeyRecord};
 use crate::problem::{Problem, ProblemKind};
@@ -112,6 +112,14 @@ impl Caller {
             Identity::Anonymous => None,
             Identity::Key(id) => Some(KeyCreator::Key(*id)),
             Identity::Token(subject) => Some(KeyCreator::Token(subject.to_string())),
+        }
+    }
+
+    /// Returns the caller as the author of a change.
+    pub fn author(&self) -> Author {
+        Author {
+            id: self.key(),
+            name: self.name().to_owned(),
         }
     }
 

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod atomic_file;
+mod author;
 mod backoff;
 pub mod breaker;
 pub mod calls;
@@ -15,6 +16,7 @@ pub mod temporary;
 mod timestamp;
 
 pub use atomic_file::AtomicFile;
+pub use author::Author;
 pub use backoff::{Backoff, Jitter};
 pub use clock::{Clock, ManualClock};
 pub use entropy::Entropy;
