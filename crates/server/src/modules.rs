@@ -81,7 +81,7 @@ pub struct Modules {
     pub limits: Arc<LimitsApi>,
     /// Sources and webhooks.
     pub events: Arc<Events>,
-    /// Health, API keys, mitigations and incidents.
+    /// Health, people, API keys, mitigations and incidents.
     pub ops: Arc<Ops>,
     /// The web console.
     pub console: Arc<Console>,
@@ -155,6 +155,7 @@ impl Modules {
             service_name: config.telemetry.service_name.clone(),
             metrics: startup.metrics,
             tap: startup.tap,
+            limiter: limits.registry.limiter().clone(),
             draining: startup.draining,
             drill: startup.drill,
             directories: config.directories(),

@@ -30,7 +30,7 @@ pub use access::Access;
 pub use api_key::{ApiKey, NotAKey};
 pub use jwks::JwksError;
 
-/// Verifies API keys with the database, and tokens with the public keys of their issuer.
+/// Verifies API keys and sessions with the database, and tokens with the public keys of their issuer.
 #[derive(Clone, Debug)]
 pub struct Authenticator {
     keys: Keys,
@@ -133,15 +133,15 @@ impl Authenticator {
     /// Returns the identity of a request before its authentication; `None` for an API key that this server has not verified. A token
     /// counts as anonymous, because the check of its signature is expensive.
     pub(crate) fn recall(&self, headers: &HeaderMap) -> Option<Identity> {
-        match bearer::read(headers) {
-            Bearer::Token(text) if ApiKey::looks_like_one(text) => {
-                let ApiKey { id, secret } = text.parse().ok()?;
-                self.keys
-                    .is_verified(id, &secret)
-                    .then_some(Identity::Key(id))
+        let key: ApiKey = match bearer::read(headers) {
+            Bearer::Token(text) if ApiKey::looks_like_one(text) => text.parse().ok()?,
+            Bearer::Session(session) => session,
+            Bearer::Absent | Bearer::Malformed | Bearer::Token(_) => {
+                return Some(Identity::Anonymous);
             }
-            Bearer::Absent | Bearer::Malformed | Bearer::Token(_) => Some(Identity::Anonymous),
-        }
+        };
+        let record = self.keys.recall(key.id, &key.secret)?;
+        Some(Identity::of(&record))
     }
 
     /// Returns the caller of valid credentials; `None` if the request has no credentials.
@@ -156,7 +156,13 @@ impl Authenticator {
             Bearer::Absent => return Ok(None),
             Bearer::Malformed => None,
             Bearer::Token(text) if ApiKey::looks_like_one(text) => {
-                self.by_key(text, client, limits, access).await?
+                let key: ApiKey = text.parse().map_err(|_| invalid_credentials())?;
+                let caller = self.by_key(&key, client, limits, access).await?;
+                caller.filter(|caller| caller.session().is_none())
+            }
+            Bearer::Session(session) => {
+                let caller = self.by_key(&session, client, limits, access).await?;
+                caller.filter(|caller| caller.session().is_some())
             }
             Bearer::Token(text) => self.by_token(text, client).await?,
         };
@@ -165,14 +171,11 @@ impl Authenticator {
 
     async fn by_key(
         &self,
-        text: &str,
+        key: &ApiKey,
         client: IpAddr,
         limits: Option<ClientLimits<'_>>,
         access: Access,
     ) -> Result<Option<Caller>, Problem> {
-        let Ok(key) = text.parse::<ApiKey>() else {
-            return Ok(None);
-        };
         let limits = limits.filter(|_| self.keys.may_be_guess(key.id, &key.secret));
         if let Some(limits) = limits
             && self.guesses.were_sent_by(&limits.network(client))
@@ -197,7 +200,7 @@ impl Authenticator {
             self.guesses.add(limits.network(client));
         }
         Ok(record.map(|record| Caller {
-            identity: Identity::Key(record.id),
+            identity: Identity::of(&record),
             scopes: ScopeSet::known(record.scopes.iter().map(String::as_str)),
             queues: record.queues.clone(),
             record: Some(record),

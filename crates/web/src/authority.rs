@@ -10,7 +10,7 @@ use axum::BoxError;
 use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::http::HeaderMap;
-use axum::http::header::AUTHORIZATION;
+use axum::http::header::{AUTHORIZATION, COOKIE};
 use axum::response::{IntoResponse as _, Response};
 use futures_util::future::{BoxFuture, FutureExt as _, pending};
 use http_body::{Body as HttpBody, Frame, SizeHint};
@@ -47,9 +47,12 @@ impl Authority {
         client: IpAddr,
     ) -> Self {
         let auth = auth.clone();
-        let fields = headers.get_all(AUTHORIZATION).iter();
-        let credentials = fields.map(|field| (AUTHORIZATION, field.clone()));
-        let credentials: HeaderMap = credentials.collect();
+        let mut credentials = HeaderMap::new();
+        for name in [AUTHORIZATION, COOKIE] {
+            for field in headers.get_all(&name) {
+                credentials.append(name.clone(), field.clone());
+            }
+        }
         let (revoke, revoked) = watch::channel(None);
         let (end, ended) = watch::channel(None);
         let task = tokio::spawn(async move {

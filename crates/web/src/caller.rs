@@ -25,7 +25,7 @@ pub struct Caller {
     pub queues: QueueSet,
     /// Client address, as reported by trusted proxies.
     pub client: IpAddr,
-    /// The API key of the credentials.
+    /// The API key or session of the credentials.
     pub(crate) record: Option<Arc<KeyRecord>>,
     /// Identity for load shedding. The middleware sets it.
     pub(crate) id: ClientId,
@@ -40,17 +40,23 @@ pub enum Identity {
     Anonymous,
     /// Id of an API key.
     Key(Uuid),
+    /// Id of a person who has signed in.
+    Person(Uuid),
     /// Subject of a token.
     Token(Arc<str>),
 }
 
 impl Identity {
+    pub(crate) fn of(record: &KeyRecord) -> Self {
+        record.session_of.map_or(Self::Key(record.id), Self::Person)
+    }
+
     /// Identifies a client for load shedding, by its network and its verified credentials.
     pub(crate) fn client_id(&self, address: IpAddr) -> ClientId {
         let id = ClientId::of((stanchion_guard::Scope::client(address), self));
         match self {
             Self::Anonymous => id,
-            Self::Key(_) | Self::Token(_) => id.verified(),
+            Self::Key(_) | Self::Person(_) | Self::Token(_) => id.verified(),
         }
     }
 }
@@ -68,14 +74,20 @@ impl Caller {
         }
     }
 
-    /// Returns the name of the API key, or the subject of the token. It is empty for an anonymous caller.
+    /// Returns the name of the person or the API key, or the subject of the token. It is empty for an anonymous caller.
     pub fn name(&self) -> &str {
         match &self.identity {
             Identity::Token(subject) => subject,
-            Identity::Key(_) | Identity::Anonymous => {
+            Identity::Key(_) | Identity::Person(_) | Identity::Anonymous => {
                 self.record.as_ref().map_or("", |key| &key.name)
             }
         }
+    }
+
+    /// Returns the id of a person's session. It is half of their credentials, so do not log it.
+    pub fn session(&self) -> Option<Uuid> {
+        let record = self.record.as_ref()?;
+        record.session_of.is_some().then_some(record.id)
     }
 
     /// Checks that the credentials include a queue that the request names.
@@ -111,6 +123,7 @@ impl Caller {
         match &self.identity {
             Identity::Anonymous => None,
             Identity::Key(id) => Some(KeyCreator::Key(*id)),
+            Identity::Person(id) => Some(KeyCreator::Person(*id)),
             Identity::Token(subject) => Some(KeyCreator::Token(subject.to_string())),
         }
     }

@@ -4,6 +4,7 @@ mod query;
 
 use std::str::FromStr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{FromRequest, FromRequestParts, Path, Request};
@@ -78,6 +79,23 @@ impl<T: DeserializeOwned, M: Module> FromRequest<Arc<M>> for Optional<T> {
             value: Some(json::parse(&bytes)?),
             bytes,
         })
+    }
+}
+
+/// JSON body of a route that needs no credentials. Anyone can send one, so it may have only 4 KiB, which must arrive within two seconds.
+pub struct Small<T>(pub T);
+
+impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Small<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
+        let limits = BodyLimits {
+            max_bytes: 4 << 10,
+            read_timeout: Duration::from_secs(2),
+        };
+        let read = tokio::time::timeout(limits.read_timeout, json_body(request, limits)).await;
+        let bytes = read.map_err(|_| Problem::new(ProblemKind::REQUEST_TIMEOUT))??;
+        Ok(Self(json::parse(&bytes)?))
     }
 }
 

@@ -101,7 +101,7 @@ impl Guard {
     pub(crate) fn check_limits(&self, route: &Route, caller: &Caller) -> Result<(), Problem> {
         let key = match caller.identity {
             Identity::Key(id) => Some(id),
-            Identity::Anonymous | Identity::Token(_) => None,
+            Identity::Anonymous | Identity::Person(_) | Identity::Token(_) => None,
         };
         let request = Request {
             route,

@@ -1,4 +1,7 @@
 //! API keys. They are stored as keyed hashes and cached. A revocation updates the cache.
+//!
+//! A person's session is verified like an API key with the scopes of their role, and shares the cache. So it ends on all servers just as
+//! fast. It has a table of its own, and is neither listed nor revoked here.
 
 mod cache;
 mod rows;
@@ -10,26 +13,50 @@ use std::time::Duration;
 
 use stanchion_kernel::{Ids, Timestamp, Uuid};
 use stanchion_store::feed::{Change, Consumer, Follower, Kind, Page, Start, append};
-use stanchion_store::{Migration, Migrations, Store, StoreError};
+use stanchion_store::{Migration, Migrations, Store, StoreError, Tx};
 use subtle::ConstantTimeEq as _;
 
 use crate::queue_set::QueueSet;
 use crate::scope::Scope;
 use cache::Cache;
 
-/// Schema of the API keys. It needs the schema of `stanchion-store`.
+/// Schema of the API keys and of people. It needs the schema of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "web",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/sqlite/0001_init.sql"),
-    }],
-    postgres: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/postgres/0001_init.sql"),
-    }],
+    sqlite: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/sqlite/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "people",
+            sql: include_str!("../migrations/sqlite/0002_people.sql"),
+        },
+        Migration {
+            version: 3,
+            name: "keys_by_person",
+            sql: include_str!("../migrations/sqlite/0003_keys_by_person.sql"),
+        },
+    ],
+    postgres: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/postgres/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "people",
+            sql: include_str!("../migrations/postgres/0002_people.sql"),
+        },
+        Migration {
+            version: 3,
+            name: "keys_by_person",
+            sql: include_str!("../migrations/postgres/0003_keys_by_person.sql"),
+        },
+    ],
 };
 
 /// Topic of API keys in the change feed.
@@ -77,13 +104,17 @@ pub struct KeyRecord {
     pub revoked_at: Option<Timestamp>,
     /// Creator; `None` for the command line.
     pub created_by: Option<KeyCreator>,
+    /// The person, if this is a session.
+    pub(crate) session_of: Option<Uuid>,
 }
 
-/// Creator of an API key. Its text is the name of a caller, as in `key:ID` or `token:SUBJECT`.
+/// Creator of an API key. Its text is the name of a caller, as in `key:ID`, `person:ID` or `token:SUBJECT`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeyCreator {
     /// Id of another key.
     Key(Uuid),
+    /// Id of a person.
+    Person(Uuid),
     /// Subject of a token.
     Token(String),
 }
@@ -92,6 +123,7 @@ impl fmt::Display for KeyCreator {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Key(id) => write!(f, "key:{id}"),
+            Self::Person(id) => write!(f, "person:{id}"),
             Self::Token(subject) => write!(f, "token:{subject}"),
         }
     }
@@ -116,8 +148,8 @@ pub struct NewKey {
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum CreateKeyError {
-    /// The key that creates another one is no longer valid.
-    #[error("the API key that is creating this key has been revoked or has expired")]
+    /// The creator is no longer valid.
+    #[error("the creator of this key has been revoked or removed, or has expired")]
     InvalidCreator,
     /// Errors of the database, also for a name with an invalid length.
     #[error(transparent)]
@@ -188,10 +220,14 @@ impl Keys {
         Ok(with_secret(self.load(id).await?.as_ref()))
     }
 
-    /// Reads a valid key from the database into the cache.
+    /// Reads a valid key or session from the database into the cache.
     async fn load(&self, id: Uuid) -> Result<Option<Arc<KeyRecord>>, StoreError> {
         let generation = self.cache.generation();
-        let Some((record, remaining)) = rows::find_live(&self.store, id).await? else {
+        let mut found = rows::find_live(&self.store, id).await?;
+        if found.is_none() {
+            found = rows::find_session(&self.store, id).await?;
+        }
+        let Some((record, remaining)) = found else {
             self.cache.put_invalid(generation, id);
             return Ok(None);
         };
@@ -243,10 +279,9 @@ impl Keys {
         !self.cache.is_known(id, || self.hash(secret))
     }
 
-    /// Whether this server has verified a key, and knows of no revocation. Needs no query.
-    pub(crate) fn is_verified(&self, id: Uuid, secret: &[u8; 32]) -> bool {
+    /// Returns a key that this server has verified, unless it knows of a revocation. Needs no query.
+    pub(crate) fn recall(&self, id: Uuid, secret: &[u8; 32]) -> Option<Arc<KeyRecord>> {
         self.verify_in_outage(id, secret, OPERATOR_VALIDITY)
-            .is_some()
     }
 
     /// Creates a key. It is temporary if its creator is.
@@ -256,7 +291,7 @@ impl Keys {
     pub async fn create(&self, new: NewKey) -> Result<CreatedKey, CreateKeyError> {
         let creator = match new.created_by {
             Some(KeyCreator::Key(id)) => rows::find_live(&self.store, id).await?,
-            Some(KeyCreator::Token(_)) | None => None,
+            Some(KeyCreator::Person(_) | KeyCreator::Token(_)) | None => None,
         };
         let is_temporary = creator.is_some_and(|(key, _)| key.hash.starts_with(&self.process_tag));
         self.insert(new, is_temporary).await
@@ -290,9 +325,14 @@ impl Keys {
         rows::list(&self.store, before.unwrap_or(Uuid::max()), limit).await
     }
 
-    /// Lists up to 1,000 valid keys that a key has created, directly or through other keys.
+    /// Lists up to 1,000 valid keys that a key or a person has created, directly or through other keys.
     pub async fn descendants(&self, id: Uuid) -> Result<Vec<KeyRecord>, StoreError> {
         rows::descendants(&self.store, id, MAX_DESCENDANTS).await
+    }
+
+    /// Lists the ids of up to 1,000 keys that a person has created, directly or through other keys, whether they are valid or not.
+    pub async fn created_by_person(&self, person: Uuid) -> Result<Vec<Uuid>, StoreError> {
+        rows::created_by_person(&self.store, person, MAX_DESCENDANTS).await
     }
 
     /// Revokes a key. Its descendants stay valid. Returns `false` if it does not exist or is already revoked.
@@ -321,13 +361,26 @@ impl Keys {
             tx.rollback().await?;
             return Ok(0);
         }
-        let changes = revoked.iter().map(|id| change(*id, Kind::Deleted));
-        append(&mut tx, changes.collect()).await?;
+        self.commit_revocation(tx, &revoked).await?;
+        Ok(revoked.len())
+    }
+
+    /// Commits a transaction that has ended these keys or sessions, and removes them from every server's cache.
+    pub(crate) async fn commit_revocation(
+        &self,
+        mut tx: Tx,
+        revoked: &[Uuid],
+    ) -> Result<(), StoreError> {
+        let changes: Vec<Change> = revoked
+            .iter()
+            .map(|id| change(*id, Kind::Deleted))
+            .collect();
+        append(&mut tx, changes).await?;
         // The second call removes keys that a concurrent read has put back before the commit.
-        self.cache.remove(&revoked);
+        self.cache.remove(revoked);
         let committed = tx.commit().await;
-        self.cache.remove(&revoked);
-        committed.map(|()| revoked.len())
+        self.cache.remove(revoked);
+        committed
     }
 
     /// Follows the change feed and keeps the cache up to date. Returns only if the feed cannot be opened.
@@ -382,7 +435,7 @@ impl Keys {
     }
 
     /// Hashes a secret. Another process does not recognize the tag of a temporary key, and so computes another hash.
-    fn hash(&self, secret: &[u8; 32]) -> [u8; 32] {
+    pub(crate) fn hash(&self, secret: &[u8; 32]) -> [u8; 32] {
         let mut hash = *blake3::keyed_hash(&self.hash_key, secret).as_bytes();
         if secret[..TAG_BYTES].ct_eq(&self.process_tag).into() {
             hash[..TAG_BYTES].copy_from_slice(&self.process_tag);

@@ -291,8 +291,10 @@ impl RouteLimits {
         match caller.identity {
             Identity::Anonymous if is_refused => &self.unauthenticated,
             Identity::Anonymous => &self.anonymous,
-            Identity::Key(_) | Identity::Token(_) if is_refused => &self.forbidden,
-            Identity::Key(_) | Identity::Token(_) => &self.authenticated,
+            Identity::Key(_) | Identity::Person(_) | Identity::Token(_) if is_refused => {
+                &self.forbidden
+            }
+            Identity::Key(_) | Identity::Person(_) | Identity::Token(_) => &self.authenticated,
         }
     }
 

@@ -8,12 +8,14 @@ mod metrics_router;
 mod module;
 mod ops;
 mod otlp;
+mod passwords;
 mod problems;
 mod readiness;
 mod routes;
 mod runtime_metrics;
 mod saturation;
 mod settings;
+mod sign_in;
 pub mod telemetry;
 mod upkeep;
 

@@ -6,8 +6,10 @@ use axum::http::HeaderValue;
 use metrics_exporter_prometheus::PrometheusHandle;
 use stanchion_guard::Switch;
 use stanchion_incident::ingest::Tap;
+use stanchion_limiter::Limiter;
 use stanchion_store::Migrations;
 use stanchion_web::auth::Authenticator;
+use stanchion_web::people::People;
 use stanchion_web::static_file::StaticFile;
 use stanchion_web::{Draining, Host};
 use tokio::sync::watch;
@@ -18,6 +20,7 @@ use crate::incidents::Incidents;
 use crate::readiness::DatabaseCheck;
 use crate::runtime_metrics::RuntimeMetrics;
 use crate::settings::IncidentSection;
+use crate::sign_in::SignIn;
 
 /// Operations of a server.
 pub struct Ops {
@@ -25,6 +28,8 @@ pub struct Ops {
     pub incidents: Incidents,
     /// Check of credentials, with the API keys.
     pub auth: Authenticator,
+    pub(crate) people: People,
+    pub(crate) sign_in: SignIn,
     pub(crate) host: Host,
     pub(crate) config: OpsConfig,
     pub(crate) document: StaticFile,
@@ -42,6 +47,8 @@ pub struct OpsConfig {
     pub metrics: PrometheusHandle,
     /// Collector of requests and log messages.
     pub tap: Tap,
+    /// Limiter for wrong passwords.
+    pub limiter: Limiter,
     /// Flag for a server that is stopping.
     pub draining: Draining,
     /// Schedule of the drill; `None` disables drills.
@@ -72,7 +79,10 @@ impl Ops {
             config.incident.window(),
             investigator,
         );
+        let people = People::new(&host.store, host.ids.clone(), auth.keys().clone());
         Self {
+            sign_in: SignIn::new(host, people.clone(), config.limiter.clone()),
+            people,
             incidents,
             auth,
             host: host.clone(),

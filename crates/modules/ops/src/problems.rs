@@ -1,9 +1,11 @@
-//! Errors of mitigations as problems.
+//! Errors of mitigations and people as problems.
 
 use stanchion_guard::GuardError;
+use stanchion_web::auth::{forbidden, invalid_credentials};
+use stanchion_web::people::PeopleError;
 use stanchion_web::{Problem, ProblemKind, problem_kinds, problem_sets};
 
-/// The problem types of mitigations.
+/// The problem types of mitigations and people.
 #[derive(Debug)]
 pub struct OpsProblem;
 
@@ -11,6 +13,8 @@ problem_kinds! {
     impl OpsProblem;
     /// The mitigation contradicts another one, or there are too many.
     MITIGATION_CONFLICT = "mitigation-conflict", CONFLICT, "Conflicting mitigations";
+    /// The change would leave the shop without an owner.
+    LAST_OWNER = "last-owner", CONFLICT, "The shop needs an owner";
 }
 
 problem_sets! {
@@ -20,6 +24,12 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, OpsProblem::MITIGATION_CONFLICT, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
     ];
+    /// Problem of an unknown person, link or session.
+    NotFoundProblems = [ProblemKind::NOT_FOUND];
+    /// Problems of changing or removing a person.
+    PersonProblems = [ProblemKind::NOT_FOUND, OpsProblem::LAST_OWNER];
+    /// Problems of signing in.
+    SignInProblems = [ProblemKind::UNAUTHENTICATED, ProblemKind::FORBIDDEN, ProblemKind::STORAGE_FULL];
 }
 
 pub(crate) fn to_problem(error: GuardError) -> Problem {
@@ -30,4 +40,25 @@ pub(crate) fn to_problem(error: GuardError) -> Problem {
         GuardError::Contradiction(other) => conflict.with("mitigation", other.to_string()),
         _ => conflict,
     }
+}
+
+pub(crate) fn people_problem(error: PeopleError) -> Problem {
+    let detail = error.to_string();
+    let problem = match error {
+        PeopleError::Store(error) => return error.into(),
+        PeopleError::Invalid(errors) => {
+            let errors = errors
+                .into_iter()
+                .map(|(field, why)| (format!("/{field}"), why.to_owned()));
+            Problem::new(ProblemKind::VALIDATION).errors(errors)
+        }
+        PeopleError::EmailTaken => Problem::invalid("/email", &detail),
+        PeopleError::NotFound | PeopleError::InvalidLink => Problem::new(ProblemKind::NOT_FOUND),
+        PeopleError::LastOwner => Problem::new(OpsProblem::LAST_OWNER),
+        PeopleError::MissingScope(scope) => forbidden(scope),
+        PeopleError::LimitedCaller => Problem::new(ProblemKind::FORBIDDEN),
+        PeopleError::Unauthenticated => invalid_credentials(),
+        _ => Problem::new(ProblemKind::INTERNAL),
+    };
+    problem.detail(detail)
 }

@@ -10,13 +10,15 @@ mod metrics;
 mod mitigations;
 mod openapi;
 mod overview;
+mod people;
 mod problems;
 mod readyz;
+mod session;
 mod switches;
 
 use std::sync::Arc;
 
-use stanchion_guard::Class::{Bulk, Control, Lists};
+use stanchion_guard::Class::{Bulk, Control, Lists, Writes};
 use stanchion_web::auth::Access::{AnyKey, Key, Open, Operator};
 use stanchion_web::auth::Scope::{self, MetricsRead};
 use stanchion_web::{Route, RouteKind};
@@ -60,6 +62,21 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
         Route::new(routes!(keys::list::list_keys), Key(Scope::Ops), Control).compressed(),
         Route::new(routes!(keys::revoke::revoke_key), Key(Scope::Ops), Control),
         Route::new(routes!(keys::create::create_key), Key(Scope::Ops), Bulk),
+        Route::new(routes!(people::list_people), Key(Scope::Ops), Control),
+        Route::new(routes!(people::get_person), Key(Scope::Ops), Control),
+        Route::new(routes!(people::invite_person), Key(Scope::Ops), Writes),
+        Route::new(routes!(people::update_person), Key(Scope::Ops), Control),
+        Route::new(routes!(people::delete_person), Key(Scope::Ops), Control),
+        Route::new(
+            routes!(people::create_password_link),
+            Key(Scope::Ops),
+            Writes,
+        ),
+        // These two wait for a hash. That must neither hold a slot of the adaptive limit nor look like an incident.
+        Route::new(routes!(session::create_session), Open, Writes).kind(RouteKind::LongPoll),
+        Route::new(routes!(session::set_password), Open, Writes).kind(RouteKind::LongPoll),
+        Route::new(routes!(session::extend_session), AnyKey, Control).volatile(),
+        Route::new(routes!(session::delete_session), AnyKey, Control),
         Route::new(routes!(healthz::get_health), Open, Control).kind(RouteKind::Probe),
         Route::new(routes!(readyz::get_readiness), Open, Control).kind(RouteKind::Probe),
         Route::new(routes!(metrics::get_metrics), Key(MetricsRead), Control).kind(RouteKind::Probe),

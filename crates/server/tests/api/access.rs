@@ -11,7 +11,7 @@ use stanchion_web::keys::NewKey;
 use crate::world::{Fetch as _, Options, SOON, World, problem};
 
 /// Routes that need no credentials.
-const OPEN: [&str; 9] = [
+const OPEN: [&str; 11] = [
     "GET /",
     "GET /console/{*path}",
     "GET /docs",
@@ -21,6 +21,8 @@ const OPEN: [&str; 9] = [
     "GET /openapi.json",
     "GET /problems/{name}",
     "GET /readyz",
+    "POST /v1/password",
+    "POST /v1/session",
 ];
 /// Routes that can be public, depending on the configuration.
 const ANONYMOUS: [&str; 13] = [
@@ -70,7 +72,12 @@ async fn only_the_allowed_routes_need_no_credentials() {
     let anonymous = with(|access| matches!(access, Access::AnonymousRead(_)));
     assert_eq!(anonymous, ANONYMOUS.map(str::to_owned).into());
     let without_scope = with(|access| access == Access::AnyKey);
-    assert_eq!(without_scope, ["GET /v1/keys/current".to_owned()].into());
+    let own = [
+        "DELETE /v1/session",
+        "GET /v1/keys/current",
+        "POST /v1/session/extend",
+    ];
+    assert_eq!(without_scope, own.map(str::to_owned).into());
 }
 
 #[tokio::test]
@@ -134,7 +141,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
         assert!(!refused, "{name} rejects a key with the scope");
     }
-    assert_eq!(checked, 115, "check the access of the new route");
+    assert_eq!(checked, 123, "check the access of the new route");
 }
 
 #[tokio::test]
@@ -143,7 +150,7 @@ async fn open_routes_ignore_credentials() {
     for route in world
         .routes
         .iter()
-        .filter(|route| route.access == Access::Open)
+        .filter(|route| route.access == Access::Open && route.method == "GET")
     {
         let path = concrete(&route.path);
         let response = world

@@ -46,6 +46,7 @@ mod limits;
 mod listener;
 mod media;
 mod overload;
+mod people;
 mod postgres_cache;
 mod postgres_pool;
 mod postgres_statements;

@@ -1,6 +1,9 @@
 use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
 
+use super::ApiKey;
+use crate::browser::{SecretCookie, is_cross_origin};
+
 /// Value of the `Authorization` header.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Bearer<'a> {
@@ -10,6 +13,8 @@ pub(crate) enum Bearer<'a> {
     Malformed,
     /// Bearer credential (RFC 6750).
     Token(&'a str),
+    /// The id in `Session ID`, with the secret from the cookie.
+    Session(ApiKey),
 }
 
 /// Parses the `Authorization` header. Duplicate headers are invalid, because a proxy could have checked the other one.
@@ -21,16 +26,24 @@ pub(crate) fn read(headers: &HeaderMap) -> Bearer<'_> {
     if fields.next().is_some() {
         return Bearer::Malformed;
     }
-    let token = field
-        .to_str()
-        .ok()
-        .and_then(|text| text.split_once(' '))
-        .and_then(|(scheme, rest)| {
-            let token = rest.trim_matches(' ');
-            let valid = !token.is_empty() && token.bytes().all(is_token68);
-            (scheme.eq_ignore_ascii_case("bearer") && valid).then_some(token)
-        });
-    token.map_or(Bearer::Malformed, Bearer::Token)
+    let Some((scheme, rest)) = field.to_str().ok().and_then(|text| text.split_once(' ')) else {
+        return Bearer::Malformed;
+    };
+    let token = rest.trim_matches(' ');
+    if scheme.eq_ignore_ascii_case("bearer") && !token.is_empty() && token.bytes().all(is_token68) {
+        Bearer::Token(token)
+    } else if scheme.eq_ignore_ascii_case("session") && !is_cross_origin(headers) {
+        session(token, headers).map_or(Bearer::Malformed, Bearer::Session)
+    } else {
+        Bearer::Malformed
+    }
+}
+
+fn session(id: &str, headers: &HeaderMap) -> Option<ApiKey> {
+    Some(ApiKey {
+        id: id.parse().ok()?,
+        secret: SecretCookie::SESSION.read(headers)?.0,
+    })
 }
 
 fn is_token68(byte: u8) -> bool {

@@ -206,6 +206,7 @@ mod tests {
             expires_at: None,
             revoked_at: None,
             created_by: None,
+            session_of: None,
         })
     }
 

@@ -6,13 +6,15 @@ use stanchion_store::{Reserved, Store, StoreError, Tx, TxKind};
 
 use super::{KeyCreator, KeyRecord, NewKey};
 use crate::queue_set::QueueSet;
+use crate::role::Role;
 
 /// Finds a valid key and its remaining lifetime.
 pub(super) async fn find_live(
     store: &Store,
     id: Uuid,
 ) -> Result<Option<(KeyRecord, Option<Duration>)>, StoreError> {
-    let sql = "SELECT id, name, hash, scopes, queues, created_at, expires_at, revoked_at, creator_key, creator_subject, now() AS read_at
+    let sql = "SELECT id, name, hash, scopes, queues, created_at, expires_at, revoked_at, creator_key, creator_subject, creator_person,
+            now() AS read_at
         FROM stanchion_web.keys WHERE id = $1 AND revoked_at IS NULL AND coalesce(expires_at > now(), true)";
     let find = Query::new("key_find", sql).bind(id);
     let found = find.reserved(Reserved::Keys).read(store, |row| {
@@ -24,6 +26,36 @@ pub(super) async fn find_live(
     Ok(found.await?.pop())
 }
 
+/// Finds a valid session and its remaining lifetime. A role from a later release has no scopes.
+pub(super) async fn find_session(
+    store: &Store,
+    id: Uuid,
+) -> Result<Option<(KeyRecord, Option<Duration>)>, StoreError> {
+    let sql = "SELECT s.id, person_id, name, role, hash, s.created_at, expires_at, now() AS read_at
+        FROM stanchion_web.sessions AS s JOIN stanchion_web.people AS p ON p.id = person_id
+        WHERE s.id = $1 AND expires_at > now()";
+    let find = Query::new("session_find", sql).bind(id);
+    let found = find.reserved(Reserved::Keys).read(store, |row| {
+        let role = row.get::<String>("role")?.parse::<Role>();
+        let scopes = role.map(Role::scopes).unwrap_or_default();
+        let expires_at = row.time("expires_at")?;
+        let session = KeyRecord {
+            id: row.get("id")?,
+            name: row.lossy_text("name")?,
+            hash: row.get("hash")?,
+            scopes: scopes.iter().map(ToString::to_string).collect(),
+            queues: QueueSet::default(),
+            created_at: row.time("created_at")?,
+            expires_at: Some(expires_at),
+            revoked_at: None,
+            created_by: None,
+            session_of: Some(row.get("person_id")?),
+        };
+        Ok((session, Some(expires_at.since(row.time("read_at")?))))
+    });
+    Ok(found.await?.pop())
+}
+
 /// Inserts a key. Returns `None` if its creator is no longer valid.
 pub(super) async fn insert(
     tx: &mut Tx,
@@ -31,10 +63,11 @@ pub(super) async fn insert(
     hash: [u8; 32],
     new: NewKey,
 ) -> Result<Option<KeyRecord>, StoreError> {
-    let (creator, subject) = match new.created_by {
-        Some(KeyCreator::Key(id)) => (Some(id), None),
-        Some(KeyCreator::Token(subject)) => (None, Some(subject)),
-        None => (None, None),
+    let (creator, person, subject) = match new.created_by {
+        Some(KeyCreator::Key(id)) => (Some(id), None, None),
+        Some(KeyCreator::Person(id)) => (None, Some(id), None),
+        Some(KeyCreator::Token(subject)) => (None, None, Some(subject)),
+        None => (None, None, None),
     };
     let insert = Query::new("key_insert", include_str!("insert.sql"))
         .bind(id)
@@ -44,7 +77,8 @@ pub(super) async fn insert(
         .bind_duration(new.expires_in)
         .bind(creator)
         .bind(subject)
-        .bind(new.queues.names().map(|names| names.join(" ")));
+        .bind(new.queues.names().map(|names| names.join(" ")))
+        .bind(person);
     Ok(insert.run_in(tx, record).await?.pop())
 }
 
@@ -53,7 +87,7 @@ pub(super) async fn list(
     before: Uuid,
     limit: u32,
 ) -> Result<Vec<KeyRecord>, StoreError> {
-    let sql = "SELECT id, name, hash, scopes, queues, created_at, expires_at, revoked_at, creator_key, creator_subject
+    let sql = "SELECT id, name, hash, scopes, queues, created_at, expires_at, revoked_at, creator_key, creator_subject, creator_person
         FROM stanchion_web.keys WHERE id < $1 ORDER BY id DESC LIMIT $2";
     let list = Query::new("key_list", sql).bind(before);
     list.bind(i64::from(limit)).read(store, record).await
@@ -75,7 +109,7 @@ pub(super) async fn with_scope(
     list.read(store, |row| row.get("id")).await
 }
 
-/// Lists valid keys that a key has created, directly or through other keys.
+/// Lists valid keys that a key or a person has created, directly or through other keys.
 pub(super) async fn descendants(
     store: &Store,
     id: Uuid,
@@ -83,6 +117,23 @@ pub(super) async fn descendants(
 ) -> Result<Vec<KeyRecord>, StoreError> {
     let list = Query::new("key_descendants", include_str!("descendants.sql")).bind(id);
     list.bind(i64::from(limit)).read(store, record).await
+}
+
+pub(super) async fn created_by_person(
+    store: &Store,
+    person: Uuid,
+    limit: u32,
+) -> Result<Vec<Uuid>, StoreError> {
+    let sql = "WITH RECURSIVE created AS (
+            SELECT id FROM stanchion_web.keys WHERE creator_person = $1
+            UNION ALL
+            SELECT child.id FROM created JOIN stanchion_web.keys AS child ON child.creator_key = created.id
+        )
+        SELECT id FROM created ORDER BY id LIMIT $2";
+    let list = Query::new("key_by_person", sql)
+        .bind(person)
+        .bind(i64::from(limit));
+    list.read(store, |row| row.get("id")).await
 }
 
 /// Revokes up to `limit` of the key and its descendants, and returns their ids.
@@ -108,6 +159,7 @@ pub(super) async fn revoke(
 fn record(row: &Row<'_>) -> Result<KeyRecord, StoreError> {
     let creator_key = row.get::<Option<_>>("creator_key")?;
     let creator_subject = row.get::<Option<_>>("creator_subject")?;
+    let creator_person = row.get::<Option<_>>("creator_person")?;
     let queues = row.get::<Option<String>>("queues")?;
     Ok(KeyRecord {
         id: row.get("id")?,
@@ -123,6 +175,8 @@ fn record(row: &Row<'_>) -> Result<KeyRecord, StoreError> {
         revoked_at: row.optional_time("revoked_at")?,
         created_by: creator_key
             .map(KeyCreator::Key)
+            .or(creator_person.map(KeyCreator::Person))
             .or(creator_subject.map(KeyCreator::Token)),
+        session_of: None,
     })
 }

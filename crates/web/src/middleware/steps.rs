@@ -97,7 +97,7 @@ impl Middleware {
     ) -> Result<BodyPermit, Problem> {
         let route = &self.route.info;
         let mut permit = BodyPermit::default();
-        // No route reads the body of an anonymous caller.
+        // An anonymous caller gets no part of the budget. Routes that need its body use `extract::Small`.
         if caller.identity != Identity::Anonymous
             && route.method != "GET"
             && !matches!(route.kind, RouteKind::Stream | RouteKind::Upload)

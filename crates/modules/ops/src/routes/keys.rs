@@ -4,4 +4,4 @@ pub(crate) mod create;
 pub(crate) mod current;
 pub(crate) mod list;
 pub(crate) mod revoke;
-mod view;
+pub(super) mod view;

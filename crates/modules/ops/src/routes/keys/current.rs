@@ -7,9 +7,9 @@ use utoipa::ToSchema;
 /// The credentials of the request.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct CurrentKey {
-    /// Id of the API key; `null` for a token.
+    /// Id of the API key; `null` for a person or a token.
     id: Option<Uuid>,
-    /// Name of the API key, or subject of the token.
+    /// Name of the API key or the person, or subject of the token.
     name: String,
     /// Scopes, including implied ones: `catalog:write` implies `catalog:read`.
     #[schema(example = json!(["catalog:read"]))]
@@ -31,7 +31,7 @@ pub(crate) async fn get_current_key(caller: Caller) -> Json<CurrentKey> {
     Json(CurrentKey {
         id: match caller.identity {
             Identity::Key(id) => Some(id),
-            Identity::Token(_) | Identity::Anonymous => None,
+            Identity::Person(_) | Identity::Token(_) | Identity::Anonymous => None,
         },
         name: caller.name().to_owned(),
         scopes: scopes.map(Scope::as_str).collect(),

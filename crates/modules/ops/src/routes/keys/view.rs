@@ -26,7 +26,7 @@ pub(crate) struct KeyView {
     /// Revocation time.
     #[schema(value_type = Option<String>, format = DateTime)]
     revoked_at: Option<Timestamp>,
-    /// Creator: `key:` and the id of another key, or `token:` and the subject of a token. `null` for the command line.
+    /// Creator: `key:ID` for another key, `person:ID` for a person, or `token:SUBJECT` for a token. `null` for the command line.
     #[schema(example = "key:01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57")]
     created_by: Option<String>,
 }

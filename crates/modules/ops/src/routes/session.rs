@@ -1,0 +1,176 @@
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::header::SET_COOKIE;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{AppendHeaders, IntoResponse as _, Response};
+use serde::{Deserialize, Serialize};
+use stanchion_kernel::Uuid;
+use stanchion_web::auth::Caller;
+use stanchion_web::browser::{SecretCookie, is_cross_origin};
+use stanchion_web::describe::ContentProblems;
+use stanchion_web::extract::Small;
+use stanchion_web::json::not_null;
+use stanchion_web::people::Session;
+use stanchion_web::{Problem, ProblemKind};
+use utoipa::ToSchema;
+
+use super::people::PersonView;
+use crate::Ops;
+use crate::problems::{NotFoundProblems, SignInProblems};
+use crate::sign_in::Attempt;
+
+/// A person's credentials.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SessionInput {
+    /// Email address, in upper or lower case.
+    email: String,
+    /// Current password.
+    password: String,
+    /// Changes the password, and ends the person's other sessions.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false, min_length = 15, max_length = 128)]
+    new_password: Option<String>,
+}
+
+/// A password, and the link that allows setting it.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PasswordInput {
+    /// The link's token.
+    token: String,
+    /// The new password.
+    #[schema(min_length = 15, max_length = 128)]
+    new_password: String,
+}
+
+/// A new session. Its secret is in a cookie.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Session)]
+pub(crate) struct SessionView {
+    /// Send it as `Authorization: Session ID`, together with the cookie. Neither works alone.
+    id: String,
+    person: PersonView,
+}
+
+/// Sign in
+///
+/// This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is extended.
+/// Wrong passwords are rate limited, and pages of other origins get 403.
+#[utoipa::path(post, path = "/v1/session", tag = "people", request_body = SessionInput, responses(
+    (status = 201, description = "The session", body = SessionView),
+    ContentProblems,
+    SignInProblems,
+))]
+pub(crate) async fn create_session(
+    State(ops): State<Arc<Ops>>,
+    caller: Caller,
+    headers: HeaderMap,
+    input: Small<SessionInput>,
+) -> Result<Response, Problem> {
+    require_same_origin(&headers)?;
+    let SessionInput {
+        email,
+        password,
+        new_password,
+    } = input.0;
+    let attempt = Attempt {
+        email,
+        password,
+        new_password,
+        device: SecretCookie::DEVICE.read(&headers),
+    };
+    let session = ops.sign_in.with_password(attempt, &caller).await?;
+    Ok(respond(&ops, &headers, session))
+}
+
+/// Set a password with a link
+///
+/// This uses up the link, ends the person's sessions and starts a new one. A link that is unknown, used or expired gets 404.
+#[utoipa::path(post, path = "/v1/password", tag = "people", request_body = PasswordInput, responses(
+    (status = 201, description = "The session", body = SessionView),
+    ContentProblems,
+    NotFoundProblems,
+    SignInProblems,
+))]
+pub(crate) async fn set_password(
+    State(ops): State<Arc<Ops>>,
+    caller: Caller,
+    headers: HeaderMap,
+    input: Small<PasswordInput>,
+) -> Result<Response, Problem> {
+    require_same_origin(&headers)?;
+    let PasswordInput {
+        token,
+        new_password,
+    } = input.0;
+    let session = ops
+        .sign_in
+        .with_link(&token, &new_password, &caller)
+        .await?;
+    Ok(respond(&ops, &headers, session))
+}
+
+/// Extend your session
+///
+/// The session then ends in two hours, but at most twelve hours after it began. Other requests do not extend it, because a screen that
+/// refreshes itself does not prove that someone is there.
+#[utoipa::path(post, path = "/v1/session/extend", tag = "people",
+    responses((status = 204, description = "Extended"), NotFoundProblems))]
+pub(crate) async fn extend_session(
+    State(ops): State<Arc<Ops>>,
+    caller: Caller,
+) -> Result<StatusCode, Problem> {
+    let session = session_of(&caller)?;
+    ops.people.extend_session(session).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Sign out
+#[utoipa::path(delete, path = "/v1/session", tag = "people",
+    responses((status = 204, description = "Signed out"), NotFoundProblems))]
+pub(crate) async fn delete_session(
+    State(ops): State<Arc<Ops>>,
+    caller: Caller,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
+    let session = session_of(&caller)?;
+    ops.people.sign_out(session).await?;
+    tracing::info!(by = caller.key(), "signed out");
+    let cookie = SecretCookie::SESSION.delete(&headers);
+    Ok((StatusCode::NO_CONTENT, [(SET_COOKIE, cookie)]).into_response())
+}
+
+fn session_of(caller: &Caller) -> Result<Uuid, Problem> {
+    let detail = "an API key or a token has no session";
+    caller
+        .session()
+        .ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND).detail(detail))
+}
+
+/// `server.cors_origins` may allow every page to call the API, but none may have its visitors guess passwords.
+fn require_same_origin(headers: &HeaderMap) -> Result<(), Problem> {
+    if is_cross_origin(headers) {
+        let detail = "only this server's own pages can sign in";
+        return Err(Problem::new(ProblemKind::FORBIDDEN).detail(detail));
+    }
+    Ok(())
+}
+
+fn respond(ops: &Ops, request: &HeaderMap, session: Session) -> Response {
+    let device = ops.sign_in.device_cookie(&session.person);
+    let cookies = AppendHeaders([
+        (
+            SET_COOKIE,
+            SecretCookie::SESSION.set(request, &session.secret),
+        ),
+        (SET_COOKIE, SecretCookie::DEVICE.set(request, &device)),
+    ]);
+    let view = SessionView {
+        id: session.id.to_string(),
+        person: session.person.into(),
+    };
+    (StatusCode::CREATED, cookies, Json(view)).into_response()
+}

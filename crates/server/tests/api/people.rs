@@ -1,0 +1,224 @@
+//! Staff accounts: invitations, roles and sessions.
+
+mod attacks;
+mod shop;
+
+use reqwest::Method;
+use serde_json::json;
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, Pending as _, each, id_of, product};
+use shop::{Browser, PASSWORD, Shop, person};
+
+on_both_databases! {
+    a_role_decides_what_a_person_can_change
+    a_link_works_once_until_it_expires_or_is_replaced
+    a_session_ends_when_it_is_idle_old_or_signed_out
+    a_new_password_ends_the_old_one_and_its_sessions
+    the_last_owner_stays_even_if_two_leave_at_once
+    no_one_grants_more_than_they_have
+    a_removed_owner_loses_their_links_and_their_keys_are_listed
+}
+
+async fn a_role_decides_what_a_person_can_change(shop: Shop) {
+    shop.world.product(&shop.key, "LAMP", "active").await;
+    for (role, expected) in [
+        ("owner", [201, 200, 200]),
+        ("editor", [201, 403, 403]),
+        ("warehouse", [403, 200, 403]),
+    ] {
+        let browser = shop.join(role, role).await;
+        let requests = [
+            shop.request(&browser, Method::POST, "/v1/products")
+                .json(&product(role, "active")),
+            shop.request(&browser, Method::POST, "/v1/stock/LAMP/adjustments")
+                .json(&json!({"delta": 1})),
+            shop.request(&browser, Method::GET, "/v1/people"),
+        ];
+        for (request, status) in requests.into_iter().zip(expected) {
+            assert_eq!(request.status().await.as_u16(), status, "{role}");
+        }
+    }
+    shop.invite(&shop.key, "EDITOR", "owner")
+        .invalid_at("/email")
+        .await;
+}
+
+async fn a_link_works_once_until_it_expires_or_is_replaced(shop: Shop) {
+    let replaced = shop.invite(&shop.key, "ed", "editor").created().await;
+    let path = format!("/v1/people/{}/password-link", id_of(&replaced["person"]));
+    let expired = shop.world.post_as(&shop.key, &path).fetch().created().await;
+    shop.use_link(&replaced, PASSWORD)
+        .refused(404, "not-found")
+        .await;
+    shop.pass_hours(72).await;
+    shop.use_link(&expired, PASSWORD)
+        .refused(404, "not-found")
+        .await;
+
+    let link = shop.world.post_as(&shop.key, &path).fetch().created().await;
+    for weak in [
+        "too short",
+        "abababababababab",
+        "1234567890123456",
+        "Ed@shop.example!",
+    ] {
+        shop.use_link(&link, weak).invalid_at("/new_password").await;
+    }
+    let (first, second) = tokio::join!(
+        shop.use_link(&link, PASSWORD),
+        shop.use_link(&link, PASSWORD)
+    );
+    let mut statuses = [first.status().as_u16(), second.status().as_u16()];
+    statuses.sort_unstable();
+    assert_eq!(statuses, [201, 404]);
+}
+
+async fn a_session_ends_when_it_is_idle_old_or_signed_out(shop: Shop) {
+    let idle = shop.join("ed", "editor").await;
+    let active = Browser::new(shop.sign_in("ED", PASSWORD).fetch().await).await;
+    for hour in 0..12 {
+        assert_eq!(shop.is_signed_in(&idle).await, hour < 2);
+        let extend = shop.request(&active, Method::POST, "/v1/session/extend");
+        assert_eq!(extend.status().await, 204);
+        shop.pass_hours(1).await;
+    }
+    assert!(!shop.is_signed_in(&active).await);
+
+    let leaving = Browser::new(shop.sign_in("ed", PASSWORD).fetch().await).await;
+    assert_eq!(
+        shop.request(&leaving, Method::DELETE, "/v1/session")
+            .status()
+            .await,
+        204
+    );
+    assert!(!shop.is_signed_in(&leaving).await);
+}
+
+async fn a_new_password_ends_the_old_one_and_its_sessions(shop: Shop) {
+    let old = shop.join("ed", "editor").await;
+    let change = |password: &str| {
+        let body = json!({"email": "ed@shop.example", "password": password, "new_password": "walnut comet harbor"});
+        shop.request(&old, Method::POST, "/v1/session").json(&body)
+    };
+    assert_eq!(change("a session is not enough").status().await, 401);
+    let new = Browser::new(change(PASSWORD).fetch().await).await;
+    assert!(shop.is_signed_in(&new).await);
+    assert!(!shop.is_signed_in(&old).await);
+    assert_eq!(shop.sign_in("ed", PASSWORD).status().await, 401);
+    assert_eq!(
+        shop.sign_in("ed", "walnut comet harbor").status().await,
+        201
+    );
+}
+
+async fn the_last_owner_stays_even_if_two_leave_at_once(shop: Shop) {
+    let ann = shop.join("ann", "owner").await;
+    let bob = shop.join("bob", "owner").await;
+    shop.invite(&shop.key, "pending", "owner").created().await;
+    let remove = shop.request(&ann, Method::DELETE, &ann.path);
+    let demote = shop
+        .request(&bob, Method::PATCH, &bob.path)
+        .json(&json!({"role": "editor"}));
+    let (removed, demoted) = tokio::join!(remove.status(), demote.status());
+    let mut statuses = [removed.as_u16(), demoted.as_u16()];
+    statuses.sort_unstable();
+    assert_eq!(statuses, [200, 409]);
+}
+
+async fn no_one_grants_more_than_they_have(shop: Shop) {
+    let world = &shop.world;
+    let owner = shop.join("ann", "owner").await;
+    let narrow = world
+        .key(&[Scope::Ops, Scope::CatalogWrite, Scope::StockRead])
+        .await;
+    let link = shop.invite(&narrow, "ed", "editor").created().await;
+    let editor = format!("/v1/people/{}", id_of(&link["person"]));
+    let promote = || {
+        world
+            .request(Method::PATCH, &editor)
+            .json(&json!({"role": "owner"}))
+    };
+    for request in [
+        promote(),
+        world
+            .request(Method::POST, "/v1/people")
+            .json(&person("max", "owner")),
+        world.request(Method::POST, &format!("{}/password-link", owner.path)),
+        world.request(Method::DELETE, &owner.path),
+    ] {
+        request
+            .bearer_auth(&narrow)
+            .fetch()
+            .refused(403, "forbidden")
+            .await;
+    }
+    // The narrow key has seen the link, which must not become an owner's.
+    promote().bearer_auth(&shop.key).fetch().ok().await;
+    shop.use_link(&link, PASSWORD)
+        .refused(404, "not-found")
+        .await;
+
+    let scopes = Scope::ALL.map(Scope::as_str);
+    for limited in [
+        json!({"name": "expiring", "scopes": scopes, "expires_in_seconds": 600}),
+        json!({"name": "team", "scopes": scopes, "queues": ["mail"]}),
+    ] {
+        let created = world
+            .post_as(&shop.key, "/v1/keys")
+            .json(&limited)
+            .fetch()
+            .created()
+            .await;
+        shop.invite(created["key"].as_str().unwrap(), "max", "owner")
+            .refused(403, "forbidden")
+            .await;
+    }
+}
+
+async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop) {
+    let ann = shop.join("ann", "owner").await;
+    let max = shop.join("max", "owner").await;
+    let body = json!({"name": "spare", "scopes": Scope::ALL.map(Scope::as_str)});
+    let spare = shop
+        .request(&max, Method::POST, "/v1/keys")
+        .json(&body)
+        .fetch()
+        .created()
+        .await;
+    let invitation = shop
+        .invite(spare["key"].as_str().unwrap(), "friend", "owner")
+        .created()
+        .await;
+    let reset = format!("{}/password-link", ann.path);
+    let reset = shop
+        .request(&max, Method::POST, &reset)
+        .fetch()
+        .created()
+        .await;
+
+    let removed = shop
+        .request(&ann, Method::DELETE, &max.path)
+        .fetch()
+        .ok()
+        .await;
+    assert_eq!(each(&removed["valid_keys"], "/name"), json!(["spare"]));
+    assert!(!shop.is_signed_in(&max).await);
+    shop.use_link(&reset, PASSWORD)
+        .refused(404, "not-found")
+        .await;
+
+    let revoke = shop.request(&ann, Method::DELETE, &format!("/v1/keys/{}", id_of(&spare)));
+    assert_eq!(revoke.status().await, 204);
+    shop.use_link(&invitation, PASSWORD)
+        .refused(404, "not-found")
+        .await;
+    let details = shop
+        .request(&ann, Method::GET, &max.path)
+        .fetch()
+        .ok()
+        .await;
+    assert_eq!(details["valid_keys"], json!([]));
+    assert_eq!(details["key_ids"], json!([spare["id"]]));
+    shop.invite(&shop.key, "max", "editor").created().await;
+}

@@ -1,0 +1,296 @@
+//! Staff accounts, their sessions, and the links that set their passwords.
+//!
+//! The rules here span several rows. Two owners must not remove each other at the same time, and a sign-in with the old password must not
+//! slip past a reset. Such writes are rare and short, so each one locks the whole table of people, and checks its rules under that lock.
+//! Reads never wait for it. Passwords are hashed beforehand, by the caller.
+
+mod model;
+mod rows;
+
+use std::time::Duration;
+
+use stanchion_kernel::{Ids, Uuid};
+use stanchion_store::{Store, StoreError, Tx};
+
+use crate::caller::{Caller, Identity};
+use crate::keys::Keys;
+use crate::secret::Secret;
+
+pub use crate::role::Role;
+pub use model::{NewPerson, PasswordLink, PeopleError, Person, Session, normalize_email};
+
+/// Lifetime of an invitation, which may have to last over a weekend.
+const INVITATION_LIFETIME: Duration = Duration::from_hours(72);
+/// Lifetime of a link that replaces an existing password.
+const RESET_LIFETIME: Duration = Duration::from_hours(1);
+/// Time after which a session ends unless it is extended.
+const IDLE_TIMEOUT: Duration = Duration::from_hours(2);
+/// Time after which a session ends in any case.
+const SESSION_LIFETIME: Duration = Duration::from_hours(12);
+/// Number of sessions that a person can have. Expired ones count too, so the table needs no cleanup.
+const MAX_SESSIONS: u32 = 10;
+
+/// The people of a shop. Cheap to clone.
+///
+/// The parameter `by` is the caller who asks for a change, or `None` for the command line, which may do everything.
+#[derive(Clone, Debug)]
+pub struct People {
+    store: Store,
+    ids: Ids,
+    keys: Keys,
+}
+
+impl People {
+    /// Opens the people in `store`. Their sessions are verified by `keys`.
+    pub fn new(store: &Store, ids: Ids, keys: Keys) -> Self {
+        Self {
+            store: store.clone(),
+            ids,
+            keys,
+        }
+    }
+
+    /// Lists up to `limit` people, newest first, before the id `before`. Removed people are included.
+    pub async fn list(&self, before: Option<Uuid>, limit: u32) -> Result<Vec<Person>, StoreError> {
+        let list = rows::list(before.unwrap_or(Uuid::max()), limit);
+        list.read(&self.store, rows::person).await
+    }
+
+    /// Finds a person, even a removed one.
+    pub async fn get(&self, id: Uuid) -> Result<Person, PeopleError> {
+        let mut found = rows::by_id(id).read(&self.store, rows::person).await?;
+        found.pop().ok_or(PeopleError::NotFound)
+    }
+
+    /// Finds the person who has an email address now.
+    pub async fn find_by_email(&self, email: &str) -> Result<Option<Person>, StoreError> {
+        let email = normalize_email(email);
+        if !model::is_email(&email) {
+            return Ok(None);
+        }
+        Ok(rows::by_email(email)
+            .read(&self.store, rows::person)
+            .await?
+            .pop())
+    }
+
+    /// Finds the person whose password a link can set.
+    pub async fn find_by_link(&self, token: &Secret) -> Result<Person, PeopleError> {
+        let find = rows::by_link(self.keys.hash(&token.0));
+        let mut found = find.read(&self.store, rows::person).await?;
+        found.pop().ok_or(PeopleError::InvalidLink)
+    }
+
+    /// Adds a person without a password, and returns the link that sets it.
+    pub async fn invite(
+        &self,
+        mut new: NewPerson,
+        by: Option<&Caller>,
+    ) -> Result<PasswordLink, PeopleError> {
+        new.email = normalize_email(&new.email);
+        model::check(&new.name, &new.email)?;
+        require_role(by, new.role)?;
+        let mut tx = self.begin_as(by).await?;
+        let person = rows::insert(&mut tx, self.ids.next(), new, by.map(Caller::key)).await?;
+        let person = person.ok_or(PeopleError::EmailTaken)?;
+        self.commit_link(tx, person, by).await
+    }
+
+    /// Replaces a person's link. Their password keeps working until the link is used.
+    pub async fn create_link(
+        &self,
+        id: Uuid,
+        by: Option<&Caller>,
+    ) -> Result<PasswordLink, PeopleError> {
+        let (tx, person) = self.begin_change(id, by).await?;
+        self.commit_link(tx, person, by).await
+    }
+
+    /// Changes a person's name or role. A new role ends their sessions and links.
+    pub async fn update(
+        &self,
+        id: Uuid,
+        name: Option<String>,
+        role: Option<Role>,
+        by: Option<&Caller>,
+    ) -> Result<Person, PeopleError> {
+        let (mut tx, mut person) = self.begin_change(id, by).await?;
+        if let Some(name) = name {
+            model::check(&name, &person.email)?;
+            person.name = name;
+        }
+        let mut ended = Vec::new();
+        if let Some(role) = role
+            && role != person.role
+        {
+            require_role(by, role)?;
+            require_other_owner(&mut tx, &person).await?;
+            ended = rows::end_access(&mut tx, id).await?;
+            person.role = role;
+        }
+        rows::update(&mut tx, &person).await?;
+        self.keys.commit_revocation(tx, &ended).await?;
+        Ok(person)
+    }
+
+    /// Removes a person, and ends their sessions and links. Their API keys stay valid, because the shop may depend on them.
+    pub async fn remove(&self, id: Uuid, by: Option<&Caller>) -> Result<(), PeopleError> {
+        let (mut tx, person) = self.begin_change(id, by).await?;
+        require_other_owner(&mut tx, &person).await?;
+        rows::remove(&mut tx, id).await?;
+        let ended = rows::end_access(&mut tx, id).await?;
+        Ok(self.keys.commit_revocation(tx, &ended).await?)
+    }
+
+    /// Starts a session for a person whose password the caller has verified. A `new_hash` replaces that password.
+    ///
+    /// # Errors
+    /// [`PeopleError::Unauthenticated`] if the password has changed since `verified` was read.
+    pub async fn sign_in(
+        &self,
+        verified: &Person,
+        new_hash: Option<String>,
+    ) -> Result<Session, PeopleError> {
+        let mut tx = rows::lock(&self.store).await?;
+        let mut found = rows::by_id(verified.id)
+            .run_in(&mut tx, rows::person)
+            .await?;
+        let person = found
+            .pop()
+            .filter(|person| {
+                person.has_password() && person.password_hash == verified.password_hash
+            })
+            .ok_or(PeopleError::Unauthenticated)?;
+        self.commit_session(tx, person, new_hash).await
+    }
+
+    /// Uses up a link to set a password, and starts a session.
+    pub async fn use_link(&self, token: &Secret, new_hash: String) -> Result<Session, PeopleError> {
+        let mut tx = rows::lock(&self.store).await?;
+        let find = rows::by_link(self.keys.hash(&token.0));
+        let mut found = find.run_in(&mut tx, rows::person).await?;
+        let person = found.pop().ok_or(PeopleError::InvalidLink)?;
+        self.commit_session(tx, person, Some(new_hash)).await
+    }
+
+    /// Restarts the idle timeout of a session that has not expired.
+    pub async fn extend_session(&self, id: Uuid) -> Result<(), StoreError> {
+        rows::extend_session(&self.store, id, IDLE_TIMEOUT, SESSION_LIFETIME).await
+    }
+
+    /// Ends a session.
+    pub async fn sign_out(&self, session: Uuid) -> Result<(), StoreError> {
+        let mut tx = self.store.begin().await?;
+        rows::delete_session(&mut tx, session).await?;
+        self.keys.commit_revocation(tx, &[session]).await
+    }
+
+    /// Takes the lock, and checks the caller again. A cache may accept a removed owner for another second, which is enough to invite a friend.
+    async fn begin_as(&self, by: Option<&Caller>) -> Result<Tx, PeopleError> {
+        let mut tx = rows::lock(&self.store).await?;
+        if let Some(credential) = by.and_then(|caller| caller.record.as_ref())
+            && !rows::is_unrevoked(&mut tx, credential.id).await?
+        {
+            return Err(PeopleError::Unauthenticated);
+        }
+        Ok(tx)
+    }
+
+    /// Takes the lock, and reads a person whom the caller may change.
+    async fn begin_change(
+        &self,
+        id: Uuid,
+        by: Option<&Caller>,
+    ) -> Result<(Tx, Person), PeopleError> {
+        let mut tx = self.begin_as(by).await?;
+        let mut found = rows::by_id(id).run_in(&mut tx, rows::person).await?;
+        let person = found
+            .pop()
+            .filter(|person| person.removed_at.is_none())
+            .ok_or(PeopleError::NotFound)?;
+        require_role(by, person.role)?;
+        Ok((tx, person))
+    }
+
+    async fn commit_link(
+        &self,
+        mut tx: Tx,
+        person: Person,
+        by: Option<&Caller>,
+    ) -> Result<PasswordLink, PeopleError> {
+        let lifetime = if person.has_password() {
+            RESET_LIFETIME
+        } else {
+            INVITATION_LIFETIME
+        };
+        let creator = by.and_then(|caller| match caller.identity {
+            Identity::Key(id) | Identity::Person(id) => Some(id),
+            Identity::Anonymous | Identity::Token(_) => None,
+        });
+        let token = Secret(self.store.entropy().bytes());
+        let hash = self.keys.hash(&token.0);
+        let expires_at = rows::put_link(&mut tx, person.id, hash, creator, lifetime).await?;
+        tx.commit().await?;
+        Ok(PasswordLink {
+            person,
+            token,
+            expires_at,
+        })
+    }
+
+    async fn commit_session(
+        &self,
+        mut tx: Tx,
+        mut person: Person,
+        new_hash: Option<String>,
+    ) -> Result<Session, PeopleError> {
+        let ended = if new_hash.is_some() {
+            person.password_hash = new_hash;
+            rows::update(&mut tx, &person).await?;
+            rows::end_access(&mut tx, person.id).await?
+        } else {
+            rows::trim_sessions(&mut tx, person.id, MAX_SESSIONS - 1).await?
+        };
+        // An id from `Ids` could be guessed from the time, and from other ids of this server.
+        let id = Uuid::from_bytes(self.store.entropy().bytes());
+        let secret = Secret(self.store.entropy().bytes());
+        let hash = self.keys.hash(&secret.0);
+        rows::insert_session(&mut tx, id, person.id, hash, IDLE_TIMEOUT).await?;
+        self.keys.commit_revocation(tx, &ended).await?;
+        Ok(Session { id, secret, person })
+    }
+}
+
+/// Checks that a caller would gain nothing from an account with this role: no scope, no queue and no time.
+fn require_role(by: Option<&Caller>, role: Role) -> Result<(), PeopleError> {
+    let Some(caller) = by else {
+        return Ok(());
+    };
+    if let Some(scope) = role
+        .scopes()
+        .iter()
+        .find(|scope| !caller.scopes.allows(**scope))
+    {
+        return Err(PeopleError::MissingScope(*scope));
+    }
+    let is_unlimited_key = caller
+        .record
+        .as_ref()
+        .is_some_and(|key| key.expires_at.is_none() && key.queues.names().is_none());
+    if is_unlimited_key || caller.session().is_some() {
+        Ok(())
+    } else {
+        Err(PeopleError::LimitedCaller)
+    }
+}
+
+/// Checks that the shop keeps an owner without this person. Only owners who can sign in count.
+async fn require_other_owner(tx: &mut Tx, person: &Person) -> Result<(), PeopleError> {
+    if person.role == Role::Owner
+        && person.has_password()
+        && !rows::has_other_owner(tx, person.id).await?
+    {
+        return Err(PeopleError::LastOwner);
+    }
+    Ok(())
+}

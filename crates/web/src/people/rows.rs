@@ -1,0 +1,220 @@
+use std::time::Duration;
+
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::query::{Query, Row};
+use stanchion_store::{Store, StoreError, Tx, TxKind};
+
+use super::model::{NewPerson, Person};
+
+const BY_EMAIL: &str =
+    "SELECT id, name, email, role, password_hash, created_at, created_by, removed_at
+    FROM stanchion_web.people WHERE email = $1 AND removed_at IS NULL";
+/// A link ends with the API key that created it, because a thief may have used that key.
+const BY_LINK: &str = "SELECT id, name, email, role, password_hash, created_at, created_by, removed_at
+    FROM stanchion_web.password_links AS link JOIN stanchion_web.people ON id = person_id
+    WHERE hash = $1 AND expires_at > now()
+        AND NOT EXISTS (SELECT 1 FROM stanchion_web.keys AS k WHERE k.id = link.creator_id AND revoked_at IS NOT NULL)";
+const DELETE_LINKS: &str =
+    "DELETE FROM stanchion_web.password_links WHERE person_id = $1 OR creator_id = $1";
+const TRIM_SESSIONS: &str = "DELETE FROM stanchion_web.sessions WHERE person_id = $1
+    AND id NOT IN (SELECT id FROM stanchion_web.sessions WHERE person_id = $1 ORDER BY expires_at DESC LIMIT $2)
+    RETURNING id";
+
+/// Begins a transaction that no other writer of people runs beside. SQLite has only one writer anyway.
+pub(super) async fn lock(store: &Store) -> Result<Tx, StoreError> {
+    let mut tx = store.begin().await?;
+    if matches!(tx.kind(), TxKind::Postgres(_)) {
+        let sql = "LOCK TABLE stanchion_web.people IN SHARE ROW EXCLUSIVE MODE";
+        execute(&mut tx, Query::new("person_lock", sql)).await?;
+    }
+    Ok(tx)
+}
+
+pub(super) fn list(before: Uuid, limit: u32) -> Query {
+    let sql = "SELECT id, name, email, role, password_hash, created_at, created_by, removed_at
+        FROM stanchion_web.people WHERE id < $1 ORDER BY id DESC LIMIT $2";
+    Query::new("person_list", sql)
+        .bind(before)
+        .bind(i64::from(limit))
+}
+
+pub(super) fn by_id(id: Uuid) -> Query {
+    let sql = "SELECT id, name, email, role, password_hash, created_at, created_by, removed_at
+        FROM stanchion_web.people WHERE id = $1";
+    Query::new("person_by_id", sql).bind(id)
+}
+
+pub(super) fn by_email(email: String) -> Query {
+    Query::new("person_by_email", BY_EMAIL).bind(email)
+}
+
+pub(super) fn by_link(hash: [u8; 32]) -> Query {
+    Query::new("person_by_link", BY_LINK).bind(hash.to_vec())
+}
+
+pub(super) fn person(row: &Row<'_>) -> Result<Person, StoreError> {
+    let role: String = row.get("role")?;
+    Ok(Person {
+        id: row.get("id")?,
+        name: row.lossy_text("name")?,
+        email: row.lossy_text("email")?,
+        role: role
+            .parse()
+            .map_err(|_| StoreError::Corrupt(format!("unknown role `{role}`")))?,
+        password_hash: row.get("password_hash")?,
+        created_at: row.time("created_at")?,
+        created_by: row.get("created_by")?,
+        removed_at: row.optional_time("removed_at")?,
+    })
+}
+
+/// Inserts a person. Returns `None` if the email address is in use.
+pub(super) async fn insert(
+    tx: &mut Tx,
+    id: Uuid,
+    new: NewPerson,
+    created_by: Option<String>,
+) -> Result<Option<Person>, StoreError> {
+    let sql = "INSERT INTO stanchion_web.people (id, name, email, role, created_at, created_by)
+        VALUES ($1, $2, $3, $4, now(), $5) ON CONFLICT DO NOTHING
+        RETURNING id, name, email, role, password_hash, created_at, created_by, removed_at";
+    let insert = Query::new("person_insert", sql)
+        .bind(id)
+        .bind(new.name)
+        .bind(new.email)
+        .bind(new.role.as_str().to_owned())
+        .bind(created_by);
+    Ok(insert.run_in(tx, person).await?.pop())
+}
+
+pub(super) async fn update(tx: &mut Tx, person: &Person) -> Result<(), StoreError> {
+    let sql =
+        "UPDATE stanchion_web.people SET name = $2, role = $3, password_hash = $4 WHERE id = $1";
+    let update = Query::new("person_update", sql)
+        .bind(person.id)
+        .bind(person.name.clone())
+        .bind(person.role.as_str().to_owned())
+        .bind(person.password_hash.clone());
+    execute(tx, update).await
+}
+
+pub(super) async fn remove(tx: &mut Tx, id: Uuid) -> Result<(), StoreError> {
+    let sql =
+        "UPDATE stanchion_web.people SET removed_at = now(), password_hash = NULL WHERE id = $1";
+    execute(tx, Query::new("person_remove", sql).bind(id)).await
+}
+
+pub(super) async fn has_other_owner(tx: &mut Tx, id: Uuid) -> Result<bool, StoreError> {
+    let sql = "SELECT 1 FROM stanchion_web.people WHERE role = 'owner' AND password_hash IS NOT NULL AND id <> $1 LIMIT 1";
+    exists(tx, Query::new("person_other_owner", sql).bind(id)).await
+}
+
+/// Whether this is the id of a session or an API key that no one has ended.
+pub(super) async fn is_unrevoked(tx: &mut Tx, id: Uuid) -> Result<bool, StoreError> {
+    let sql = "SELECT 1 FROM stanchion_web.sessions WHERE id = $1
+        UNION ALL SELECT 1 FROM stanchion_web.keys WHERE id = $1 AND revoked_at IS NULL";
+    exists(tx, Query::new("person_caller", sql).bind(id)).await
+}
+
+/// Replaces a person's link, and returns its expiry.
+pub(super) async fn put_link(
+    tx: &mut Tx,
+    person: Uuid,
+    hash: [u8; 32],
+    creator: Option<Uuid>,
+    lifetime: Duration,
+) -> Result<Timestamp, StoreError> {
+    let sql = "INSERT INTO stanchion_web.password_links (person_id, hash, creator_id, expires_at) VALUES ($1, $2, $3, now() + $4)
+        ON CONFLICT (person_id) DO UPDATE SET hash = $2, creator_id = $3, expires_at = now() + $4
+        RETURNING expires_at";
+    let put = Query::new("link_put", sql)
+        .bind(person)
+        .bind(hash.to_vec())
+        .bind(creator)
+        .bind_duration(lifetime);
+    let mut stored = put.run_in(tx, |row| row.time("expires_at")).await?;
+    Ok(stored.pop().expect("an upsert returns its row"))
+}
+
+/// Deletes a person's sessions and returns their ids. Also deletes their link, and those that they created for others and may have kept.
+pub(super) async fn end_access(tx: &mut Tx, person: Uuid) -> Result<Vec<Uuid>, StoreError> {
+    execute(tx, Query::new("link_delete", DELETE_LINKS).bind(person)).await?;
+    trim_sessions(tx, person, 0).await
+}
+
+/// Deletes a person's sessions, except for the `keep` that expire last, and returns their ids.
+pub(super) async fn trim_sessions(
+    tx: &mut Tx,
+    person: Uuid,
+    keep: u32,
+) -> Result<Vec<Uuid>, StoreError> {
+    let trim = Query::new("session_trim", TRIM_SESSIONS)
+        .bind(person)
+        .bind(i64::from(keep));
+    trim.run_in(tx, |row| row.get("id")).await
+}
+
+pub(super) async fn insert_session(
+    tx: &mut Tx,
+    id: Uuid,
+    person: Uuid,
+    hash: [u8; 32],
+    idle_timeout: Duration,
+) -> Result<(), StoreError> {
+    let sql = "INSERT INTO stanchion_web.sessions (id, person_id, hash, created_at, expires_at) VALUES ($1, $2, $3, now(), now() + $4)";
+    let insert = Query::new("session_insert", sql)
+        .bind(id)
+        .bind(person)
+        .bind(hash.to_vec())
+        .bind_duration(idle_timeout);
+    execute(tx, insert).await
+}
+
+pub(super) async fn extend_session(
+    store: &Store,
+    id: Uuid,
+    idle_timeout: Duration,
+    lifetime: Duration,
+) -> Result<(), StoreError> {
+    let sql = "UPDATE stanchion_web.sessions
+        SET expires_at = least(now() + $2, created_at + $3) --? postgres
+        SET expires_at = min(now() + $2, created_at + $3) --? !postgres
+        WHERE id = $1 AND expires_at > now()";
+    let extend = Query::new("session_extend", sql)
+        .bind(id)
+        .bind_duration(idle_timeout)
+        .bind_duration(lifetime);
+    extend.execute(store).await
+}
+
+pub(super) async fn delete_session(tx: &mut Tx, id: Uuid) -> Result<(), StoreError> {
+    let sql = "DELETE FROM stanchion_web.sessions WHERE id = $1";
+    execute(tx, Query::new("session_delete", sql).bind(id)).await
+}
+
+async fn execute(tx: &mut Tx, query: Query) -> Result<(), StoreError> {
+    query.run_in(tx, |_| Ok(())).await.map(drop)
+}
+
+async fn exists(tx: &mut Tx, query: Query) -> Result<bool, StoreError> {
+    Ok(!query.run_in(tx, |_| Ok(())).await?.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use stanchion_store::query::for_sqlite;
+    use stanchion_testkit::{SqliteFile, assert_lacks};
+
+    use super::*;
+
+    #[test]
+    fn the_statements_of_a_sign_in_use_indexes() {
+        let file = SqliteFile::temporary();
+        for migration in crate::keys::MIGRATIONS.sqlite {
+            file.execute(migration.sql);
+        }
+        for sql in [BY_EMAIL, BY_LINK, DELETE_LINKS, TRIM_SESSIONS] {
+            assert_lacks(&file.plan(&for_sqlite(sql)), "SCAN");
+        }
+    }
+}
