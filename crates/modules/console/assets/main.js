@@ -1,15 +1,22 @@
 // The frame of the console: the sidebar, signing in, and the choice of the screen for a URL.
 import {
+  changePassword,
+  extendWhileActive,
+  passwordPage,
+  signInDialog,
+} from "./lib/account.js";
+import {
   caller,
   can,
   connection,
   hasStatus,
   identify,
+  person,
   signOut,
   useKey,
 } from "./lib/api.js";
 import { fill, h, icon } from "./lib/dom.js";
-import { field, formDialog, hasInput, input, mayDiscard } from "./lib/forms.js";
+import { hasInput, mayDiscard } from "./lib/forms.js";
 import { downloaded, href, needsReload, View } from "./lib/router.js";
 import {
   button,
@@ -29,7 +36,7 @@ import {
  * @property {() => Promise<{ render(view: View): Child | Promise<Child> }>} load
  */
 
-/** A screen is open to a key with any of its scopes; one without scopes is public.
+/** A screen is open to a caller with any of its scopes; one without scopes is public.
  * @type {Screen[]} */
 const SCREENS = [
   {
@@ -87,14 +94,18 @@ const SCREENS = [
     load: () => import("./screens/incidents.js"),
   },
   {
+    name: "people",
+    title: "People",
+    scopes: ["ops"],
+    load: () => import("./screens/people.js"),
+  },
+  {
     name: "settings",
     title: "Settings",
     scopes: ["ops"],
     load: () => import("./screens/settings.js"),
   },
 ];
-const CREATE_KEY = `stanchion key create --name admin \\
-  --scopes catalog:write,stock:write,jobs:admin,webhooks:admin,limits:admin,limits:check,metrics:read,ops`;
 
 const [sidebar, outlet, offline] = ["sidebar", "view", "offline"].map(
   (id) => /** @type {HTMLElement} */ (document.getElementById(id)),
@@ -104,10 +115,12 @@ const openScreens = () =>
 let visit = new AbortController();
 /** @type {View} */
 let current;
+/** @type {string | null} The token of the password link that this tab was opened with. */
+let passwordToken = null;
 
 /** Ends the current view and shows the one in the address bar. */
 async function show() {
-  takeKeyFromUrl();
+  takeSecretFromUrl();
   if (needsReload && (await isReachable())) return location.reload();
   visit.abort();
   visit = new AbortController();
@@ -132,16 +145,25 @@ async function show() {
   document.title = `${outlet.querySelector("h1")?.textContent} · Stanchion`;
 }
 
-/** Moves the key of a sign-in link out of the address bar and the history. */
-function takeKeyFromUrl() {
-  const key = new URLSearchParams(location.hash.slice(1)).get("key");
-  if (!location.hash.startsWith("#key=") || !key) return;
+const isSecretLink = () => /^#(key|token)=/.test(location.hash);
+
+/** Moves the secret of a sign-in link or a password link out of the address bar and the history. */
+function takeSecretFromUrl() {
+  if (!isSecretLink()) return;
+  const secrets = new URLSearchParams(location.hash.slice(1));
+  const key = secrets.get("key");
+  if (key) useKey(key);
+  passwordToken = secrets.get("token");
   history.replaceState(null, "", "#/");
-  useKey(key);
 }
 
 /** @param {View} view */
 async function render(view) {
+  if (passwordToken && !view.screen)
+    return passwordPage(passwordToken, () => {
+      passwordToken = null;
+      return show();
+    });
   await identify();
   view.signal.throwIfAborted();
   if (!view.screen) {
@@ -152,18 +174,16 @@ async function render(view) {
   if (!screen) return notFound();
   if (openScreens().includes(screen))
     return (await downloaded(screen.load())).render(view);
-  return page(
-    { title: screen.title },
-    keyNeeded(
-      `This screen needs an API key with the scope ${screen.scopes.join(" or ")}.`,
-    ),
-  );
+  return page({ title: screen.title }, noAccess(screen));
 }
 
 /** @param {unknown} error */
 function errorPage(error) {
   if (hasStatus(error, 401))
-    return page({ title: "Welcome" }, keyNeeded("This catalog is not public."));
+    return page(
+      { title: "Welcome" },
+      signInNeeded("This catalog is not public."),
+    );
   return hasStatus(error, 404)
     ? notFound()
     : page({ title: "Error" }, failure(error, show));
@@ -176,42 +196,37 @@ const notFound = () =>
   );
 
 /** @param {string} text */
-function keyNeeded(text) {
-  const action = !caller && button("Enter a key", signIn, { kind: "primary" });
+function signInNeeded(text) {
+  const action = button("Sign in", signIn, { kind: "primary" });
+  return empty({ icon: "key", title: "Sign in to continue", text, action });
+}
+
+/** @param {Screen} screen */
+function noAccess({ scopes }) {
+  if (!caller) return signInNeeded("This screen is for the shop’s staff.");
+  if (person())
+    return empty({
+      icon: "key",
+      title: "Your role cannot open this",
+      text: "Ask an owner if you need it.",
+    });
   return empty({
     icon: "key",
-    title: caller ? "Your key cannot open this" : "Sign in to continue",
-    text,
-    action,
+    title: "Your key cannot open this",
+    text: `This screen needs an API key with the scope ${scopes.join(" or ")}.`,
   });
 }
 
 async function signIn() {
   if (document.querySelector("dialog [type=password]")) return;
-  const signedIn = await formDialog(
-    {
-      title: "Sign in",
-      action: "Sign in",
-      submit: ({ key }) => identify(key.trim()),
-    },
-    field(
-      "API key",
-      input("key", { type: "password", required: true, placeholder: "stn_…" }),
-      "You stay signed in until you close this tab.",
-    ),
-    h(
-      "p",
-      { class: "muted" },
-      "No key yet? Run this command in the server’s directory:",
-    ),
-    h("pre", { class: "command" }, CREATE_KEY),
-  );
-  if (signedIn) await (hasInput() ? renderSidebar(current) : show());
+  if (!(await signInDialog())) return;
+  passwordToken = null;
+  await (hasInput() ? renderSidebar(current) : show());
 }
 
-function leave() {
+async function leave() {
   if (!mayDiscard()) return;
-  signOut();
+  await signOut();
   history.pushState(null, "", "#/");
   return show();
 }
@@ -231,14 +246,21 @@ function renderSidebar(view) {
     icon: "exit",
     iconOnly: true,
   });
+  const me = person();
   const account = caller
     ? [
         h(
           "span",
           { class: "caller grow" },
-          icon("key"),
+          icon(me ? "people" : "key"),
           h("span", {}, caller.name),
         ),
+        me &&
+          button("Change password", () => changePassword(me), {
+            kind: "quiet",
+            icon: "key",
+            iconOnly: true,
+          }),
         exit,
       ]
     : button("Sign in", signIn, { kind: "primary", icon: "key" });
@@ -263,14 +285,23 @@ function renderSidebar(view) {
     ?.scrollIntoView({ block: "nearest", inline: "center" });
 }
 
-connection.addEventListener("rejected", () => {
-  toast(
-    "The key was revoked, has expired or is not valid. Sign in again.",
-    "bad",
-  );
-  if (!hasInput()) return show();
-  renderSidebar(current);
-  return signIn();
+connection.addEventListener("rejected", async () => {
+  if (!person())
+    toast(
+      "You were signed out, or your API key is no longer valid. Sign in again.",
+      "bad",
+    );
+  if (hasInput()) renderSidebar(current);
+  else await show();
+  if (!caller && (person() || hasInput())) await signIn();
+});
+// After a sign-in in another tab, this tab's requests succeed again, so an open form must know what it may save.
+window.addEventListener("storage", () => {
+  if (!caller)
+    identify().then(
+      () => renderSidebar(current),
+      () => {},
+    );
 });
 connection.addEventListener("offline", () => {
   if (!offline.hasChildNodes())
@@ -296,11 +327,14 @@ window.addEventListener(
 window.addEventListener("hashchange", async ({ oldURL }) => {
   // The address has changed already, so staying means restoring it. A sign-in link must not remain in the history.
   if (!mayDiscard())
-    return history[
-      location.hash.startsWith("#key=") ? "replaceState" : "pushState"
-    ](null, "", oldURL);
+    return history[isSecretLink() ? "replaceState" : "pushState"](
+      null,
+      "",
+      oldURL,
+    );
   await show();
   window.scrollTo(0, current.scrollY);
   if (!document.querySelector("dialog")) outlet.focus({ preventScroll: true });
 });
+extendWhileActive();
 show();

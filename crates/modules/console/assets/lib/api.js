@@ -1,8 +1,11 @@
-// The client of the public API, and the key that it sends.
+// The client of the public API, and the credentials that it sends.
 
+/** An API key, in `sessionStorage`. It is for one tab, where it takes precedence over a session. */
 const KEY = "stanchion.key";
+/** A person's session, in `localStorage` for all tabs. Its id is useless without the cookie, which scripts cannot read. */
+const SESSION = "stanchion.session";
 
-/** Emits `rejected` when the server refuses the key, and `offline` or `online` after each request. */
+/** Emits `rejected` when the server refuses the credentials, and `offline` or `online` after each request. */
 export const connection = new EventTarget();
 
 /** @type {Schemas["CurrentKey"] | undefined} The caller, if signed in. */
@@ -74,7 +77,11 @@ function restrictionOf({
       "#/settings/switches",
     );
   }
-  if (status === 429 && limits?.length) {
+  if (
+    status === 429 &&
+    limits?.length &&
+    !limits[0].startsWith("stanchion.sign-in")
+  ) {
     const cause = `The rate limit “${limits[0]}” has rejected this request; ${detail}.`;
     return restriction(
       cause,
@@ -97,7 +104,7 @@ const INCLUDED_IN = {
   "jobs:read": "jobs:admin",
 };
 
-/** Tells whether the key has a scope. @param {Schemas["Scope"]} scope */
+/** Tells whether the caller has a scope. @param {Schemas["Scope"]} scope */
 export const can = (scope) =>
   caller?.scopes.some((own) => own === scope || own === INCLUDED_IN[scope]) ??
   false;
@@ -108,18 +115,64 @@ export function useKey(key) {
   caller = undefined;
 }
 
-/** Forgets the key. */
-export function signOut() {
+/** Keeps a new session for all tabs. @param {Schemas["Session"]} session */
+export function useSession(session) {
+  localStorage.setItem(SESSION, JSON.stringify(session));
   sessionStorage.removeItem(KEY);
   caller = undefined;
 }
 
-/** Loads the name and the scopes of the key, unless they are known. @param {string | null} [key] */
-export async function identify(key = sessionStorage.getItem(KEY)) {
-  if (!key || caller) return;
-  const identity = await api.get("/v1/keys/current", { key });
-  useKey(key);
-  caller = identity;
+/** @returns {Partial<Schemas["Session"]>} An ended session keeps its person, so that only the password has to be typed again. */
+const storedSession = () => JSON.parse(localStorage.getItem(SESSION) ?? "{}");
+
+/** Returns the person who is signed in or whose session has ended, unless this tab uses an API key. */
+export const person = () =>
+  sessionStorage.getItem(KEY) ? undefined : storedSession().person;
+
+/** @param {string} key */
+const bearer = (key) => `Bearer ${encodeURI(key)}`;
+
+function authorization() {
+  const key = sessionStorage.getItem(KEY);
+  if (key) return bearer(key);
+  const { id } = storedSession();
+  return id && `Session ${id}`;
+}
+
+/** Forgets the API key and ends the session. It fails without a connection, because the session would still be valid. */
+export async function signOut() {
+  sessionStorage.removeItem(KEY);
+  if (authorization())
+    await api.delete("/v1/session").catch((error) => {
+      if (!hasStatus(error, 401)) throw error;
+    });
+  localStorage.removeItem(SESSION);
+  caller = undefined;
+}
+
+/** Forgets credentials that the server has refused, and returns the error for the request. */
+function reject() {
+  const ended = person();
+  if (ended) localStorage.setItem(SESSION, JSON.stringify({ person: ended }));
+  sessionStorage.removeItem(KEY);
+  caller = undefined;
+  connection.dispatchEvent(new Event("rejected"));
+  return new Problem(401, {
+    title: "Signed out",
+    detail:
+      "You were signed out, so this did not go through. Try again once you have signed in.",
+  });
+}
+
+/** @type {string | undefined} The credentials that `caller` describes. Another tab can replace them. */
+let identified;
+
+/** Loads the caller's name and scopes, unless they are known. */
+export async function identify() {
+  const credential = authorization();
+  if (caller && credential === identified) return;
+  caller = credential ? await api.get("/v1/keys/current") : undefined;
+  identified = credential;
 }
 
 /** Encodes query parameters, with the leading `?` if there are any. @param {Query} query */
@@ -141,7 +194,7 @@ export function queryString(query) {
  * @property {Body | Blob | FormData} [body] Sent as JSON, unless it is a file or a form.
  * @property {string} [ifMatch] The version to change, from `etagOf`.
  * @property {object} [onceFor] Sends the `Idempotency-Key` of this form or line, so that submitting it again has no second effect.
- * @property {string} [key] Replaces the key of this tab.
+ * @property {string} [key] Replaces the credentials of this tab. An empty one sends none.
  * @property {AbortSignal} [signal]
  */
 
@@ -161,7 +214,7 @@ export async function send(
     body instanceof Blob || body instanceof FormData
       ? body
       : JSON.stringify(body);
-  const credential = key ?? sessionStorage.getItem(KEY);
+  const credential = key === undefined ? authorization() : key && bearer(key);
   if (onceFor && !idempotencyKeys.has(onceFor))
     idempotencyKeys.set(
       onceFor,
@@ -169,8 +222,7 @@ export async function send(
     );
 
   const headers = new Headers();
-  if (credential)
-    headers.set("Authorization", `Bearer ${encodeURI(credential)}`);
+  if (credential) headers.set("Authorization", credential);
   if (typeof payload === "string")
     headers.set("Content-Type", "application/json");
   if (ifMatch) headers.set("If-Match", ifMatch);
@@ -185,12 +237,10 @@ export async function send(
   if (response.ok) return response;
   if (
     response.status === 401 &&
-    (credential || method !== "get") &&
-    credential === sessionStorage.getItem(KEY)
-  ) {
-    signOut();
-    connection.dispatchEvent(new Event("rejected"));
-  }
+    (credential || caller || method !== "get") &&
+    credential === authorization()
+  )
+    throw reject();
   const problem = new Problem(
     response.status,
     await response.json().catch(() => ({})),

@@ -12,8 +12,7 @@ export async function render(view) {
       { title: "Catalog" },
       empty({
         icon: "key",
-        title:
-          "To create products, you need an API key with the scope catalog:write",
+        title: "You do not have permission to create products",
       }),
     );
   const { editor } = await downloaded(import("./catalog/editor.js"));

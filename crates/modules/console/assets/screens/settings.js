@@ -231,7 +231,7 @@ function createKey(refresh, isTemporary) {
 }
 
 /** @param {Schemas["Key"]} key @param {() => unknown} refresh */
-function revoke({ id, name }, refresh) {
+export function revoke({ id, name }, refresh) {
   /** @param {Values} values */
   async function submit({ descendants }) {
     const remaining = await api.delete("/v1/keys/{id}", {

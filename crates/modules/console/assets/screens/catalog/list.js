@@ -273,11 +273,7 @@ export async function list(view) {
     return page(
       { title: "Catalog" },
       !caller &&
-        notice(
-          "info",
-          "This is the public catalog. To manage it, sign in with a key from ",
-          h("code", {}, "stanchion key create"),
-        ),
+        notice("info", "This is the public catalog. To manage it, sign in."),
       filters,
       editor,
     );

@@ -32,7 +32,10 @@ export function batchPage(view, operation, locations) {
   if (!can("stock:write"))
     return page(
       header,
-      empty({ icon: "key", title: "Your key cannot change stock" }),
+      empty({
+        icon: "key",
+        title: "You do not have permission to change stock",
+      }),
     );
   if (hasDestination && locations.length < 2) {
     const action = linkButton("Locations", href(["inventory", "locations"]));

@@ -25,7 +25,7 @@ const SHOWN_OVERRIDES = 100;
 /** @type {Record<Schemas["LimitPer"], string>} */
 const KEYS = {
   client: "The IP address of a client.",
-  key: "“key:” and the id of an API key.",
+  key: "“key:” and the id of an API key, or “person:” and the id of a person.",
   route: "A route, such as GET /v1/search.",
   global: "This limit has only the key “global”.",
   check: "The bucket key that your application sends with its checks.",

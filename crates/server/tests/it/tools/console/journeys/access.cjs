@@ -21,8 +21,10 @@ exports.keys = async (user) => {
   await user.assertSmallDownload();
   await user.audit();
   await user.open("jobs");
-  await user.press("Enter a key");
-  await user.sees("stanchion key create", user.dialog);
+  await user.press("Sign in", page.locator("#view"));
+  await user.dialog.getByText("Setting up a new shop?").click();
+  await user.sees("stanchion people invite", user.dialog);
+  await user.press("Use an API key");
   await user.fill({ "API key": "stn_wrong" });
   await user.press("Sign in", user.dialog);
   await user.dialog.locator(".notice.bad").waitFor();

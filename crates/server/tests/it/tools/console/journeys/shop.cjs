@@ -227,6 +227,7 @@ exports.conflict = async (user) => {
   await user.press("Save changes");
   await user.confirm("Cancel");
   await user.press("Save changes");
+  await user.press("Use an API key");
   await user.confirm("Sign in", { "API key": user.key });
   await user.press("Save changes");
   await user.until(route, ({ name }) => name === "Kept mug");

@@ -1,0 +1,132 @@
+// Journeys about staff accounts.
+const assert = require("node:assert/strict");
+const { HOSTILE } = require("../user.cjs");
+
+const PASSWORD = "tulip gravel ferry";
+
+async function accept(user, link) {
+  await user.page.goto(link);
+  await user.fill({
+    "New password": PASSWORD,
+    "Repeat the new password": PASSWORD,
+  });
+  assert.doesNotMatch(user.page.url(), /token/);
+  await user.press("Save and sign in");
+}
+
+async function joinAsOwner(user, name, email) {
+  const { token } = await user.api("POST", "/v1/people", {
+    name,
+    email,
+    role: "owner",
+  });
+  await accept(user, `${user.base}/#token=${token}`);
+  await user.sees(name, user.page.locator(".caller"));
+}
+
+async function signOut(user) {
+  await user.press("Sign out");
+  await user.sees("This is the public catalog");
+}
+
+/** Sends a request with the page's own session, as someone would from the developer tools, and returns its status. */
+const post = (page, url, body) =>
+  page.evaluate(
+    async ([url, body]) => {
+      const { id } = JSON.parse(localStorage["stanchion.session"]);
+      const headers = {
+        authorization: `Session ${id}`,
+        "content-type": "application/json",
+      };
+      return (await fetch(url, { method: "POST", headers, body })).status;
+    },
+    [url, JSON.stringify(body)],
+  );
+
+exports.editor = async (user) => {
+  const { page } = user;
+  const mug = await user.api("POST", "/v1/products", {
+    sku: "MUG-1",
+    name: "Enamel mug",
+    status: "active",
+    regular_price: 1290,
+    currency: "EUR",
+  });
+  await joinAsOwner(user, "Olga", "olga@shop.example");
+  await user.link("People").click();
+  await user.press("Invite someone");
+  await user.confirm("Create invitation", {
+    Name: "Ed",
+    Email: "ed@shop.example",
+  });
+  const link = await page.locator(".secret").textContent();
+  await user.press("Done");
+  await user.sees("Invited", user.row("ed@shop.example"));
+  await user.audit();
+  await signOut(user);
+
+  await accept(user, link);
+  await user.button("Sign out").waitFor();
+  assert.equal(await page.evaluate(() => document.cookie), "");
+  await user.open("people");
+  await user.sees("Your role cannot open this");
+  await user.open("inventory/delivery");
+  await user.sees("You do not have permission to change stock");
+  assert.equal(
+    await post(page, "v1/stock/MUG-1/adjustments", { delta: 5 }),
+    403,
+  );
+
+  const [tab] = await Promise.all([
+    page.context().waitForEvent("page"),
+    page.evaluate(() => open("#/inventory", "_blank", "noopener")),
+  ]);
+  await user.button("Sign out", tab).waitFor();
+  await tab.close();
+
+  await user.open(`catalog/${mug.id}`);
+  await user.fill({ Name: "Kept mug" });
+  await page.context().clearCookies();
+  await user.press("Save changes");
+  await user.sees("Your session has ended", user.dialog);
+  await user.fill({ Password: "wrong" });
+  await user.press("Sign in", user.dialog);
+  await user.sees("password is wrong", user.dialog);
+  await user.audit();
+  await user.confirm("Sign in", { Password: PASSWORD });
+  await user.saves();
+  assert.equal(
+    (await user.api("GET", `/v1/products/${mug.id}`)).name,
+    "Kept mug",
+  );
+
+  await user.press("Change password");
+  await user.confirm("Change password", {
+    "Current password": PASSWORD,
+    "New password": "walnut comet harbor",
+    "Repeat the new password": "walnut comet harbor",
+  });
+  await signOut(user);
+  await accept(user, link);
+  await user.sees("has already been used");
+  await user.audit();
+};
+
+exports.removal = async (user) => {
+  await joinAsOwner(user, HOSTILE, "max@shop.example");
+  assert.equal(
+    await post(user.page, "v1/keys", { name: "spare", scopes: ["ops"] }),
+    201,
+  );
+  await signOut(user);
+  await joinAsOwner(user, "Olga", "olga@shop.example");
+  await user.link("People").click();
+  await user.link(HOSTILE).click();
+  await user.press("Remove");
+  await user.confirm("Remove");
+  await user.sees(/^Removed$/);
+  await user.audit();
+  await user.press("Revoke", user.row("spare"));
+  await user.confirm("Revoke");
+  await user.sees("Nothing to review");
+};
