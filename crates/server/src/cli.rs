@@ -74,6 +74,7 @@ enum Command {
     Media(commands::media::Arguments),
     Migrate(commands::migrate::Arguments),
     Mitigate(commands::mitigate::Arguments),
+    People(commands::people::Arguments),
     /// Render an image for a worker process, which sends the request on standard input
     #[command(hide = true)]
     Render,
@@ -178,6 +179,7 @@ async fn dispatch(
         Command::Media(arguments) => commands::media::run(arguments, session).await,
         Command::Migrate(arguments) => commands::migrate::run(arguments, session).await,
         Command::Mitigate(arguments) => commands::mitigate::run(arguments, session).await,
+        Command::People(arguments) => commands::people::run(arguments, session).await,
         Command::Render => render(),
         Command::Restore(arguments) => commands::restore::run(arguments, session).await,
         Command::Serve(arguments) => commands::serve::run(arguments, session, telemetry).await,

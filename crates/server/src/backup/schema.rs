@@ -13,6 +13,9 @@ pub(crate) const SCHEMA: Schema = Schema {
         "stanchion_store_timelines",
         // A restored database needs a backup of its own.
         "stanchion_server_last_backup",
+        // A restore must not bring back a used link or an ended session.
+        "stanchion_web_password_links",
+        "stanchion_web_sessions",
         // State of running processes.
         "stanchion_events_attempts",
         "stanchion_guard_servers",

@@ -199,7 +199,7 @@ async fn all(keys: &Keys) -> anyhow::Result<Vec<KeyRecord>> {
     }
 }
 
-fn view(record: &KeyRecord) -> Value {
+pub(super) fn view(record: &KeyRecord) -> Value {
     json!({
         "id": record.id,
         "name": record.name,
@@ -212,7 +212,7 @@ fn view(record: &KeyRecord) -> Value {
     })
 }
 
-fn row(record: &KeyRecord) -> [String; 4] {
+pub(super) fn row(record: &KeyRecord) -> [String; 4] {
     let state = match (record.revoked_at, record.expires_at) {
         (Some(at), _) => format!("revoked {at}"),
         (None, Some(at)) => format!("expires {at}"),

@@ -23,7 +23,7 @@ const SCOPES: &str = "catalog:read,catalog:write,stock:read,stock:write,jobs:adm
 const SHOP: &str = "sqlite:shop.db";
 
 /// Tables without rows in each backup.
-const NOT_IN_BACKUPS: [&str; 11] = [
+const NOT_IN_BACKUPS: [&str; 13] = [
     "stanchion_events_attempts",
     "stanchion_guard_servers",
     "stanchion_incident_incidents",
@@ -35,6 +35,8 @@ const NOT_IN_BACKUPS: [&str; 11] = [
     "stanchion_store_collection_pauses",
     "stanchion_store_feed",
     "stanchion_store_heartbeats",
+    "stanchion_web_password_links",
+    "stanchion_web_sessions",
 ];
 
 /// Name of a database for a file.

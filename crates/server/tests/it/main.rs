@@ -28,6 +28,7 @@ mod migrate;
 mod month;
 mod observed;
 mod open_files;
+mod people;
 mod permissions;
 mod postgres_cache;
 mod postgres_pooler;

@@ -12,6 +12,7 @@ use stanchion_store::StoreError;
 const REVIVED: &str = include_str!("revived.sql");
 const REVOKE_KEYS: &str =
     "UPDATE stanchion_web_keys SET revoked_at_us = ?1 WHERE revoked_at_us IS NULL";
+const DELETE_PASSWORDS: &str = "UPDATE stanchion_web_people SET password_hash = NULL";
 const FORGET_SECRET: &str = include_str!("forget_secret.sql");
 const EXPIRE_RESERVATIONS: &str = include_str!("expire_reservations.sql");
 const DELETE_SCHEDULES: &str = include_str!("delete_schedules.sql");
@@ -22,6 +23,8 @@ const JOBS: &str = "SELECT id FROM stanchion_jobs_jobs WHERE kind <> ?1";
 pub(super) enum End {
     /// Revoke all API keys
     Keys,
+    /// Delete all passwords, so that each person needs a new link to sign in
+    Passwords,
     /// End the mitigations
     Mitigations,
     /// Let the held reservations expire
@@ -73,6 +76,7 @@ pub(super) fn list_and_end(
                 file.execute(REVOKE_KEYS, [now.as_micros()])?;
                 file.execute_batch(FORGET_SECRET)?;
             }
+            End::Passwords => file.execute_batch(DELETE_PASSWORDS)?,
             End::Mitigations => {
                 for item in all.iter().filter(|item| item.state == "mitigations") {
                     end_mitigation(file, &item.name, id, now)?;

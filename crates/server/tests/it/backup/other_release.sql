@@ -1,5 +1,5 @@
 -- One crate is newer than the binary, and another one is older.
-INSERT INTO stanchion_web.migrations (version, name, checksum, applied_by, min_release) VALUES (2, 'teams', '', '99', '0');
+INSERT INTO stanchion_web.migrations (version, name, checksum, applied_by, min_release) SELECT max(version) + 1, 'teams', '', '99', '0' FROM stanchion_web.migrations;
 ALTER TABLE stanchion_web.keys ADD COLUMN team integer DEFAULT 42;
 CREATE TABLE stanchion_web.teams (id integer);
 INSERT INTO stanchion_web.teams VALUES (7);

@@ -4,6 +4,8 @@ VALUES ('nightly', '{"cron":"0 3 29 2 *","job":{"kind":"report","queue":"reports
 INSERT INTO stanchion_catalog_image_lists (product_id, list) VALUES (randomblob(16), '[{"source":"0f","alt":"Grün"}]');
 UPDATE stanchion_catalog_images SET source = '0f', is_listed = 1, inbox = '{"files":{},"sorted_position":0}';
 INSERT INTO stanchion_jobs_suspects (input, crashes, last_at_us) VALUES (randomblob(32), 1, unixepoch() * 1000000);
+INSERT INTO stanchion_web_people (id, name, email, role, password_hash, created_at_us)
+VALUES (randomblob(16), 'Zoë', 'zoe@shop.example', 'owner', 'hash', unixepoch() * 1000000);
 INSERT INTO stanchion_jobs_uniques (key, job) VALUES (randomblob(32), randomblob(16));
 INSERT INTO stanchion_store_idempotency (caller, route, key, fingerprint, status, headers, body, expires_at_us)
 VALUES ('till', 'sell', '1', randomblob(32), 201, '{}', x'00ff', 4102444800000000);

@@ -14,7 +14,7 @@ use crate::process::{fail, finish, new_key, succeed};
 use crate::server::{Server, status};
 use crate::site::Site;
 
-const ENDS: &str = "keys,mitigations,reservations,jobs,schedules";
+const ENDS: &str = "keys,passwords,mitigations,reservations,jobs,schedules";
 const NEW: &str = "sqlite:new.db";
 
 /// Runs SQL with the table names of PostgreSQL on either database.
@@ -98,7 +98,7 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
         .collect::<Vec<_>>()
         .join(" ");
     let key = format!("keys {}", key["id"].as_str().expect("an id"));
-    let others = "mitigations calm,reservations held 1,orders confirmed 1 not shipped,\
+    let others = "passwords zoe@shop.example,mitigations calm,reservations held 1,orders confirmed 1 not shipped,\
         jobs mail.send 1,schedules nightly of token:reports,\
         switches imports disabled,limits mails,overrides mails 1000 tokens in 1.0 s for vip,webhooks shop";
     for item in others.split(',').chain([key.as_str()]) {
@@ -107,7 +107,8 @@ async fn a_restore_lists_and_ends_the_state_that_it_revives() {
     assert_contains(&check.stderr(), &format!("--end {ENDS}"));
 
     let ended = succeed(command(&["restore", "one", "--json", "--end", ENDS])).await;
-    assert_eq!(ended.matches("\"ended\":true").count(), 6);
+    assert_eq!(ended.matches("\"ended\":true").count(), 7);
+    assert_contains(&succeed(command(&["people", "list"])).await, "invited");
     let key = new_key(command(&[]), super::SCOPES).await;
     let restored = serve(site.path(), NEW, &key).await;
     let with_old_key = restored.with(&server.key, Method::GET, "/v1/switches");

@@ -1,0 +1,175 @@
+use std::net::Ipv4Addr;
+use std::process::ExitCode;
+
+use anyhow::Context as _;
+use clap::{Args, Subcommand};
+use serde_json::{Value, json};
+use stanchion_web::HttpConfig;
+use stanchion_web::keys::Keys;
+use stanchion_web::people::{NewPerson, PasswordLink, People, Person, Role};
+
+use super::{Session, key, print, print_json, table};
+use crate::database;
+
+/// Invite, list and remove the people who can sign in to the console
+#[derive(Debug, Args)]
+#[command(after_help = "Example: stanchion people invite ada@shop.example --name Ada --role owner")]
+pub(crate) struct Arguments {
+    #[command(subcommand)]
+    action: Action,
+    /// Print JSON
+    #[arg(long, global = true)]
+    json: bool,
+}
+
+#[derive(Debug, Subcommand)]
+enum Action {
+    /// Add a person, and print the link with which they choose a password
+    #[command(
+        after_help = "Example: stanchion people invite ada@shop.example --name Ada --role owner"
+    )]
+    Invite {
+        /// Email address with which the person signs in
+        email: String,
+        /// Name of the person, 1 to 100 characters
+        #[arg(long)]
+        name: String,
+        /// Role of the person: owner, editor or warehouse
+        #[arg(long)]
+        role: Role,
+    },
+    /// List all people, newest first
+    #[command(after_help = "Example: stanchion people list --json")]
+    List,
+    /// Print a link with which a person chooses a new password
+    #[command(after_help = "Example: stanchion people reset-password ada@shop.example")]
+    ResetPassword {
+        /// Email address of the person
+        email: String,
+    },
+    /// Remove a person and list their API keys; running servers sign the person out within a second
+    #[command(after_help = "Example: stanchion people delete ada@shop.example")]
+    Delete {
+        /// Email address of the person
+        email: String,
+    },
+}
+
+/// Number of people in one query.
+const PAGE: u32 = 200;
+
+pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
+    let Arguments { action, json } = arguments;
+    let store = database::open(session).await?;
+    if !matches!(action, Action::List) {
+        session.replicate_at_end(&store);
+    }
+    let keys = Keys::new(&store, session.ids.clone());
+    let people = People::new(&store, session.ids.clone(), keys.clone());
+    match action {
+        Action::Invite { email, name, role } => {
+            let link = people
+                .invite(NewPerson { name, email, role }, None)
+                .await
+                .context("cannot invite this person")?;
+            print_link(&link, &session.config.server, json)?;
+        }
+        Action::List if json => {
+            for person in all(&people).await? {
+                print_json(&view(&person))?;
+            }
+        }
+        Action::List => table::print(all(&people).await?.iter().map(row))?,
+        Action::ResetPassword { email } => {
+            let person = find(&people, &email).await?;
+            let link = people.create_link(person.id, None).await?;
+            print_link(&link, &session.config.server, json)?;
+        }
+        Action::Delete { email } => remove(&people, &keys, &email, json).await?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+async fn find(people: &People, email: &str) -> anyhow::Result<Person> {
+    let person = people.find_by_email(email).await?;
+    person.context("no one has this email address; see `stanchion people list`")
+}
+
+async fn all(people: &People) -> anyhow::Result<Vec<Person>> {
+    let mut all: Vec<Person> = Vec::new();
+    loop {
+        let page = people.list(all.last().map(|last| last.id), PAGE).await?;
+        if page.is_empty() {
+            return Ok(all);
+        }
+        all.extend(page);
+    }
+}
+
+async fn remove(people: &People, keys: &Keys, email: &str, json: bool) -> anyhow::Result<()> {
+    let id = find(people, email).await?.id;
+    people
+        .remove(id, None)
+        .await
+        .context("cannot remove this person")?;
+    let valid = keys.descendants(id).await?;
+    if json {
+        let valid: Vec<_> = valid.iter().map(key::view).collect();
+        return print_json(&json!({ "removed": id, "valid_keys": valid }));
+    }
+    print(format_args!(
+        "removed person:{id}; their page in the console lists the people, webhooks and schedules that they added"
+    ))?;
+    if !valid.is_empty() {
+        print("They created these API keys, which are still valid:")?;
+    }
+    Ok(table::print(valid.iter().map(key::row))?)
+}
+
+fn print_link(link: &PasswordLink, server: &HttpConfig, json: bool) -> anyhow::Result<()> {
+    let token = link.token.encode();
+    let expires_at = link.expires_at;
+    if json {
+        let person = view(&link.person);
+        return print_json(&json!({ "person": person, "token": token, "expires_at": expires_at }));
+    }
+    let scheme = if server.tls() { "https" } else { "http" };
+    let mut address = server.listen;
+    if address.ip().is_unspecified() {
+        address.set_ip(Ipv4Addr::LOCALHOST.into());
+    }
+    print(format_args!(
+        "{scheme}://{address}/#token={token}\n\
+         Open this link to choose a password. It works once, until {expires_at}.\n\
+         If the console has another address, replace the part before the #."
+    ))?;
+    Ok(())
+}
+
+fn view(person: &Person) -> Value {
+    json!({
+        "id": person.id,
+        "name": person.name,
+        "email": person.email,
+        "role": person.role,
+        "has_password": person.has_password(),
+        "created_at": person.created_at,
+        "created_by": person.created_by,
+        "removed_at": person.removed_at,
+    })
+}
+
+fn row(person: &Person) -> [String; 5] {
+    let state = match person.removed_at {
+        Some(at) => format!("removed {at}"),
+        None if person.has_password() => "active".to_owned(),
+        None => "invited".to_owned(),
+    };
+    [
+        person.id.to_string(),
+        person.name.clone(),
+        person.email.clone(),
+        person.role.as_str().to_owned(),
+        state,
+    ]
+}
