@@ -4,7 +4,7 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_kernel::{Author, Timestamp, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
 
 use crate::model::{DEFAULT_LOCATION, Line, Lines, Reservation, StockRow};
@@ -23,6 +23,8 @@ pub struct Command {
     /// The components of the bundles that the action names, as far as the caller knows them. Their rows are locked too. If one is
     /// missing, the outcome is [`Outcome::Unexpanded`](crate::Outcome::Unexpanded).
     pub components: Vec<String>,
+    /// The author of its movements.
+    pub author: Option<Arc<Author>>,
 }
 
 /// The kinds of changes. An idempotency key inside of a request is ignored, because the command has the key.
@@ -216,6 +218,7 @@ impl Command {
             action,
             key,
             components: Vec::new(),
+            author: None,
         }
     }
 

@@ -16,9 +16,10 @@ mod tracking;
 mod update;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_kernel::{Author, Timestamp, Uuid};
 use stanchion_store::feed::{Change, Kind};
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -215,6 +216,8 @@ struct Decider {
     histories: Vec<CountHistory>,
     known: HashMap<(String, String, String), ([u8; 32], Outcome)>,
     plan: Plan,
+    /// The author of the present command.
+    author: Option<Arc<Author>>,
     /// The slots before the present step of a reservation changed them, while that step can still fail.
     undo: Option<BTreeMap<String, Slot>>,
 }
@@ -268,12 +271,14 @@ impl Decider {
             reservations: reservations.into_iter().map(|r| (r.id, r)).collect(),
             known: known.collect(),
             plan: Plan::default(),
+            author: None,
             undo: None,
         }
     }
 
     /// Returns the stored outcome of the command's key, or decides the command.
     fn respond(&mut self, command: &Command) -> Outcome {
+        self.author.clone_from(&command.author);
         let Some(key) = &command.key else {
             return self.decide(&command.action);
         };
@@ -413,6 +418,7 @@ impl Decider {
             limit_delta: entry.limit_delta,
             reservation: entry.reservation,
             reason: entry.reason.map(str::to_owned),
+            author: self.author.clone(),
         });
         row
     }

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
 use stanchion_kernel::calls::{self, CallKind};
-use stanchion_kernel::{Clock, Entropy, Ids, Timestamp, Uuid};
+use stanchion_kernel::{Author, Clock, Entropy, Ids, Timestamp, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_store::{Backend, Migration, Migrations, Store, StoreError, Transaction};
 
@@ -34,16 +34,30 @@ pub use lists::{Page, ReservationCursor, ReservationFilter};
 /// The tables of this crate. They need the tables of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "stock",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/sqlite/0001_init.sql"),
-    }],
-    postgres: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/postgres/0001_init.sql"),
-    }],
+    sqlite: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/sqlite/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "authors",
+            sql: include_str!("../migrations/sqlite/0002_authors.sql"),
+        },
+    ],
+    postgres: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/postgres/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "authors",
+            sql: include_str!("../migrations/postgres/0002_authors.sql"),
+        },
+    ],
 };
 
 /// The stock in a database. Cheap to clone; all clones share their batch queue.
@@ -60,6 +74,7 @@ pub struct Stock {
     engine: Arc<Engine>,
     queue: Arc<Queue>,
     strategy: Strategy,
+    author: Option<Arc<Author>>,
 }
 
 impl Stock {
@@ -101,6 +116,7 @@ impl Stock {
             engine,
             queue,
             strategy,
+            author: None,
         }
     }
 
@@ -110,6 +126,24 @@ impl Stock {
         Self {
             strategy,
             ..self.clone()
+        }
+    }
+
+    /// The same stock, whose movements name this author. A new reservation names none, so that carts stay fast.
+    #[must_use]
+    pub fn with_author(&self, author: Author) -> Self {
+        Self {
+            author: Some(Arc::new(author)),
+            ..self.clone()
+        }
+    }
+
+    /// Creates a command of this stock's author.
+    fn command(&self, action: Action, key: Option<IdempotencyKey>) -> Command {
+        let is_new_cart = matches!(action, Action::Reserve { .. });
+        Command {
+            author: self.author.clone().filter(|_| !is_new_cart),
+            ..Command::new(action, key)
         }
     }
 
@@ -330,9 +364,8 @@ impl Stock {
         for _ in 0..self.config().attempts.max(2) {
             let expects_bundles = !components.is_empty();
             let command = Command {
-                action: action.clone(),
-                key: key.clone(),
                 components,
+                ..self.command(action.clone(), key.clone())
             };
             match self.decide_once(command, reborrow(&mut tx)).await? {
                 Outcome::Unexpanded(bundles) => components = hints.learn(bundles),

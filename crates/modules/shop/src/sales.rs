@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_catalog::Status;
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Author, Uuid};
 use stanchion_stock::{
     Adjust, Amend, Configure, Confirm, Count, Counted, DefaultThreshold, Fulfill, Line, Lines,
     Location, LocationEdit, Locations, Refusal, Release, Reservation, Reserve, Return, Short,
@@ -44,6 +44,15 @@ impl Sales {
             locations: Locations::new(&products.host().store),
             products,
             stock,
+        }
+    }
+
+    /// Returns the same service, whose stock movements name this author.
+    #[must_use]
+    pub fn by(&self, author: Author) -> Self {
+        Self {
+            stock: self.stock.with_author(author),
+            ..self.clone()
         }
     }
 

@@ -1,5 +1,7 @@
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
-use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_kernel::{Author, Timestamp, Uuid};
 use utoipa::ToSchema;
 
 /// The kinds of movements.
@@ -94,6 +96,8 @@ pub struct Movement {
     pub reservation: Option<Uuid>,
     /// Human-readable reason.
     pub reason: Option<String>,
+    /// The person or program that caused it.
+    pub author: Option<Arc<Author>>,
 }
 
 /// A stored movement of a SKU.
@@ -116,6 +120,14 @@ pub struct LedgerEntry {
     pub reservation_id: Option<Uuid>,
     /// Human-readable reason.
     pub reason: Option<String>,
+    /// Id of the person or program that caused it, such as `key:ID`. Reserving, amending, confirming and expiry have no author.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub author_id: Option<String>,
+    /// The author's name at that time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub author_name: Option<String>,
     /// Time of the movement, by the database's clock.
     #[schema(value_type = String, format = DateTime)]
     pub at: Timestamp,

@@ -135,7 +135,7 @@ impl Stock {
                 .unshipped
                 .map_or_else(Uuid::nil, |_| self.engine.ids.next()),
         };
-        Command::new(action, None)
+        self.command(action, None)
     }
 
     /// Like [`Stock::configure`] for up to [`COUNT_CHUNK`] SKUs, with the statements of one. Returns a result for each of them.
@@ -150,7 +150,7 @@ impl Stock {
         all.iter().try_for_each(Configure::check)?;
         let commands = all
             .into_iter()
-            .map(|configure| Command::new(Action::Configure(configure), None));
+            .map(|configure| self.command(Action::Configure(configure), None));
         let batch = self.engine.batch(commands.collect::<Vec<_>>());
         let outcomes = self.engine.backend.decide(Some(tx), batch).await?;
         Ok(outcomes.into_iter().map(super::row).collect())

@@ -5,7 +5,7 @@ use stanchion_store::{StoreError, Transaction};
 
 use super::{Stock, failure, row};
 use crate::backend::ReservationScan;
-use crate::command::{Action, Command, Step};
+use crate::command::{Action, Step};
 use crate::error::{Invalid, StockError};
 use crate::model::{Line, Lines, MAX_COMPONENTS, Outcome, Refusal, Reservation, StockRow};
 use crate::request::check_sku;
@@ -75,7 +75,8 @@ impl Stock {
             after = (*time, *id);
             let commands: Vec<_> = orders
                 .into_iter()
-                .filter_map(|order| counting_command(order, skus))
+                .filter_map(|order| counting_action(order, skus))
+                .map(|action| self.command(action, None))
                 .collect();
             if commands.is_empty() {
                 continue;
@@ -146,7 +147,7 @@ impl Stock {
 }
 
 /// Returns the command that gives an order its units of these SKUs, if it waits for any. A damaged order is left to the audit.
-fn counting_command(order: Reservation, skus: &[String]) -> Option<Command> {
+fn counting_action(order: Reservation, skus: &[String]) -> Option<Action> {
     let awaited = order.parts().filter(|part| part.awaits_uncounted(skus));
     let skus: Vec<_> = awaited.map(|part| part.sku.clone()).collect();
     if skus.is_empty() {
@@ -157,5 +158,5 @@ fn counting_command(order: Reservation, skus: &[String]) -> Option<Command> {
         step: Step::StartCounting { skus },
         if_version: None,
     };
-    Some(Command::new(action, None))
+    Some(action)
 }

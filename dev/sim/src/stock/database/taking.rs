@@ -56,6 +56,7 @@ pub(super) fn plan(
         limit_delta: 0,
         reservation: Some(made.id),
         reason: None,
+        author: None,
     };
     let known = command.key.clone().map(|key| Known {
         key,

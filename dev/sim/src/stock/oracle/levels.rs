@@ -291,5 +291,6 @@ fn fact(sku: &str, location: &str, kind: MovementKind, reason: Option<&str>) -> 
         limit_delta: 0,
         reservation: None,
         reason: reason.map(str::to_owned),
+        author: None,
     }
 }

@@ -55,7 +55,8 @@ pub(super) const OLDEST_CONFIRMED: &str = select_reservations!(
 pub(super) const NEWEST_CONFIRMED: &str = select_reservations!(
     "WHERE state = 'confirmed' AND (confirmed_at, id) < ($3, $1) ORDER BY confirmed_at DESC, id DESC LIMIT $2"
 );
-pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at, location, confirmed_delta
+pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at, location, confirmed_delta,
+        author_id, author_name
     FROM stanchion_stock.stock_movements WHERE sku = $1 AND version < $2 ORDER BY version DESC LIMIT $3";
 pub(super) const HISTORIES: &str = include_str!("histories.sql");
 pub(super) const BUNDLES_OF: &str = "SELECT sku FROM stanchion_stock.stock
@@ -301,6 +302,8 @@ pub(super) async fn movements(
             confirmed_delta: row.try_get(8)?,
             reservation_id: row.try_get(4)?,
             reason: row.try_get(5)?,
+            author_id: row.try_get(9)?,
+            author_name: row.try_get(10)?,
             at: StoredTime::get(row.try_get(6)?),
         })
     };

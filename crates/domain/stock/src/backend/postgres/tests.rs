@@ -43,7 +43,7 @@ const ALL: [&str; 9] = [
 /// The statements, each with the index that it has to use.
 fn statements() -> Vec<(&'static str, &'static str)> {
     let all = [
-        "rows", "new", "made", "changed", "moved", "kept", "detailed", "confirms",
+        "rows", "new", "made", "changed", "moved", "kept", "detailed", "confirms", "authored",
     ];
     let uncounted = "SELECT reference AS sku FROM stanchion_stock.reservations";
     let switched = |sql| &*with_uncounted(sql, Some(uncounted)).0.leak();

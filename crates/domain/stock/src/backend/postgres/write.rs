@@ -90,6 +90,12 @@ fn features(plan: &Plan) -> Vec<&'static str> {
                 .iter()
                 .any(|movement| movement.confirmed_delta != 0),
         ),
+        (
+            "authored",
+            plan.movements
+                .iter()
+                .any(|movement| movement.author.is_some()),
+        ),
         ("kept", !plan.outcomes.is_empty()),
     ];
     let wanted = wanted.into_iter().filter(|(_, wanted)| *wanted);
@@ -231,6 +237,12 @@ fn moved(query: Query, movements: &[Movement], column: &str) -> Result<Query, St
             (m.limit_delta != 0).then_some(m.limit_delta)
         })),
         "reservation" => query.bind(all(movements, |m| m.reservation)),
+        "author_id" => query.bind(all(movements, |m| {
+            m.author.as_ref().map(|author| author.id.clone())
+        })),
+        "author_name" => query.bind(all(movements, |m| {
+            m.author.as_ref().map(|author| author.name.clone())
+        })),
         "reason" => query.bind(all(movements, |m| m.reason.clone())),
         _ => return Err(unbound(column)),
     })

@@ -85,11 +85,13 @@ WITH updated AS (
     INSERT INTO stanchion_stock.stock_movements ( --? moved
         location, limit_delta, --? moved detailed
         confirmed_delta, --? moved confirms
+        author_id, author_name, --? moved authored
         sku, version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at) --? moved
     SELECT c.*, :now --? moved
     FROM unnest( --? moved
         :moved_location::text[], :moved_limit::bigint[], --? moved detailed
         :moved_confirmed::bigint[], --? moved confirms
+        :moved_author_id::text[], :moved_author_name::text[], --? moved authored
         :moved_sku::text[], :moved_version::bigint[], :moved_kind::text[], :moved_on_hand::bigint[], --? moved
         :moved_reserved::bigint[], :moved_reservation::uuid[], :moved_reason::text[] --? moved
     ) AS c --? moved

@@ -57,7 +57,8 @@ pub(super) const NEWEST_CONFIRMED: &str = select_reservations!(
 pub(super) const REQUEST: &str = "SELECT fingerprint, outcome
     FROM stanchion_stock_requests
     WHERE caller = ?1 AND route = ?2 AND key = ?3 AND expires_at_us > ?4";
-pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us, location, confirmed_delta
+pub(super) const MOVEMENTS: &str = "SELECT version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us, location, confirmed_delta,
+        author_id, author_name
     FROM stanchion_stock_stock_movements WHERE sku = ?1 AND version < ?2 ORDER BY version DESC LIMIT ?3";
 pub(super) const HISTORY: &str = include_str!("history.sql");
 pub(super) const BUNDLES_OF: &str = "SELECT sku FROM stanchion_stock_stock INDEXED BY stanchion_stock_bundles
@@ -284,6 +285,8 @@ pub(super) fn movements(
             confirmed_delta: row.get(8)?,
             reservation_id: row.get::<_, Option<_>>(4)?.map(Uuid::from_bytes),
             reason: row.get(5)?,
+            author_id: row.get(9)?,
+            author_name: row.get(10)?,
             at: Timestamp::from_micros(row.get(6)?),
         })
     })?;

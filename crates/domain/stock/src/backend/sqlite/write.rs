@@ -32,8 +32,9 @@ pub(super) const CHANGE: &str = "UPDATE stanchion_stock_reservations
         held_version = ?10, confirmed_lines = ?11
     WHERE id = ?1 AND version = ?2";
 const MOVE: &str = "INSERT INTO stanchion_stock_stock_movements
-        (sku, version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us, location, confirmed_delta, limit_delta)
-    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, nullif(?11, 0))";
+        (sku, version, kind, on_hand_delta, reserved_delta, reservation_id, reason, at_us, location, confirmed_delta, limit_delta,
+        author_id, author_name)
+    VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, nullif(?11, 0), ?12, ?13)";
 const RECORD_COUNT: &str = "INSERT INTO stanchion_stock_last_counts (sku, epoch, location, counted_at_us) VALUES (?1, ?2, ?3, ?4)
     ON CONFLICT (sku, epoch, location) DO UPDATE SET counted_at_us = max(counted_at_us, excluded.counted_at_us)";
 const KEEP: &str = include_str!("keep.sql");
@@ -164,6 +165,8 @@ fn record(connection: &Connection, movement: &Movement, now: Timestamp) -> Resul
         stored::location(&movement.location),
         movement.confirmed_delta,
         movement.limit_delta,
+        movement.author.as_ref().map(|author| &author.id),
+        movement.author.as_ref().map(|author| &author.name),
     ))?;
     Ok(())
 }

@@ -69,6 +69,7 @@ pub(crate) async fn fulfill_reservation(
     let FulfillInput { lines, location } = input.value.unwrap_or_default();
     let lines = lines.map(super::checked).transpose()?;
     let if_version = required_version(&shop.host, &target, &headers)?;
+    let sales = shop.sales.by(caller.author());
     let fulfill = async |key| {
         let fulfill = Fulfill {
             lines,
@@ -77,7 +78,7 @@ pub(crate) async fn fulfill_reservation(
             key,
             ..Fulfill::default()
         };
-        shop.sales.fulfill(id, fulfill).await
+        sales.fulfill(id, fulfill).await
     };
     step_once(&shop, &caller, Some(key), fulfill).await
 }

@@ -51,6 +51,7 @@ pub(crate) async fn release_reservation(
     let target = id.to_string();
     let key = idempotency::key(&caller, route, Some(&target), &headers, &input.bytes)?;
     let if_version = required_version(&shop.host, &id.to_string(), &headers)?;
-    let release = async |key| shop.sales.release(id, Release { if_version, key }).await;
+    let sales = shop.sales.by(caller.author());
+    let release = async |key| sales.release(id, Release { if_version, key }).await;
     step_once(&shop, &caller, key, release).await
 }

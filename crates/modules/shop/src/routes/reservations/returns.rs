@@ -71,6 +71,7 @@ pub(crate) async fn return_reservation(
     }
     let lines = super::checked(lines)?;
     let if_version = required_version(&shop.host, &target, &headers)?;
+    let sales = shop.sales.by(caller.author());
     let take_return = async |key| {
         let returned = Return {
             lines,
@@ -78,7 +79,7 @@ pub(crate) async fn return_reservation(
             if_version,
             key,
         };
-        shop.sales.take_return(id, returned).await
+        sales.take_return(id, returned).await
     };
     step_once(&shop, &caller, key, take_return).await
 }

@@ -67,6 +67,7 @@ pub(crate) async fn adjust_stock(
 ) -> Result<Response, Problem> {
     let route = "POST /v1/stock/{sku}/adjustments";
     let key = idempotency::key(&caller, route, Some(&sku), &headers, &input.bytes)?;
+    let sales = shop.sales.by(caller.author());
     let change = async |key| {
         let adjust = Adjust {
             delta: input.value.delta,
@@ -76,7 +77,7 @@ pub(crate) async fn adjust_stock(
             key,
             sku,
         };
-        Ok(shop.sales.adjust(adjust).await?)
+        Ok(sales.adjust(adjust).await?)
     };
     change_once(&shop, key, change).await
 }

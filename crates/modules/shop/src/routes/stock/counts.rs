@@ -24,9 +24,9 @@ use tokio_util::io::StreamReader;
 use tokio_util::task::AbortOnDropHandle;
 use utoipa::ToSchema;
 
-use crate::Shop;
 use crate::problems::CountProblems;
 use crate::routes::catalog::import::{JsonLines, line, ndjson, problem};
+use crate::{Sales, Shop};
 use first_attempt::FirstAttempt;
 
 /// Number of lines of the response that wait for a slow client. Each can quote a whole line of the request.
@@ -162,6 +162,7 @@ pub(crate) async fn count_stock(
     let input = Lines::new(Cursor::new(start).chain(input));
     let (output, mut lines) = mpsc::channel(WAITING);
     let counting = Counting {
+        sales: shop.sales.by(caller.author()),
         shop,
         first_attempt,
         output,
@@ -183,6 +184,7 @@ pub(crate) async fn count_stock(
 }
 
 struct Counting {
+    sales: Sales,
     shop: Arc<Shop>,
     first_attempt: Option<FirstAttempt>,
     output: mpsc::Sender<CountLine>,
@@ -226,7 +228,7 @@ impl Counting {
             if counts.is_empty() {
                 return barrier.wait().await.map_err(Problem::from);
             }
-            let results = self.shop.sales.count(&counts).await?;
+            let results = self.sales.count(&counts).await?;
             for ((number, count), result) in numbers.into_iter().zip(&counts).zip(results) {
                 match self.tally(count, result) {
                     Ok(None) => {}

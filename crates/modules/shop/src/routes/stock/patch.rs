@@ -5,6 +5,7 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
 use stanchion_stock::Configure;
+use stanchion_web::auth::Caller;
 use stanchion_web::conditional::required_version;
 use stanchion_web::describe::OptionalIfMatch;
 use stanchion_web::extract::Strict;
@@ -62,6 +63,7 @@ pub(crate) struct StockPatch {
 pub(crate) async fn update_stock(
     State(shop): State<Arc<Shop>>,
     Sku(sku): Sku,
+    caller: Caller,
     headers: HeaderMap,
     input: Strict<StockPatch>,
 ) -> Result<Response, Problem> {
@@ -74,7 +76,7 @@ pub(crate) async fn update_stock(
         resets_backorder_limit: input.value.backorder_limit == Some(None),
         key: None,
     };
-    match shop.sales.configure(configure).await {
+    match shop.sales.by(caller.author()).configure(configure).await {
         Err(ShopError::UnknownSkus(_)) => Err(ProblemKind::NOT_FOUND.into()),
         row => Ok(StockView::from(row?).respond(&shop)),
     }

@@ -71,6 +71,7 @@ pub(crate) async fn transfer_stock(
         quantity,
         reason,
     } = input.value;
+    let sales = shop.sales.by(caller.author());
     let change = async |key| {
         let if_version = required_version(&shop.host, &sku, &headers)?;
         let transfer = Transfer {
@@ -82,7 +83,7 @@ pub(crate) async fn transfer_stock(
             if_version,
             key,
         };
-        Ok(shop.sales.transfer(transfer).await?)
+        Ok(sales.transfer(transfer).await?)
     };
     change_once(&shop, key, change).await
 }
