@@ -3,6 +3,7 @@ use std::sync::Arc;
 use stanchion_kernel::Ids;
 use stanchion_store::{Cursors, Store};
 
+use crate::history::Action;
 use crate::popularity::{ViewBatcher, view_batcher};
 use crate::read_batcher::ReadBatcher;
 use crate::unreadable::Known;
@@ -24,6 +25,8 @@ pub struct Catalog {
     /// Text in front of the stored URLs of renditions.
     pub(crate) public_url: Arc<str>,
     pub(crate) unreadable: Arc<Known>,
+    /// The action under which writes are recorded.
+    pub(crate) action: Option<Arc<Action>>,
 }
 
 impl Catalog {
@@ -38,6 +41,7 @@ impl Catalog {
             cursors: Cursors::new(store.instance().derive_key(CURSOR_CONTEXT)),
             public_url: Arc::default(),
             unreadable: Arc::default(),
+            action: None,
         }
     }
 }

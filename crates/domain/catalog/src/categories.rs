@@ -9,6 +9,7 @@ use stanchion_store::feed::{Kind, append, append_sqlite};
 use stanchion_store::query::Row;
 use stanchion_store::{Store, StoreError, Tx};
 
+use crate::history::CategoryStep;
 use crate::model::{Category, CategoryEdit, CategoryLink, FieldError, SavedCategory, reject};
 use crate::reads::visibility;
 use crate::row::read_category;
@@ -110,9 +111,8 @@ impl Catalog {
     ) -> Result<SavedCategory, CatalogError> {
         self.check_featured(&edit).await?;
         let mut tx = self.store.begin().await?;
-        let mut tree = lock_tree(&self.store, &mut tx).await?;
-        let mut saved = tree.put(key, &edit)?;
-        save(&self.store, &mut tx, tree).await?;
+        let tree = lock_tree(&self.store, &mut tx).await?;
+        let mut saved = self.put_in_tree(&mut tx, tree, key, &edit).await?;
         tx.commit().await?;
         let category = std::slice::from_mut(&mut saved.category);
         self.resolve_featured(category, true).await?;
@@ -125,17 +125,63 @@ impl Catalog {
     /// [`CatalogError::NotFound`] or [`CatalogError::CategoryInUse`].
     pub async fn delete_category(&self, key: &str) -> Result<(), CatalogError> {
         let mut tx = self.store.begin().await?;
-        let now = lock(&self.store, &mut tx).await?;
-        self.check_unused(&mut tx, key).await?;
+        let tree = lock_tree(&self.store, &mut tx).await?;
+        self.delete_from_tree(&mut tx, tree, key).await?;
+        Ok(tx.commit().await?)
+    }
+
+    /// Applies the undo of a category's change.
+    ///
+    /// # Errors
+    /// Those of [`Catalog::put_category`] and [`Catalog::delete_category`], or [`StoreError::Conflict`] if the category has changed since
+    /// the step was planned.
+    pub async fn revert_category(
+        &self,
+        tx: &mut Tx,
+        step: &CategoryStep,
+    ) -> Result<(), CatalogError> {
+        let tree = lock_tree(&self.store, tx).await?;
+        if tree.get(&step.key) != step.current.as_ref() {
+            return Err(StoreError::Conflict("the category has changed".into()).into());
+        }
+        match step.to_edit() {
+            Some(edit) => self.put_in_tree(tx, tree, &step.key, &edit).await.map(drop),
+            None => self.delete_from_tree(tx, tree, &step.key).await,
+        }
+    }
+
+    async fn put_in_tree(
+        &self,
+        tx: &mut Tx,
+        mut tree: Tree,
+        key: &str,
+        edit: &CategoryEdit,
+    ) -> Result<SavedCategory, CatalogError> {
+        let before = tree.get(key).cloned();
+        let saved = tree.put(key, edit)?;
+        self.record_category(tx, before.as_ref(), Some(&saved.category), tree.now)
+            .await?;
+        save(&self.store, tx, tree).await?;
+        Ok(saved)
+    }
+
+    async fn delete_from_tree(
+        &self,
+        tx: &mut Tx,
+        tree: Tree,
+        key: &str,
+    ) -> Result<(), CatalogError> {
+        self.check_unused(tx, key).await?;
         // The deletion waits for writers of products in this category, which can in turn wait for the tree.
         tx.shorten_lock_timeout().await?;
         let delete = DELETE.query(&self.store).bind(key.to_owned());
-        if delete.run_in(&mut tx, |_| Ok(())).await?.is_empty() {
+        if delete.run_in(tx, |_| Ok(())).await?.is_empty() {
             return Err(CatalogError::NotFound);
         }
-        self.check_unused(&mut tx, key).await?;
-        append(&mut tx, vec![category_change(key, Kind::Deleted, now)]).await?;
-        Ok(tx.commit().await?)
+        self.check_unused(tx, key).await?;
+        self.record_category(tx, tree.get(key), None, tree.now)
+            .await?;
+        Ok(append(tx, vec![category_change(key, Kind::Deleted, tree.now)]).await?)
     }
 
     /// Creates the missing categories of writes in a transaction of their own, so that an import's batch does not lock the tree.

@@ -61,6 +61,9 @@ pub enum CatalogError {
         crate::MAX_CATEGORIES
     )]
     TooManyCategories,
+    /// A bulk change or an undo must finish first, as this sentence says.
+    #[error("{0}")]
+    ActionRunning(&'static str),
     /// The row of the product contains values that cannot be read.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),

@@ -15,6 +15,8 @@ use stanchion_store::query::{Query, Row};
 use stanchion_store::{Store, StoreError, Tx, feed};
 
 pub use self::locked::LockedImages;
+use crate::history::ChangeKind;
+use crate::history::diff::Diff;
 use crate::model::{ImageState, Original, Product, StoredImage};
 use crate::sql::{Sql, json};
 use crate::{Catalog, CatalogError};
@@ -32,7 +34,8 @@ macro_rules! select_images {
 }
 
 const OF_PRODUCT: &str = select_images!("product_id = $1 ORDER BY position, id");
-const OF_SOURCE: &str = select_images!("source = $1 AND state = 'ready' LIMIT 1");
+const OF_SOURCE: &str = select_images!("source = $1 AND state = 'ready'
+        AND (SELECT p.listing FROM stanchion_catalog.products AS p WHERE p.id = product_id) <> 'deleted' LIMIT 1");
 const PRODUCT_OF: &str = "SELECT product_id FROM stanchion_catalog.images WHERE id = $1";
 // SQLite uses a partial index only if the statement repeats its condition.
 const PENDING: &str = "SELECT id FROM stanchion_catalog.images WHERE state = 'pending' AND id > $1
@@ -77,7 +80,7 @@ impl Catalog {
         Ok(query.read(&self.store, read_image).await?)
     }
 
-    /// Finds a ready image with this [`Original::source`], of any product.
+    /// Finds a ready image with this [`Original::source`], of any product that is not deleted.
     pub async fn image_of_source(&self, source: &str) -> Result<Option<StoredImage>, CatalogError> {
         let query = Query::new("image_of_source", OF_SOURCE).bind(source.to_owned());
         let found = query.read(&self.store, read_image).await?.pop();
@@ -174,6 +177,9 @@ impl Catalog {
             return Ok(());
         }
         let revision = self.touch(tx, product).await?;
+        let diff = Diff::of_images(product, &locked.images, &links);
+        self.record_product(tx, product, revision.version, ChangeKind::Updated, diff)
+            .await?;
         link(&self.store, tx, product.id, links).await?;
         let changes = locked.feed_entries(revision.version);
         if !changes.is_empty() {

@@ -7,6 +7,7 @@ pub mod conformance;
 mod edit;
 mod error;
 mod event;
+pub mod history;
 mod images;
 mod lists;
 mod migrations;

@@ -3,14 +3,28 @@ use stanchion_store::{Migration, Migrations};
 /// Schema of this crate. It needs the schema of `stanchion-store`.
 pub const MIGRATIONS: Migrations = Migrations {
     component: "catalog",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/sqlite/0001_init.sql"),
-    }],
-    postgres: &[Migration {
-        version: 1,
-        name: "init",
-        sql: include_str!("../migrations/postgres/0001_init.sql"),
-    }],
+    sqlite: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/sqlite/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "history",
+            sql: include_str!("../migrations/sqlite/0002_history.sql"),
+        },
+    ],
+    postgres: &[
+        Migration {
+            version: 1,
+            name: "init",
+            sql: include_str!("../migrations/postgres/0001_init.sql"),
+        },
+        Migration {
+            version: 2,
+            name: "history",
+            sql: include_str!("../migrations/postgres/0002_history.sql"),
+        },
+    ],
 };

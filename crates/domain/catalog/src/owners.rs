@@ -101,7 +101,11 @@ pub(crate) async fn resolve_slugs(
     Ok(slugs.iter().map(|slug| owners.resolve(slug)).collect())
 }
 
-async fn find(store: &Store, slugs: &[&str], skus: &[&str]) -> Result<Owners, StoreError> {
+pub(crate) async fn find(
+    store: &Store,
+    slugs: &[&str],
+    skus: &[&str],
+) -> Result<Owners, StoreError> {
     let mut owners = Owners::default();
     if !slugs.is_empty() || !skus.is_empty() {
         let find = FIND.query(store).bind(texts(slugs)).bind(texts(skus));

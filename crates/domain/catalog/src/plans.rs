@@ -10,8 +10,8 @@ use stanchion_testkit::{Database, Plan, Postgres, SqliteFile};
 
 use crate::sql::{Dialect, Sql};
 use crate::{
-    Catalog, ListQuery, MIGRATIONS, ProductInput, Sort, View, Write, categories, lists, owners,
-    popularity, prices, reads, retention, revisions, variants, writer,
+    Catalog, ListQuery, MIGRATIONS, ProductInput, Sort, View, Write, categories, history, lists,
+    owners, popularity, prices, reads, retention, revisions, variants, writer,
 };
 
 const PRODUCTS: usize = 20_000;
@@ -130,6 +130,32 @@ fn lookups() -> Vec<Case> {
             "memberships_by_product",
         ),
         (&retention::PRODUCTS, vec![], "products_deleted"),
+        (&retention::IMAGES, vec![], "products_deleted"),
+        (&history::PRUNE, vec!["actions"], "id"),
+        (&history::PRUNE, vec!["runs"], "action_id"),
+        (&history::PRUNE, vec!["run_items"], "action_id"),
+        (&history::PRUNE, vec!["changes"], "action_id"),
+        (&history::batch::DELETED, vec![], "products"),
+        (&history::reads::ACTIONS, vec!["one"], "action_id"),
+        (&history::reads::ACTIONS, vec![], "action_id"),
+        (
+            &history::reads::ACTIONS,
+            vec!["author"],
+            "actions_by_author",
+        ),
+        (
+            &history::reads::ACTIONS,
+            vec!["without_edits"],
+            "actions_without_edits",
+        ),
+        (&history::reads::CHANGES, vec![], "changes_by_product"),
+        (&history::reads::CHANGES, vec!["action"], "action_id"),
+        (&history::reads::CHANGED_PRODUCTS, vec![], "action_id"),
+        (&history::reads::SKIPS, vec![], "action_id"),
+        (&history::runs::COUNT_CHANGED, vec![], "action_id"),
+        (&history::runs::UNFINISHED, vec![], "runs_unfinished"),
+        (&history::runs::ITEMS, vec![], "action_id"),
+        (&history::runs::ADVANCE, vec![], "action_id"),
         (&retention::FORMER_SLUGS, vec![], "former_slugs_by_product"),
         (&retention::IMAGE_LISTS, vec![], "product_id"),
         (&retention::VIEWS, vec![], "product_id"),
@@ -148,7 +174,9 @@ fn lookups() -> Vec<Case> {
 #[test]
 fn every_statement_uses_an_index_on_sqlite() {
     let file = SqliteFile::temporary();
-    file.execute(MIGRATIONS.sqlite[0].sql);
+    for migration in MIGRATIONS.sqlite {
+        file.execute(migration.sql);
+    }
     let plan = |(sql, features, index): Case| {
         let plan = file.plan(&for_sqlite(sql.text(Dialect::Sqlite, &features)));
         assert!(plan.contains(index), "{features:?}\n{plan}");
@@ -217,6 +245,9 @@ async fn check_on_postgres(database: &Database, mut cases: Vec<Case>) {
                 " images",
                 " views",
                 " image_lists",
+                " actions",
+                " changes",
+                " run_items",
             ];
             if step.contains("Scan") && tables.iter().any(|table| step.contains(table)) {
                 let next = steps.get(at + 1);

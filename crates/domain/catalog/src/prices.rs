@@ -108,7 +108,8 @@ impl Catalog {
         Ok(())
     }
 
-    async fn database_time(&self) -> Result<Timestamp, CatalogError> {
+    /// Reads the clock by which changes get their times.
+    pub async fn database_time(&self) -> Result<Timestamp, CatalogError> {
         let query = Query::new("database_time", NOW);
         let mut times = query.read(&self.store, |row| row.time("read_at")).await?;
         Ok(times.pop().unwrap_or_default())

@@ -5,6 +5,8 @@ use stanchion_store::feed::{Change, Kind, append};
 use stanchion_store::query::Row;
 use stanchion_store::{StoreError, Tx};
 
+use crate::history::ChangeKind;
+use crate::history::diff::Diff;
 use crate::row::read_revision;
 use crate::sql::{Sql, json};
 use crate::{Catalog, CatalogError, IMAGE_TOPIC, Product, ProductState, Revision};
@@ -20,13 +22,14 @@ pub(crate) static DELETE_VARIANTS: Sql = Sql::new(
 );
 static ORPHAN_IMAGES: Sql = Sql::new(
     "image_orphan",
-    "UPDATE stanchion_catalog.images SET state = 'orphaned' WHERE product_id = $1",
+    "UPDATE stanchion_catalog.images SET state = 'orphaned' WHERE product_id = $1 AND NOT ($2 AND state = 'ready')",
 );
 
 impl Catalog {
     /// Deletes a product that the transaction has [locked](Catalog::lock_product). Its slug and its SKUs can be used again.
     ///
-    /// The records of its images remain as orphans, so that their files can be deleted first.
+    /// If an action records the deletion, the product keeps its ready images for as long as it can be restored. The records of other images
+    /// remain as orphans, so that their files can be deleted first.
     pub async fn delete(&self, tx: &mut Tx, product: &Product) -> Result<(), CatalogError> {
         let ids = json(&[product.id]);
         let touch = TOUCH.query_with(&self.store, &["delete"]).bind(ids.clone());
@@ -35,10 +38,16 @@ impl Catalog {
         for query in [
             DELETE_VARIANTS.query(&self.store).bind(product.id),
             LEAVE_CATEGORIES.query(&self.store).bind(ids),
-            ORPHAN_IMAGES.query(&self.store).bind(product.id),
+            ORPHAN_IMAGES
+                .query(&self.store)
+                .bind(product.id)
+                .bind(self.action.is_some()),
         ] {
             query.run_in(tx, |_| Ok(())).await?;
         }
+        let diff = Diff::of_deletion(product);
+        self.record_product(tx, product, version, ChangeKind::Deleted, diff)
+            .await?;
         let state = ProductState::deleted(product);
         let mut changes = vec![state.to_change(product.id, version, Kind::Deleted)];
         changes.extend(product.images.iter().map(|image| Change {

@@ -67,6 +67,10 @@ impl Tree {
         }
     }
 
+    pub(crate) fn get(&self, key: &str) -> Option<&Category> {
+        self.categories.get(key)
+    }
+
     /// Adds a category of a product with its ancestors, unless it exists.
     pub(crate) fn add(&mut self, key: &str) -> Result<(), CatalogError> {
         if self.categories.contains_key(key) {

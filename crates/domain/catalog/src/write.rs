@@ -10,10 +10,12 @@
 //! writes that variant and the product's version.
 
 use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
 use stanchion_kernel::{Ids, Timestamp, Uuid};
 
 use crate::event::ProductState;
+use crate::history::record::Record;
 use crate::model::check::MAX_ERRORS;
 use crate::model::limits::{MAX_OPTIONS, MAX_POSITION, MAX_PRODUCT_BYTES, MAX_VARIANTS};
 use crate::model::{
@@ -97,6 +99,10 @@ pub struct Write {
     pub currency: Option<String>,
     /// The entry of the change feed. Its slug is empty while that of `fields` is.
     pub state: ProductState,
+    /// Whether it brings a deleted product back.
+    pub(crate) is_restored: bool,
+    /// Its entry in the history, if an action has prepared it.
+    pub(crate) record: Option<Arc<Record>>,
 }
 
 /// A new or changed variant.
@@ -151,6 +157,11 @@ impl Write {
     /// Whether the product is new.
     pub fn is_new(&self) -> bool {
         self.version == 1
+    }
+
+    /// Whether the product is new or restored.
+    pub(crate) fn adds_product(&self) -> bool {
+        self.is_new() || self.is_restored
     }
 
     /// Whether the stock must change in the same transaction, because a SKU moves, ends or becomes tracked, or a bundle changes.
@@ -228,11 +239,12 @@ impl Catalog {
         current: Option<&Product>,
         input: ProductInput,
     ) -> Result<Option<Write>, CatalogError> {
-        prepare(&self.ids, current, input)
+        let write = prepare(&self.ids, current, input)?;
+        Ok(write.map(|write| self.with_record(current, write)))
     }
 }
 
-/// Like [`Catalog::prepare`], without a database.
+/// Like [`Catalog::prepare`], without a database and without history.
 ///
 /// # Errors
 /// Those of [`Catalog::prepare`].
@@ -291,6 +303,8 @@ pub fn prepare(
         removed,
         currency: input.currency,
         state,
+        is_restored: false,
+        record: None,
     }))
 }
 

@@ -3,7 +3,7 @@
 //! 1. Lock the products, and skip those that have changed since they were read.
 //! 2. Check the currency, and create missing categories.
 //! 3. Check that the new slugs and SKUs are free, and choose the missing slugs.
-//! 4. Write the rows that change, and one entry of the change feed for each product.
+//! 4. Write the rows that change, and one entry of the change feed and of the history for each product.
 //!
 //! PostgreSQL needs a round trip for each statement, so it writes all products with one. SQLite is fastest with a statement for each row.
 
@@ -20,6 +20,7 @@ use stanchion_store::feed::{Change, Kind};
 use stanchion_store::{Backend, StoreError, Tx};
 
 use self::postgres::{IfLocked, Writer};
+use crate::history::record::Entry;
 use crate::model::currency;
 use crate::{Catalog, CatalogError, Revision, Saved, Status, Write};
 
@@ -115,6 +116,19 @@ impl Accepted<'_> {
         write.changes_fields || write.state.is_public != write.state.was_public
     }
 
+    fn to_entry(&self) -> Option<Entry> {
+        let write = self.write;
+        let mut record = write.record.clone()?;
+        if write.fields.slug.is_empty() && !write.adds_product() {
+            Arc::make_mut(&mut record).diff.set_slug(&self.saved.slug);
+        }
+        Some(Entry {
+            product_id: write.id,
+            version: write.version,
+            record,
+        })
+    }
+
     fn to_change(&self) -> Change {
         let write = self.write;
         let mut state = write.state.clone();
@@ -122,7 +136,7 @@ impl Accepted<'_> {
         state
             .former_slug
             .take_if(|former| *former == self.saved.slug);
-        let kind = if write.is_new() {
+        let kind = if write.adds_product() {
             Kind::Created
         } else {
             Kind::Updated
@@ -145,7 +159,7 @@ fn accept<'a>(
         if previous.version + 1 != write.version || !changed.insert(write.id) {
             continue;
         }
-        if write.is_new() {
+        if write.adds_product() {
             currency::check(shop_currency, write.currency.as_deref())?;
         }
         let saved = Saved {

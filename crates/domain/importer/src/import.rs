@@ -43,6 +43,7 @@ use self::missing::Listed;
 pub use self::missing::{Missing, MissingItem};
 pub use self::preview::{FieldChange, Preview, ProductChange};
 use self::seen::{MAX_SKUS, SeenSkus};
+pub use self::surprises::surprising_prices;
 pub use self::target::{BACKORDER_LIMIT, ImportTarget, StatedQuantity, StatedStock};
 use self::writer::Writer;
 use crate::shop_file::{Reader, Report, Sheet, ShopFileError, Warning};
@@ -240,6 +241,15 @@ impl Importer {
             store: store.clone(),
             catalog,
             ids,
+        }
+    }
+
+    /// Returns an importer with the same bounds that writes through another handle, such as one from [`Catalog::acting`].
+    #[must_use]
+    pub fn with_catalog(&self, catalog: Catalog) -> Self {
+        Self {
+            catalog,
+            ..self.clone()
         }
     }
 

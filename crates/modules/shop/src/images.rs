@@ -28,6 +28,7 @@ use stanchion_catalog::{Catalog, LockedImages};
 use stanchion_guard::Switch;
 use stanchion_jobs::Jobs;
 use stanchion_jobs_api::OwnKind;
+use stanchion_kernel::Author;
 use stanchion_media::Key;
 use stanchion_store::objects::{Found, NotAKey, ObjectKey, Objects, ObjectsError, Wanted};
 use stanchion_store::{Store, StoreError, Tx};
@@ -84,6 +85,17 @@ impl Images {
             checks: MemoryBudget::new(check::MEMORY_BYTES),
             downloads: Arc::default(),
             settings,
+        }
+    }
+
+    /// Returns a handle whose writes are recorded as one edit by this author.
+    #[must_use]
+    pub fn by(&self, author: Author) -> Self {
+        let products = self.products.by(author);
+        Self {
+            catalog: products.catalog().clone(),
+            products,
+            ..self.clone()
         }
     }
 

@@ -58,6 +58,8 @@ problem_kinds! {
     CATEGORY_IN_USE = "category-in-use", CONFLICT, "Category not empty";
     /// The shop has products, so its `currency` cannot change.
     CURRENCY_IN_USE = "currency-in-use", CONFLICT, "Currency in use";
+    /// A bulk change or an undo must finish first.
+    ACTION_RUNNING = "action-running", CONFLICT, "Action still running";
     /// The change feed no longer has all changes since the cursor.
     CURSOR_EXPIRED = "cursor-expired", GONE, "Cursor expired";
     /// The image is damaged, too large, or in an unsupported format.
@@ -107,8 +109,20 @@ problem_sets! {
     ];
     /// Problems of getting or exporting products.
     ReadProblems = [ShopProblem::PRODUCT_UNREADABLE];
-    /// Problems of reading the history of a price.
-    PriceHistoryProblems = [ProblemKind::NOT_FOUND, ProblemKind::INVALID_CURSOR];
+    /// Problems of reading the history of a price, a product or an action.
+    HistoryProblems = [ProblemKind::NOT_FOUND, ProblemKind::INVALID_CURSOR];
+    /// Problems of getting an action.
+    ActionProblems = [ProblemKind::NOT_FOUND];
+    /// Problems of previewing a bulk change or an undo.
+    PreviewProblems = [
+        ProblemKind::INVALID_JSON, ShopProblem::ACTION_RUNNING, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::VALIDATION,
+    ];
+    /// Problems of starting a bulk change or an undo.
+    StartActionProblems = [
+        ProblemKind::INVALID_JSON, ShopProblem::ACTION_RUNNING, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_IN_PROGRESS, ProblemKind::IDEMPOTENCY_KEY_REUSED,
+    ];
     /// Problems of setting the shop's currency.
     PutShopProblems = [
         ProblemKind::INVALID_JSON, ShopProblem::CURRENCY_IN_USE, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
@@ -358,6 +372,7 @@ pub(crate) fn from_catalog(error: &CatalogError) -> Problem {
         CatalogError::CurrencyInUse { currency } => Problem::new(ShopProblem::CURRENCY_IN_USE)
             .detail(error.to_string())
             .with("currency", currency.clone()),
+        CatalogError::ActionRunning(why) => Problem::new(ShopProblem::ACTION_RUNNING).detail(*why),
         CatalogError::InvalidCursor => Problem::new(ProblemKind::INVALID_CURSOR),
         CatalogError::InvalidQuery(why) => {
             Problem::new(ProblemKind::BAD_REQUEST).detail(why.clone())

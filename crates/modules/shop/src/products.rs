@@ -1,5 +1,6 @@
 //! Writes of products, and the rules that all writes to the catalog share.
 
+pub(crate) mod actions;
 mod categories;
 mod deletions;
 pub(crate) mod import;
@@ -13,6 +14,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use serde::Deserialize;
 use stanchion_cache::Redis;
+use stanchion_catalog::history::{Action, ActionKind};
 use stanchion_catalog::{
     Catalog, CatalogError, Precondition, Product, ProductEdit, ProductInput, Status,
     UNTRACKED_POSTGRES, UNTRACKED_SQLITE, Variant, View, Write,
@@ -20,13 +22,14 @@ use stanchion_catalog::{
 use stanchion_guard::Switch;
 use stanchion_importer::Importer;
 use stanchion_jobs::Jobs;
-use stanchion_kernel::{Entropy, Uuid};
+use stanchion_kernel::{Author, Entropy, Uuid};
 use stanchion_stock::{Stock, StockConfig, UncountedSkus};
 use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
 use stanchion_store::{StoreError, Tx};
 use stanchion_web::Host;
 use stanchion_web::guard::SwitchedOff;
 use stanchion_web::idempotency::{KeyedResponse, run_once};
+use tokio::sync::Notify;
 
 use crate::catalog_cache::{CatalogCache, Written};
 use crate::error::ShopError;
@@ -43,21 +46,26 @@ pub(crate) const ATTEMPTS: u32 = 5;
 /// The products of a process, with their cache and their stock. Cheap to clone.
 ///
 /// Every write fails with [`ShopError::SwitchedOff`] while the switch `read-only` is enabled. It is applied to the cache before it
-/// returns, so that the next read of this process contains it.
+/// returns, so that the next read of this process contains it. Only the writes of a handle from [`Products::by`] are recorded in the history.
 #[derive(Clone, Debug)]
-pub struct Products(Arc<Inner>);
+pub struct Products {
+    shared: Arc<Shared>,
+    catalog: Arc<Catalog>,
+    stock: Stock,
+}
 
+/// The parts that do not depend on the author.
 #[derive(Debug)]
-struct Inner {
+struct Shared {
     host: Host,
-    catalog: Catalog,
     writes: SharedWrites,
     importer: Importer,
     cache: CatalogCache,
-    stock: Stock,
     statuses: StatusCache,
     jobs: Jobs,
     max_images: usize,
+    /// Wakes the task that runs bulk changes.
+    action_started: Notify,
 }
 
 impl Products {
@@ -90,7 +98,7 @@ impl Products {
             host.entropy.clone(),
             stock,
         );
-        Ok(Self(Arc::new(Inner {
+        let shared = Shared {
             writes: SharedWrites::new(host, &catalog),
             importer: Importer::new(store, catalog.clone(), host.ids.clone()),
             cache: CatalogCache::new(
@@ -101,28 +109,51 @@ impl Products {
                 &settings.cache,
                 redis.as_ref(),
             ),
-            stock,
             statuses: StatusCache::new(host.clock.clone()),
             jobs: Jobs::new(stanchion_jobs::open(store), host.ids.clone()),
             max_images: settings.media.max_per_product,
             host: host.clone(),
-            catalog,
-        })))
+            action_started: Notify::new(),
+        };
+        Ok(Self {
+            shared: Arc::new(shared),
+            catalog: Arc::new(catalog),
+            stock,
+        })
+    }
+
+    /// Returns a handle whose writes are recorded as one edit by this author, who is also named in their stock movements.
+    #[must_use]
+    pub fn by(&self, author: Author) -> Self {
+        self.new_action(ActionKind::Edit, author)
+    }
+
+    fn new_action(&self, kind: ActionKind, author: Author) -> Self {
+        let id = self.shared.host.ids.next();
+        self.acting(Action { id, kind, author })
+    }
+
+    fn acting(&self, action: Action) -> Self {
+        Self {
+            shared: Arc::clone(&self.shared),
+            stock: self.stock.with_author(action.author.clone()),
+            catalog: Arc::new(self.catalog.acting(action)),
+        }
     }
 
     /// Returns the catalog, for reads that bypass the cache. A write to it skips the rules of this type.
     pub fn catalog(&self) -> &Catalog {
-        &self.0.catalog
+        &self.catalog
     }
 
     /// Returns the cache of products and lists.
     pub fn cache(&self) -> &CatalogCache {
-        &self.0.cache
+        &self.shared.cache
     }
 
     /// Returns the stock, for reads. [`Sales`](crate::Sales) changes it.
     pub fn stock(&self) -> &Stock {
-        &self.0.stock
+        &self.stock
     }
 
     /// Creates a product. Concurrent calls share a transaction, except for those with bundles.
@@ -163,7 +194,7 @@ impl Products {
         let create = async {
             if counts.is_empty() && !write.reaches_stock() {
                 let once = Some((key.clone(), Arc::clone(&respond)));
-                let created = self.0.writes.write(&write, once).await?;
+                let created = self.shared.writes.write(&write, once).await?;
                 if let Some((_, Some(response))) = created {
                     return Ok(KeyedResponse::First(response));
                 }
@@ -172,7 +203,7 @@ impl Products {
             retried(|| async {
                 let alone =
                     async |tx: &mut Tx| respond(&self.create_in(tx, &writes, &counts).await?);
-                run_once(&self.0.host, key, alone).await
+                run_once(&self.shared.host, key, alone).await
             })
             .await
         };
@@ -194,7 +225,7 @@ impl Products {
     }
 
     fn prepare_new(&self, input: ProductInput) -> Result<Write, CatalogError> {
-        let write = self.0.catalog.prepare(None, input)?;
+        let write = self.catalog.prepare(None, input)?;
         Ok(write.expect("a new product always needs a write"))
     }
 
@@ -202,7 +233,7 @@ impl Products {
         let create = async {
             if counts.is_empty()
                 && !write.reaches_stock()
-                && let Some((saved, _)) = self.0.writes.write(&write, None).await?
+                && let Some((saved, _)) = self.shared.writes.write(&write, None).await?
             {
                 return Ok(write.applied_to(None, saved));
             }
@@ -259,7 +290,7 @@ impl Products {
     pub(crate) async fn resolve(&self, product: &ProductRef) -> Result<Uuid, ShopError> {
         let id = match product {
             ProductRef::Id(id) => Some(*id),
-            ProductRef::Slug(slug) => self.0.catalog.resolve_slug(slug).await?,
+            ProductRef::Slug(slug) => self.catalog.resolve_slug(slug).await?,
         };
         Ok(id.ok_or(CatalogError::NotFound)?)
     }
@@ -269,7 +300,7 @@ impl Products {
         match product {
             ProductRef::Id(id) => Ok(*id),
             ProductRef::Slug(slug) => {
-                let id = self.0.catalog.resolve_slug(slug).await?;
+                let id = self.catalog.resolve_slug(slug).await?;
                 self.found(id).await
             }
         }
@@ -278,7 +309,7 @@ impl Products {
     /// Requires that the product of a write was found. If not, the cache catches up, so that the next read does not find it either.
     pub(crate) async fn found(&self, id: Option<Uuid>) -> Result<Uuid, ShopError> {
         if id.is_none() {
-            self.0.cache.catch_up().await;
+            self.shared.cache.catch_up().await;
         }
         Ok(id.ok_or(CatalogError::NotFound)?)
     }
@@ -289,7 +320,7 @@ impl Products {
     /// Those of [`Catalog::set_currency`].
     pub async fn set_currency(&self, code: &str) -> Result<(), ShopError> {
         self.check_writable()?;
-        Ok(self.0.catalog.set_currency(code).await?)
+        Ok(self.catalog.set_currency(code).await?)
     }
 
     /// Counts a view. It changes neither the version of the product nor the cache. With `read-only` the view is dropped, because a
@@ -298,19 +329,19 @@ impl Products {
         if self.check_writable().is_err() {
             return Ok(());
         }
-        Ok(self.0.catalog.count_view(view).await?)
+        Ok(self.catalog.count_view(view).await?)
     }
 
     pub(crate) fn host(&self) -> &Host {
-        &self.0.host
+        &self.shared.host
     }
 
     pub(crate) fn jobs(&self) -> &Jobs {
-        &self.0.jobs
+        &self.shared.jobs
     }
 
     pub(crate) fn max_images(&self) -> usize {
-        self.0.max_images
+        self.shared.max_images
     }
 
     /// Checks the switch `read-only`, for a caller that writes to the catalog or the stock directly.
@@ -318,14 +349,14 @@ impl Products {
     /// # Errors
     /// If it is enabled.
     pub fn check_writable(&self) -> Result<(), SwitchedOff> {
-        self.0.host.guard.require_default(&Switch::ReadOnly)
+        self.shared.host.guard.require_default(&Switch::ReadOnly)
     }
 
     /// Checks that a product exists and can be changed, before the work for a change begins.
     pub(crate) async fn require_writable(&self, id: Uuid) -> Result<(), ShopError> {
         self.check_writable()?;
-        if self.0.catalog.product(id).await?.is_none() {
-            self.0.cache.catch_up().await;
+        if self.catalog.product(id).await?.is_none() {
+            self.shared.cache.catch_up().await;
             return Err(CatalogError::NotFound.into());
         }
         Ok(())
@@ -340,8 +371,8 @@ impl Products {
         self.check_writable()?;
         let result = write.await;
         match &result {
-            Ok(value) => self.0.cache.apply_write(written(value)).await,
-            Err(error) if error.depends_on_state() => self.0.cache.catch_up().await,
+            Ok(value) => self.shared.cache.apply_write(written(value)).await,
+            Err(error) if error.depends_on_state() => self.shared.cache.catch_up().await,
             Err(_) => {}
         }
         result
@@ -352,22 +383,23 @@ impl Products {
         &self,
         skus: &[&str],
     ) -> Result<Vec<Option<Status>>, CatalogError> {
-        if let Some(statuses) = self.0.statuses.get(skus) {
+        if let Some(statuses) = self.shared.statuses.get(skus) {
             return Ok(statuses);
         }
-        let statuses = self.0.catalog.statuses(skus).await?;
-        self.0.statuses.put(skus, &statuses);
+        let statuses = self.catalog.statuses(skus).await?;
+        self.shared.statuses.put(skus, &statuses);
         Ok(statuses)
     }
 
     fn forget_statuses(&self, variants: &[Variant]) {
         let skus = variants.iter().map(|variant| variant.fields.sku.as_str());
-        self.0.statuses.remove(skus);
+        self.shared.statuses.remove(skus);
     }
 
     /// Begins a transaction that changes stock.
     pub(crate) async fn begin(&self) -> Result<Tx, StoreError> {
-        let begin = tokio::time::timeout(self.0.stock.config().deadline, self.0.host.store.begin());
+        let begin =
+            tokio::time::timeout(self.stock.config().deadline, self.shared.host.store.begin());
         let busy = || StoreError::Busy("timed out waiting for other changes");
         begin.await.unwrap_or_else(|_| Err(busy()))
     }

@@ -1,5 +1,6 @@
 //! The routes of products, images, stock and the change feed.
 
+mod actions;
 mod availability;
 mod cached_list;
 mod caching;
@@ -41,6 +42,7 @@ pub(crate) fn all() -> Vec<Route<Arc<Shop>>> {
         of_products(),
         of_search_tuning(),
         of_prices(),
+        of_history(),
         of_variants(),
         of_categories(),
         of_images(),
@@ -109,6 +111,20 @@ fn of_prices() -> Vec<Route<Arc<Shop>>> {
         Route::new(routes!(variants::prices::list_price_changes), EDIT, Lists),
         Route::new(routes!(shop::get_shop), READ, Reads),
         Route::new(routes!(shop::put_shop), EDIT, Writes),
+    ]
+}
+
+fn of_history() -> Vec<Route<Arc<Shop>>> {
+    vec![
+        Route::new(routes!(actions::list::list_actions), EDIT, Lists).compressed(),
+        Route::new(routes!(actions::list::get_action), EDIT, Reads),
+        Route::new(routes!(actions::changes::list_action_changes), EDIT, Lists).compressed(),
+        Route::new(routes!(actions::changes::list_skipped_changes), EDIT, Lists).compressed(),
+        Route::new(routes!(actions::changes::list_product_history), EDIT, Lists).compressed(),
+        Route::new(routes!(actions::start::preview_action), EDIT, Bulk)
+            .volatile()
+            .repeatable(),
+        Route::new(routes!(actions::start::start_action), EDIT, Writes),
     ]
 }
 

@@ -21,10 +21,12 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(15);
 /// Longest interval at which failed images are marked and unused objects are deleted. With a short grace period, the interval is a tenth
 /// of that period, so that objects do not outlive it by much.
 const MAX_IMAGE_SWEEP_INTERVAL: Duration = Duration::from_secs(2);
-/// Interval at which each server removes the products that were deleted more than 30 days ago.
+/// Interval at which each server removes the products that were deleted more than 30 days ago, and the expired history.
 const PRUNE_INTERVAL: Duration = Duration::from_hours(1);
 /// Largest number of products that one transaction removes.
 const PRUNE_BATCH: u32 = 100;
+/// Largest number of rows that one transaction removes from the history.
+const HISTORY_BATCH: u32 = 500;
 
 /// Starts the tasks that only servers run. They also run while the switch `read-only` is enabled, so that reservations still expire and
 /// sales still end.
@@ -46,6 +48,21 @@ pub(crate) fn start_maintenance(products: &Products, images: &Images, settings: 
         products.catalog().clone(),
         |catalog| async move { catalog.prune_deleted(PRUNE_BATCH).await },
     );
+    background.clean_up(
+        "image-prune",
+        PRUNE_INTERVAL,
+        products.catalog().clone(),
+        |catalog| async move { catalog.orphan_expired_images(PRUNE_BATCH).await },
+    );
+    background.clean_up(
+        "history-prune",
+        PRUNE_INTERVAL,
+        products.catalog().clone(),
+        |catalog| async move { catalog.prune_history(HISTORY_BATCH).await },
+    );
+    background.run("actions", products.clone(), |products| async move {
+        products.run_actions().await;
+    });
     stock::start_cleanup(background, stock);
     background.run("stock-unshipped", stock.clone(), stock::measure_unshipped);
     background.run("stock-threshold", products.clone(), stock::apply_threshold);

@@ -12,6 +12,7 @@ use stanchion_importer::shop_file::{Format, MappedColumn, Mapping, ShopFileError
 use stanchion_importer::{
     ImportEvent, ImportFailure, ImportOptions, ImportReport, ImportedStock, Missing,
 };
+use stanchion_kernel::Author;
 use stanchion_shop::{Import, ImportFile, ImportInput, Products, ShopFileQueue};
 use stanchion_store::StoreError;
 use tokio::sync::mpsc;
@@ -140,7 +141,11 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let products = Products::new(&session.host(store, "import").await?, &settings)?;
     let (sender, events) = mpsc::channel(EVENTS);
     let progress = Progress::start(&session.clock, size.filter(|_| import.is_streamed()));
-    let import = products.import(import, sender).context(
+    let author = Author {
+        id: "command".to_owned(),
+        name: "stanchion import".to_owned(),
+    };
+    let import = products.import(import, author, sender).context(
         "cannot import now; `stanchion mitigate --help` shows how to list and end mitigations",
     )?;
     let (result, shown) = tokio::join!(import, show(events, progress, &read, arguments.json));

@@ -131,7 +131,7 @@ pub(crate) fn check_line(
 }
 
 /// Checks a line that becomes a segment of URLs. Clients resolve `.` and `..` before they send a request, even if they are encoded.
-pub(super) fn check_identifier(
+pub(crate) fn check_identifier(
     errors: &mut Vec<FieldError>,
     pointer: &str,
     text: &str,

@@ -107,7 +107,7 @@ impl Sale {
         self.starts_at.is_some() || self.ends_at.is_some()
     }
 
-    pub(super) fn check(&self, errors: &mut Vec<FieldError>) {
+    pub(crate) fn check(&self, errors: &mut Vec<FieldError>) {
         check_amount(errors, "/sale/price", self.price);
         for (pointer, time) in [
             ("/sale/starts_at", self.starts_at),
@@ -152,7 +152,7 @@ pub fn amount_at(regular_price: i64, sale: Option<Sale>, now: Timestamp) -> i64 
         .map_or(regular_price, |sale| sale.price)
 }
 
-pub(super) fn check_amount(errors: &mut Vec<FieldError>, pointer: &str, amount: i64) {
+pub(crate) fn check_amount(errors: &mut Vec<FieldError>, pointer: &str, amount: i64) {
     if !(0..=MAX_AMOUNT).contains(&amount) {
         reject(errors, pointer, "must be from 0 to 10^15");
     }

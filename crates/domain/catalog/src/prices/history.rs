@@ -84,7 +84,9 @@ impl Catalog {
             .bind(id)
             .bind_duration(until.since(Timestamp::default()))
             .bind(i64::from(PERIODS));
-        let former = former.read(&self.store, Period::read).await?;
+        let mut former = former.read(&self.store, Period::read).await?;
+        // A restored variant starts again, because its last price before the deletion has no row.
+        former.retain(|period| period.until >= present.created_at);
         let next = former.get(usize::from(PERIODS) - 1);
         let next_cursor = next.map(|period| self.cursors.write(id.as_bytes(), &period.until));
         periods.extend(former);

@@ -110,7 +110,7 @@ fn new_skus(write: &Write) -> impl Iterator<Item = &str> {
 /// Returns the slug that the caller has chosen, unless the product has it already.
 fn given_slug(write: &Write) -> Option<&str> {
     let slug = write.fields.slug.as_str();
-    let is_changed = write.is_new() || write.state.former_slug.is_some();
+    let is_changed = write.adds_product() || write.state.former_slug.is_some();
     (is_changed && !slug.is_empty()).then_some(slug)
 }
 

@@ -11,6 +11,7 @@ use stanchion_store::{Postgres, Store, StoreError, Transaction as _, Tx};
 
 use super::claims::{Claims, Lookup, derived_slug};
 use super::{Accepted, accept, first_currency, lost_race, results};
+use crate::history::record;
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
 use crate::row::{Column, PRODUCT_COLUMNS, VARIANT_COLUMNS, read_revision};
@@ -136,6 +137,8 @@ impl<'a> Writer<'a> {
         for (name, statement) in statements(&batch, locked.now) {
             self.run(name, statement).await.map_err(lost_race)?;
         }
+        let entries = batch.iter().filter_map(Accepted::to_entry).collect();
+        record::insert(self.store, self.tx, entries).await?;
         let changes = batch.iter().map(Accepted::to_change).collect();
         append(self.tx, changes).await?;
         Ok(results(writes.len(), batch))
@@ -157,7 +160,7 @@ impl<'a> Writer<'a> {
         };
         let mut lock = sqlx::query(LOCK.text(Dialect::Postgres, features))
             .bind(of_each(writes, |write| write.id))
-            .bind(writes.iter().any(Write::is_new))
+            .bind(writes.iter().any(Write::adds_product))
             .bind(categories)
             .bind(slug);
         if if_locked == IfLocked::Skip {

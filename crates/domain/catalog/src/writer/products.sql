@@ -16,5 +16,6 @@ FROM new ORDER BY slug COLLATE "C"
 ON CONFLICT (id) DO UPDATE
 SET (version, updated_at, slug, name_key, listing, {product.columns})
         = (excluded.version, excluded.updated_at, excluded.slug, excluded.name_key, excluded.listing, {product.excluded}),
+    deleted_at = NULL,
     edited_version = CASE WHEN excluded.edited_version > 0 THEN excluded.version ELSE p.edited_version END,
     edited_at = CASE WHEN excluded.edited_version > 0 THEN excluded.updated_at ELSE p.edited_at END

@@ -11,6 +11,7 @@ use stanchion_store::{Sqlite, Store, StoreError, Transaction as _, Tx};
 
 use super::claims::{Claims, Lookup};
 use super::{Accepted, accept, first_currency, results};
+use crate::history::record;
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
 use crate::row::{Column, PRODUCT_COLUMNS, VARIANT_COLUMNS, read_revision};
@@ -35,7 +36,7 @@ static REPLACE_PRODUCT: Sql = Sql::new(
     NAME,
     "UPDATE stanchion_catalog.products
     SET (version, updated_at, slug, name_key, listing, {product.columns}) = ($2, $3, $4, $5, $6, {product.parameters}),
-        edited_version = iif($7, $2, edited_version), edited_at = iif($7, $3, edited_at)
+        edited_version = iif($7, $2, edited_version), edited_at = iif($7, $3, edited_at), deleted_at = NULL
     WHERE id = $1",
 );
 static CREATE_VARIANT: Sql = Sql::new(
@@ -138,6 +139,8 @@ fn write_all(
         write_product(connection, new)?;
         write_variants(connection, new)?;
     }
+    let entries: Vec<_> = batch.iter().filter_map(Accepted::to_entry).collect();
+    record::insert_on_sqlite(connection, now, &entries)?;
     let changes: Vec<_> = batch.iter().map(Accepted::to_change).collect();
     append_sqlite(connection, now, &changes)?;
     Ok(results(writes.len(), batch))

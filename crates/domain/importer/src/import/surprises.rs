@@ -6,7 +6,7 @@ use stanchion_catalog::{Product, Sale, Status, VariantFields, Write, currency};
 use stanchion_kernel::Timestamp;
 
 use crate::plan::Row;
-use crate::shop_file::has_ended;
+use crate::shop_file::{Warning, has_ended};
 
 /// Factor by which a price can change without a warning.
 const MAX_PRICE_FACTOR: i64 = 10;
@@ -30,6 +30,15 @@ pub(super) fn first_sku<'a>(
     stated
         .or(any.map(|fields| &*fields.sku))
         .unwrap_or_default()
+}
+
+/// Returns the warnings that an import would give about the prices of this write, one for each finding. They have no line.
+pub fn surprising_prices(current: &Product, write: &Write, now: Timestamp) -> Vec<Warning> {
+    find(Some(current), write, &[], now)
+        .into_iter()
+        .filter(|(_, kind, _)| !matches!(*kind, "new_slug" | "new_status"))
+        .map(|(line, kind, example)| Warning::new(kind, line, &example))
+        .collect()
 }
 
 /// Compares a write with the stored product. Returns each finding with its line, its kind and an example.

@@ -2,9 +2,10 @@
 
 use std::collections::HashSet;
 
-use stanchion_catalog::{CatalogError, Precondition, Variant};
+use stanchion_catalog::{CatalogError, Precondition, Product, Variant};
 use stanchion_kernel::Uuid;
 use stanchion_stock::{ReservationFilter, State, StockRow};
+use stanchion_store::Tx;
 use stanchion_web::auth::{Caller, Scope};
 
 use super::save::lock_bundles;
@@ -48,30 +49,44 @@ impl Products {
         precondition: &Precondition,
         write_off: WriteOff,
     ) -> Result<(), ShopError> {
-        let catalog = self.catalog();
-        let is_bundle = |variant: &Variant| !variant.fields.components.is_empty();
-        let read = catalog.stored_product(id).await?;
+        let read = self.catalog().stored_product(id).await?;
         let read = read.ok_or(CatalogError::NotFound)?;
         self.check_shipped(&read.variants).await?;
         retried(|| async {
             let mut tx = self.begin().await?;
-            if read.variants.iter().any(is_bundle) {
-                lock_bundles(&mut tx).await?;
-            }
-            let mut product = catalog.lock_product(&mut tx, id).await?;
-            precondition.check_unchanged(&product)?;
-            catalog.delete(&mut tx, &product).await?;
-            // A component cannot be deleted before its bundle.
-            product.variants.sort_by_key(|variant| !is_bundle(variant));
-            for variant in &product.variants {
-                let ended = self.stock().rename(&variant.fields.sku, None, &mut tx);
-                write_off.check(ended.await?)?;
-            }
+            let variants = self
+                .delete_in(&mut tx, &read, precondition, write_off)
+                .await?;
             tx.commit().await?;
-            self.forget_statuses(&product.variants);
+            self.forget_statuses(&variants);
             Ok(())
         })
         .await
+    }
+
+    /// Deletes a product that was `read` without a lock, and ends its stock. Returns its variants.
+    pub(super) async fn delete_in(
+        &self,
+        tx: &mut Tx,
+        read: &Product,
+        precondition: &Precondition,
+        write_off: WriteOff,
+    ) -> Result<Vec<Variant>, ShopError> {
+        let catalog = self.catalog();
+        let is_bundle = |variant: &Variant| !variant.fields.components.is_empty();
+        if read.variants.iter().any(is_bundle) {
+            lock_bundles(tx).await?;
+        }
+        let mut product = catalog.lock_product(tx, read.id).await?;
+        precondition.check_unchanged(&product)?;
+        catalog.delete(tx, &product).await?;
+        // A component cannot be deleted before its bundle.
+        product.variants.sort_by_key(|variant| !is_bundle(variant));
+        for variant in &product.variants {
+            let ended = self.stock().rename(&variant.fields.sku, None, tx);
+            write_off.check(ended.await?)?;
+        }
+        Ok(product.variants)
     }
 
     /// Checks that no order is waiting for the bundles and untracked variants among these. The stock refuses for all others.

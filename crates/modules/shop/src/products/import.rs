@@ -11,10 +11,12 @@ use std::sync::Arc;
 
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
+use stanchion_catalog::history::ActionKind;
 use stanchion_catalog::{CatalogError, FieldError};
 use stanchion_guard::Switch;
 use stanchion_importer::{ImportError, ImportEvent, ImportReport, ImportTarget};
 use stanchion_jobs::JobsError;
+use stanchion_kernel::Author;
 use stanchion_stock::StockError;
 use stanchion_store::StoreError;
 use stanchion_web::guard::SwitchedOff;
@@ -36,7 +38,7 @@ impl Products {
     /// Checks the switches `read-only` and `imports`.
     pub(crate) fn check_imports(&self) -> Result<(), SwitchedOff> {
         self.check_writable()?;
-        self.0.host.guard.require_default(&Switch::Imports)
+        self.shared.host.guard.require_default(&Switch::Imports)
     }
 
     /// Returns an import, which runs when it is awaited. See [`Importer::import`](stanchion_importer::Importer::import).
@@ -51,14 +53,19 @@ impl Products {
             can_write_stock,
             options,
         }: Import,
+        author: Author,
         events: mpsc::Sender<ImportEvent>,
     ) -> Result<BoxFuture<'static, Result<ImportReport, ImportError>>, SwitchedOff> {
         self.check_imports()?;
-        let target = Arc::new(Target::new(self.clone(), options.dry_run, can_write_stock));
-        let Self(inner) = self.clone();
+        let products = self.new_action(ActionKind::Import, author);
+        let importer = self
+            .shared
+            .importer
+            .with_catalog(products.catalog().clone());
+        let target = Arc::new(Target::new(products, options.dry_run, can_write_stock));
+        let inner = Arc::clone(&self.shared);
         let barrier = (!options.dry_run).then(|| inner.host.store.barrier());
         let import: BoxFuture<'static, Result<ImportReport, ImportError>> = Box::pin(async move {
-            let importer = &inner.importer;
             let shared: Arc<dyn ImportTarget> = target.clone();
             let mut outcome = match source {
                 Source::Lines(input) => {

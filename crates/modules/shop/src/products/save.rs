@@ -67,7 +67,7 @@ impl Products {
         match &first.write {
             None if first.counts.is_empty() => return Ok((read, Vec::new())),
             Some(writes) if first.counts.is_empty() && !writes[0].reaches_stock() => {
-                if let Some((saved, _)) = self.0.writes.write(&writes[0], None).await? {
+                if let Some((saved, _)) = self.shared.writes.write(&writes[0], None).await? {
                     self.forget_statuses(&read.variants);
                     return Ok((writes[0].applied_to(Some(read), saved), Vec::new()));
                 }
@@ -130,7 +130,7 @@ impl Products {
         .await?;
         self.forget_statuses(&write.removed);
         let renamed = write.variants.iter().filter_map(VariantWrite::former_sku);
-        self.0.statuses.remove(renamed);
+        self.shared.statuses.remove(renamed);
         Ok(stored)
     }
 
@@ -147,7 +147,7 @@ impl Products {
     }
 
     /// Writes one product, and makes the stock follow. Returns `None` if the product has changed since it was read.
-    async fn write_in(
+    pub(super) async fn write_in(
         &self,
         tx: &mut Tx,
         writes: &Arc<[Write]>,
@@ -201,7 +201,7 @@ impl Products {
 
     /// Gives unshipped orders their units of the variants that are tracked from now on. Before the counts of the same transaction, this
     /// would announce a shortage that never exists.
-    async fn start_tracking(&self, tx: &mut Tx, write: &Write) -> Result<(), ShopError> {
+    pub(super) async fn start_tracking(&self, tx: &mut Tx, write: &Write) -> Result<(), ShopError> {
         let tracked: Vec<_> = write
             .variants
             .iter()
@@ -298,8 +298,8 @@ impl Products {
     }
 }
 
-/// The error for a write that was skipped although nobody else could change its product.
-fn stale() -> StoreError {
+/// The error for a write that was skipped because its product has another version.
+pub(super) fn stale() -> StoreError {
     StoreError::Conflict("the product has changed".into())
 }
 

@@ -91,10 +91,12 @@ pub(crate) async fn get_category(
 pub(crate) async fn put_category(
     State(shop): State<Arc<Shop>>,
     CategoryKey(key): CategoryKey,
+    caller: Caller,
     body: Strict<serde_json::Value>,
 ) -> Result<(StatusCode, Json<Category>), Problem> {
     let edit = CategoryEdit::Put(body.value);
-    let saved = shop.products.put_category(&key, edit).await?;
+    let products = shop.products.by(caller.author());
+    let saved = products.put_category(&key, edit).await?;
     let status = if saved.is_new {
         StatusCode::CREATED
     } else {
@@ -113,10 +115,12 @@ pub(crate) async fn put_category(
 pub(crate) async fn update_category(
     State(shop): State<Arc<Shop>>,
     CategoryKey(key): CategoryKey,
+    caller: Caller,
     MergePatch(patch): MergePatch,
 ) -> Result<Json<Category>, Problem> {
     let edit = CategoryEdit::Patch(patch);
-    let saved = shop.products.put_category(&key, edit).await?;
+    let products = shop.products.by(caller.author());
+    let saved = products.put_category(&key, edit).await?;
     Ok(Json(saved.category))
 }
 
@@ -128,7 +132,9 @@ pub(crate) async fn update_category(
 pub(crate) async fn delete_category(
     State(shop): State<Arc<Shop>>,
     CategoryKey(key): CategoryKey,
+    caller: Caller,
 ) -> Result<StatusCode, Problem> {
-    shop.products.delete_category(&key).await?;
+    let products = shop.products.by(caller.author());
+    products.delete_category(&key).await?;
     Ok(StatusCode::NO_CONTENT)
 }

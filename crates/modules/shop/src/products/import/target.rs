@@ -68,7 +68,7 @@ impl Target {
 impl ImportTarget for Target {
     fn check(&self) -> io::Result<()> {
         // Only a refusal counts as a request that depends on the switch.
-        let switches = &self.products.0.host.guard.mitigations;
+        let switches = &self.products.shared.host.guard.mitigations;
         if switches.switch(&Switch::ReadOnly).is_enabled {
             self.products.check_writable().map_err(io::Error::other)?;
         }

@@ -181,7 +181,7 @@ pub(crate) async fn import_catalog(
     if import.changes_stock() && !caller.scopes.allows(Scope::StockWrite) {
         return Err(forbidden(Scope::StockWrite));
     }
-    let import = shop.products.import(import, sender)?;
+    let import = shop.products.import(import, caller.author(), sender)?;
     let import = AbortOnDropHandle::new(tokio::spawn(import));
     let Some(first) = events.recv().await else {
         // The response has not started, so that an early failure can still set the status.

@@ -137,7 +137,8 @@ pub(crate) async fn create_image(
             upload.edit = ImageEdit::new(ImagePatch { alt, position }).map_err(to_problem)?;
             upload.variant = variant;
         }
-        Ok(shop.images.add(product, &uploads, trace).await?)
+        let images = shop.images.by(caller.author());
+        Ok(images.add(product, &uploads, trace).await?)
     };
     let uploaded = timeout(settings.upload_timeout, upload).await;
     let uploaded = uploaded.unwrap_or_else(|_| Err(sender.timed_out(settings.upload_timeout)));

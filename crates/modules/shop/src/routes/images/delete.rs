@@ -2,6 +2,7 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::http::StatusCode;
+use stanchion_web::auth::Caller;
 use stanchion_web::extract::Id;
 use stanchion_web::problem::Problem;
 
@@ -17,7 +18,8 @@ use crate::problems::ImageNameProblems;
 pub(crate) async fn delete_image(
     State(shop): State<Arc<Shop>>,
     Id(id): Id,
+    caller: Caller,
 ) -> Result<StatusCode, Problem> {
-    shop.images.delete(id).await?;
+    shop.images.by(caller.author()).delete(id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

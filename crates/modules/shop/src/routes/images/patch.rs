@@ -3,6 +3,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use stanchion_catalog::{Image, ImageEdit, ImagePatch};
+use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Id, MergePatch};
 use stanchion_web::problem::Problem;
 
@@ -20,8 +21,9 @@ use crate::problems::{EditProblems, to_problem};
 pub(crate) async fn update_image(
     State(shop): State<Arc<Shop>>,
     Id(id): Id,
+    caller: Caller,
     MergePatch(patch): MergePatch,
 ) -> Result<Json<Image>, Problem> {
     let edit = ImageEdit::from_json(&patch).map_err(to_problem)?;
-    Ok(Json(shop.images.edit(id, edit).await?))
+    Ok(Json(shop.images.by(caller.author()).edit(id, edit).await?))
 }

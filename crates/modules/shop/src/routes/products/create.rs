@@ -40,8 +40,9 @@ pub(crate) async fn create_product(
 ) -> Result<Response, Problem> {
     let key = idempotency::key(&caller, "POST /v1/products", None, &headers, &input.bytes)?;
     let edit = permitted(&caller, ProductEdit::parse(input.value, EditKind::Create))?;
+    let products = shop.products.by(caller.author());
     let Some(key) = key else {
-        let (headers, body) = created(&shop, &shop.products.create_from(&edit).await?)?;
+        let (headers, body) = created(&shop, &products.create_from(&edit).await?)?;
         return Ok((StatusCode::CREATED, headers, body).into_response());
     };
     let shared = Arc::clone(&shop);
@@ -49,7 +50,7 @@ pub(crate) async fn create_product(
         let (headers, body) = created(&shared, product)?;
         Ok(idempotency::stored(StatusCode::CREATED, &headers, &body))
     };
-    idempotency::respond(shop.products.create_once(&edit, &key, respond).await?)
+    idempotency::respond(products.create_once(&edit, &key, respond).await?)
 }
 
 fn created(shop: &Shop, product: &Product) -> Result<(HeaderMap, Bytes), ShopError> {

@@ -16,6 +16,8 @@ use crate::{Shop, WriteOff};
 /// Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they have not seen.
 /// The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location also requires the scope
 /// `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in a bundle of another product.
+///
+/// For 30 days, you can restore it by undoing the action with `POST /v1/actions`.
 #[utoipa::path(delete, path = "/v1/products/{product}", tag = "catalog",
     params(ProductPath, IfMatch),
     responses((status = 204, description = "Deleted"), DeleteProblems))]
@@ -28,6 +30,7 @@ pub(crate) async fn delete_product(
     let precondition = precondition(&shop, &headers, None)?;
     let id = shop.products.resolve_for_write(&product).await?;
     shop.products
+        .by(caller.author())
         .delete(id, &precondition, WriteOff::of(&caller))
         .await?;
     Ok(StatusCode::NO_CONTENT)

@@ -78,6 +78,7 @@ async fn save(
     let edit = permitted(caller, ProductEdit::parse(body, kind))?;
     let id = shop.products.resolve_for_write(product).await?;
     let write_off = WriteOff::of(caller);
-    let product = shop.products.update(id, &edit, &precondition, write_off);
+    let products = shop.products.by(caller.author());
+    let product = products.update(id, &edit, &precondition, write_off);
     Ok(document(shop, &product.await?)?.into_response())
 }

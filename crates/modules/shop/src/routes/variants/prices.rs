@@ -9,7 +9,7 @@ use stanchion_web::problem::Problem;
 use utoipa::IntoParams;
 
 use crate::Shop;
-use crate::problems::{PriceHistoryProblems, to_problem};
+use crate::problems::{HistoryProblems, to_problem};
 
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -29,7 +29,7 @@ impl QueryParameters for HistoryQuery {}
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the variant"),
         HistoryQuery,
     ),
-    responses((status = 200, description = "Page of results", body = PriceHistory), PriceHistoryProblems))]
+    responses((status = 200, description = "Page of results", body = PriceHistory), HistoryProblems))]
 pub(crate) async fn list_price_changes(
     State(shop): State<Arc<Shop>>,
     Id(id): Id,

@@ -89,7 +89,7 @@ async fn save(
 ) -> Result<Product, Problem> {
     let precondition = precondition(shop, headers, Some(variant))?;
     let edit = permitted(caller, edit)?;
-    let products = &shop.products;
+    let products = shop.products.by(caller.author());
     products.check_writable().map_err(to_problem)?;
     let id = products.catalog().product_of_variant(variant).await;
     let id = products.found(id.map_err(to_problem)?).await?;

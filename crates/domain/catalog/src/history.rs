@@ -1,0 +1,128 @@
+//! The record of changes, bulk changes, and undo.
+//!
+//! An [`Action`] is one thing that an author does, such as a save or an import. The handle that [`Catalog::acting`] returns records each
+//! of its writes under that action, in the write's own transaction. Any other handle records nothing, and neither does a server of release
+//! 0.1. The history can therefore have gaps, so an undo relies only on values: it resets a field if that still has the value that the action
+//! gave it.
+//!
+//! A bulk change and an undo are both a [`Task`]. Its preview and its [`Run`] load and plan the products in the same way, one [`Batch`]
+//! at a time.
+
+pub(crate) mod batch;
+pub(crate) mod diff;
+mod operation;
+mod planned;
+pub(crate) mod reads;
+pub(crate) mod record;
+pub(crate) mod runs;
+mod undo;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use stanchion_kernel::{Author, Uuid};
+use stanchion_store::StoreError;
+use stanchion_store::query::Row;
+use utoipa::ToSchema;
+
+pub use self::batch::Batch;
+pub use self::diff::{CatalogChange, ChangeKind, ChangeSubject, FieldDiff};
+pub use self::operation::{ActionInput, BulkOperation, OperationType};
+pub use self::planned::{CategoryStep, Planned, SkipReason, SkippedChange, Step};
+pub use self::reads::{ActionFilter, ActionProgress, ActionView, HistoryEntry};
+pub use self::runs::{Run, Selection, Task};
+use crate::sql::Sql;
+use crate::{Catalog, CatalogError};
+
+/// Time for which an action is listed, and can be undone.
+const RETENTION: Duration = Duration::from_hours(90 * 24);
+/// Its changes stay a day longer, so that an undo never finds only some of them.
+const CHANGE_RETENTION: Duration = RETENTION.saturating_add(Duration::from_hours(24));
+
+pub(crate) static PRUNE: Sql = Sql::new("history_prune", include_str!("history/prune.sql"));
+
+/// One thing that an author does, with any number of changes.
+#[derive(Clone, Debug)]
+pub struct Action {
+    /// Id, a UUIDv7. Its time decides when the action expires.
+    pub id: Uuid,
+    /// Its kind.
+    pub kind: ActionKind,
+    /// Its author.
+    pub author: Author,
+}
+
+/// The kinds of actions.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ActionKind {
+    /// One request that creates, changes or deletes something.
+    #[default]
+    Edit,
+    /// An import.
+    Import,
+    /// One operation on many products.
+    Bulk,
+    /// The undo of another action.
+    Undo,
+}
+
+impl ActionKind {
+    const fn as_str(self) -> &'static str {
+        match self {
+            Self::Edit => "edit",
+            Self::Import => "import",
+            Self::Bulk => "bulk",
+            Self::Undo => "undo",
+        }
+    }
+}
+
+impl Catalog {
+    /// Returns a handle that records its writes under this action. The action is stored with its first change.
+    ///
+    /// A [`Write`](crate::Write) belongs to the handle that has prepared it, so the writes of several actions can share a transaction.
+    #[must_use]
+    pub fn acting(&self, action: Action) -> Self {
+        Self {
+            action: Some(Arc::new(action)),
+            ..self.clone()
+        }
+    }
+
+    /// Removes up to `limit` expired rows from each of the history's tables, and returns their number.
+    pub async fn prune_history(&self, limit: u32) -> Result<usize, CatalogError> {
+        let now = self.database_time().await?;
+        let mut rows = 0;
+        for (table, retention) in [
+            ("actions", RETENTION),
+            ("runs", CHANGE_RETENTION),
+            ("run_items", CHANGE_RETENTION),
+            ("changes", CHANGE_RETENTION),
+        ] {
+            // A UUIDv7 starts with 48 bits of milliseconds, so the primary keys serve as indexes by age.
+            let millis = u128::try_from(now.saturating_sub(retention).as_millis());
+            let first_kept = Uuid::from_u128(millis.unwrap_or_default() << 80);
+            let prune = PRUNE
+                .query_with(&self.store, &[table])
+                .bind(first_kept)
+                .bind(i64::from(limit));
+            rows += self.clean_up(prune).await?;
+        }
+        Ok(rows)
+    }
+}
+
+/// Reads the name of a kind. One that only a later release knows becomes the default.
+fn read_kind<T: DeserializeOwned + Default>(row: &Row<'_>, column: &str) -> Result<T, StoreError> {
+    let name = Value::String(row.get(column)?);
+    Ok(serde_json::from_value(name).unwrap_or_default())
+}
+
+/// Returns the lowest id after this one. Ranges include their start, because the nil UUID stands for a category.
+fn successor(id: Uuid) -> Uuid {
+    Uuid::from_u128(id.as_u128().saturating_add(1))
+}

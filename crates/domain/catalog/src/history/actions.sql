@@ -1,0 +1,17 @@
+-- Reads the action $1, or up to $2 actions before it. Each comes with its run and one of its changes.
+SELECT a.id, a.kind AS action_kind, a.author_id, a.author_name, a.created_at, r.task, r.phase, r.total, r.done, r.skipped,
+    c.kind, c.product_id, c.category, c.name,
+    (SELECT count(*) FROM (
+        SELECT 1 FROM stanchion_catalog.changes WHERE action_id = a.id ORDER BY product_id LIMIT 10000
+    ) AS counted) AS change_count
+FROM stanchion_catalog.actions AS a
+LEFT JOIN stanchion_catalog.runs AS r ON r.action_id = a.id
+LEFT JOIN LATERAL (SELECT kind, product_id, category, name --? postgres
+LEFT JOIN stanchion_catalog.changes AS c ON c.rowid = (SELECT rowid --? !postgres
+    FROM stanchion_catalog.changes WHERE action_id = a.id ORDER BY product_id, version LIMIT 1)
+    AS c ON true --? postgres
+WHERE a.id = $1 --? one
+WHERE a.id < $1 --? !one
+    AND a.author_id = $3 --? author
+    AND a.kind <> 'edit' --? without_edits
+ORDER BY a.id DESC LIMIT $2 --? !one

@@ -1,0 +1,359 @@
+//! Loads some products of a task, and plans their changes.
+
+use std::collections::{HashMap, HashSet};
+
+use stanchion_kernel::{Timestamp, Uuid};
+
+use super::diff::{VARIANT, fingerprint};
+use super::operation::{Edit, Operation};
+use super::reads::Recorded;
+use super::{ChangeKind, Planned, SkipReason, Step, Task, undo};
+use crate::owners::{self, Owners};
+use crate::retention::RESTORABLE;
+use crate::row::read_revision;
+use crate::sql::Sql;
+use crate::{
+    Catalog, CatalogError, Category, Image, ImageState, Product, ProductFields, ProductInput,
+    Revision, Write, prepare,
+};
+
+/// Size after which a batch ends, which is about 700 variants. On SQLite, checkout waits while they are written.
+const BATCH_BYTES: usize = 256 << 10;
+
+pub(crate) static DELETED: Sql = Sql::new(
+    "product_deleted",
+    "SELECT version, updated_at, deleted_at FROM stanchion_catalog.products WHERE id = $1",
+);
+
+/// Some products of a task, with everything that the catalog knows about them.
+pub struct Batch {
+    catalog: Catalog,
+    task: Task,
+    operation: Operation,
+    now: Timestamp,
+    items: Vec<Item>,
+    /// The present owners of the slugs and SKUs that an undo would take back.
+    owners: Owners,
+    /// All categories, if an undo concerns one.
+    categories: Vec<Category>,
+}
+
+struct Item {
+    id: Uuid,
+    product: Option<Product>,
+    /// The version and the images of a deleted product that can still be restored.
+    remains: Option<Product>,
+    /// The changes to undo, newest first. An import can change a product several times.
+    changes: Vec<Recorded>,
+}
+
+impl Catalog {
+    /// Loads the first of these sorted products, at least one.
+    pub async fn load_batch(&self, task: &Task, mut ids: &[Uuid]) -> Result<Batch, CatalogError> {
+        let operation = task.operation.parse()?;
+        let now = self.database_time().await?;
+        let mut recorded = Vec::new();
+        if let Operation::Undo(action) = operation {
+            let (changes, covered) = self.recorded(action, ids).await?;
+            recorded = changes;
+            ids = &ids[..covered];
+        }
+        let (slugs, skus) = former_names(&recorded);
+        let owners = owners::find(&self.store, &slugs, &skus).await?;
+        let categories = if ids.contains(&Uuid::nil()) {
+            self.categories().await?
+        } else {
+            Vec::new()
+        };
+        let products = self.stored_products(ids, BATCH_BYTES).await?;
+        let mut items = Vec::new();
+        for (&id, product) in ids.iter().zip(products) {
+            let changes: Vec<_> = recorded
+                .extract_if(.., |change| change.product_id() == id)
+                .collect();
+            let remains = if product.is_none() && !changes.is_empty() {
+                self.remains(id, now).await?
+            } else {
+                None
+            };
+            items.push(Item {
+                id,
+                product,
+                remains,
+                changes,
+            });
+        }
+        Ok(Batch {
+            catalog: self.clone(),
+            task: task.clone(),
+            operation,
+            now,
+            items,
+            owners,
+            categories,
+        })
+    }
+
+    async fn remains(&self, id: Uuid, now: Timestamp) -> Result<Option<Product>, CatalogError> {
+        let query = DELETED.query(&self.store).bind(id);
+        let found = query.read(&self.store, |row| {
+            Ok((read_revision(row)?, row.optional_time("deleted_at")?))
+        });
+        let revision = match found.await?.pop() {
+            Some((revision, Some(deleted_at))) if now.since(deleted_at) < RESTORABLE => revision,
+            _ => return Ok(None),
+        };
+        let images = self.stored_images(id).await?;
+        let ready = images
+            .iter()
+            .filter(|image| image.state == ImageState::Ready);
+        Ok(Some(Product {
+            id,
+            fields: ProductFields::default(),
+            variants: Vec::new(),
+            images: ready
+                .map(|image| Image::placeholder(image.id, image.position))
+                .collect(),
+            popularity: 0,
+            unreadable: Vec::new(),
+            revision,
+            edited: revision,
+            created_at: revision.updated_at,
+        }))
+    }
+}
+
+/// Lists the slugs and the SKUs that these changes have given up.
+fn former_names(changes: &[Recorded]) -> (Vec<&str>, Vec<&str>) {
+    let mut slugs = Vec::new();
+    let mut skus = Vec::new();
+    for diff in changes.iter().flat_map(|change| &change.diff.fields) {
+        match diff.field.as_str() {
+            "slug" => slugs.extend(diff.before.as_str()),
+            "sku" => skus.extend(diff.before.as_str()),
+            VARIANT => skus.extend(diff.before["sku"].as_str()),
+            _ => {}
+        }
+    }
+    (slugs, skus)
+}
+
+impl Batch {
+    /// Lists the SKUs whose variants must not be removed if they have units.
+    pub fn protected_skus(&self) -> Vec<String> {
+        if self.task.can_write_off || matches!(self.operation, Operation::Edit(_)) {
+            return Vec::new();
+        }
+        let products = self.items.iter().filter_map(|item| item.product.as_ref());
+        let variants = products.flat_map(|product| &product.variants);
+        variants.map(|variant| variant.fields.sku.clone()).collect()
+    }
+
+    /// Plans each product, without I/O. `stocked` has those of the [protected SKUs](Batch::protected_skus) that have units.
+    pub fn plan(mut self, stocked: &HashSet<String>) -> Vec<Planned> {
+        let items = std::mem::take(&mut self.items);
+        let plan = |item: Item| {
+            let subject = item.changes.first().map(|change| &change.subject);
+            let name = item.product.as_ref().map(|product| &product.fields.name);
+            let mut planned = Planned {
+                product_id: item.id,
+                category: subject.and_then(|subject| subject.category.clone()),
+                name: name
+                    .or(subject.map(|subject| &subject.name))
+                    .cloned()
+                    .unwrap_or_default(),
+                ..Planned::default()
+            };
+            if let Err(error) = self.plan_item(item, stocked, &mut planned) {
+                planned.fail(&error);
+            }
+            planned
+        };
+        items.into_iter().map(plan).collect()
+    }
+
+    fn plan_item(
+        &self,
+        item: Item,
+        stocked: &HashSet<String>,
+        planned: &mut Planned,
+    ) -> Result<(), CatalogError> {
+        if matches!(self.operation, Operation::Undo(_)) {
+            return self.plan_undo(item, stocked, planned);
+        }
+        match (&self.operation, item.product) {
+            (_, None) => planned.skip(SkipReason::Missing),
+            (Operation::Edit(edit), Some(product)) => self.plan_edit(edit, product, planned)?,
+            (_, Some(product)) if self.is_unseen(product.revision) => {
+                planned.skip(SkipReason::Changed)
+            }
+            (_, Some(product)) => plan_deletion(product, stocked, planned),
+        }
+        Ok(())
+    }
+
+    /// Whether a revision is newer than the author's preview.
+    fn is_unseen(&self, revision: Revision) -> bool {
+        self.task
+            .unchanged_since
+            .is_some_and(|time| revision.updated_at > time)
+    }
+
+    fn plan_edit(
+        &self,
+        edit: &Edit,
+        product: Product,
+        planned: &mut Planned,
+    ) -> Result<(), CatalogError> {
+        product.check_readable()?;
+        let Some(write) = prepare(
+            &self.catalog.ids,
+            Some(&product),
+            edit.apply(&product, self.now),
+        )?
+        else {
+            return Ok(());
+        };
+        let overwrites_variant = write
+            .variants
+            .iter()
+            .filter_map(|new| product.variant(new.id))
+            .any(|old| self.is_unseen(old.edited));
+        if overwrites_variant || (write.is_edited && self.is_unseen(product.edited)) {
+            planned.skip(SkipReason::Changed);
+        } else {
+            planned.step = Some(self.step(product, write));
+        }
+        Ok(())
+    }
+
+    fn plan_undo(
+        &self,
+        item: Item,
+        stocked: &HashSet<String>,
+        planned: &mut Planned,
+    ) -> Result<(), CatalogError> {
+        let Some(oldest) = item.changes.last() else {
+            planned.refuse(
+                SkipReason::Missing,
+                "the action did not change this product",
+            );
+            return Ok(());
+        };
+        if item.changes.iter().any(|change| change.diff.is_empty()) {
+            planned.refuse(SkipReason::Irreversible, "its history is damaged");
+            return Ok(());
+        }
+        if let Some(key) = &oldest.subject.category {
+            let current = self.categories.iter().find(|category| category.key == *key);
+            undo::revert_category(key, current, oldest, planned);
+            return Ok(());
+        }
+        match (oldest.subject.kind, item.product) {
+            (ChangeKind::Created | ChangeKind::Restored, None) | (ChangeKind::Deleted, Some(_)) => {
+            }
+            (ChangeKind::Updated, None) => planned.skip(SkipReason::Missing),
+            (ChangeKind::Deleted, None) => match item.remains {
+                None => planned.skip(SkipReason::Expired),
+                // It was restored and deleted again.
+                Some(remains) if remains.revision.version != oldest.version => {
+                    planned.skip(SkipReason::Changed)
+                }
+                Some(remains) => planned.step = self.plan_restore(remains, oldest)?,
+            },
+            (kind, Some(product)) => {
+                product.check_readable()?;
+                let mut input = product.to_input();
+                for change in &item.changes {
+                    undo::revert_product(&mut input, &change.diff, stocked, planned)?;
+                }
+                if kind == ChangeKind::Updated {
+                    let write = self.prepare_undo(&product, input)?;
+                    planned.step = write.map(|write| self.step(product, write));
+                } else if is_as_created(&input, oldest) {
+                    plan_deletion(product, stocked, planned);
+                } else {
+                    planned.skip(SkipReason::Changed);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn plan_restore(
+        &self,
+        remains: Product,
+        deletion: &Recorded,
+    ) -> Result<Option<Step>, CatalogError> {
+        let mut input = undo::restore(remains.id, &deletion.diff)?;
+        if self.owners.slugs.contains_key(&input.fields.slug) {
+            input.fields.slug.clear();
+        }
+        let Some(mut write) = self.prepare_undo(&remains, input)? else {
+            return Ok(None);
+        };
+        write.is_restored = true;
+        write.state.former_slug = None;
+        write.currency.clone_from(&deletion.diff.currency);
+        Ok(Some(self.step(remains, write)))
+    }
+
+    /// Prepares a write in which returning variants keep their ids. It checks the slug and the SKUs, so that a preview can name a conflict.
+    fn prepare_undo(
+        &self,
+        product: &Product,
+        mut input: ProductInput,
+    ) -> Result<Option<Write>, CatalogError> {
+        let slug = &input.fields.slug;
+        if let Some(owner) = self.owners.slugs.get(slug).filter(|id| **id != product.id) {
+            return Err(CatalogError::SlugTaken {
+                slug: slug.clone(),
+                id: Some(*owner),
+            });
+        }
+        let mut ids = HashMap::new();
+        for variant in &mut input.variants {
+            let sku = variant.fields.sku.clone();
+            if let Some(owner) = self.owners.skus.get(&sku).filter(|id| **id != product.id) {
+                let id = Some(*owner);
+                return Err(CatalogError::SkuTaken { sku, id });
+            }
+            ids.insert(sku, variant.id);
+            variant
+                .fields
+                .image_ids
+                .retain(|id| product.images.iter().any(|image| image.id == *id));
+        }
+        let Some(mut write) = prepare(&self.catalog.ids, Some(product), input)? else {
+            return Ok(None);
+        };
+        for new in &mut write.variants {
+            new.id = ids.remove(&new.fields.sku).flatten().unwrap_or(new.id);
+        }
+        Ok(Some(write))
+    }
+
+    fn step(&self, current: Product, write: Write) -> Step {
+        Step::Write {
+            write: Box::new(self.catalog.with_record(Some(&current), write)),
+            current: Box::new(current),
+        }
+    }
+}
+
+fn is_as_created(input: &ProductInput, creation: &Recorded) -> bool {
+    let variants = input.variants.iter().map(|variant| &variant.fields);
+    creation.diff.fingerprint == Some(fingerprint(&input.fields, variants))
+}
+
+fn plan_deletion(product: Product, stocked: &HashSet<String>, planned: &mut Planned) {
+    if product
+        .variants
+        .iter()
+        .any(|variant| stocked.contains(&variant.fields.sku))
+    {
+        planned.skip(SkipReason::HasStock);
+    } else {
+        planned.step = Some(Step::Delete(Box::new(product)));
+    }
+}

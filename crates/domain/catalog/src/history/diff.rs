@@ -1,0 +1,322 @@
+//! The values before and after a change. They are compared as JSON, so a new field takes part by itself.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use stanchion_kernel::Uuid;
+use utoipa::ToSchema;
+
+use crate::{
+    CatalogError, Category, Origin, Product, ProductFields, StoredImage, Variant, VariantFields,
+    Write,
+};
+
+/// The field that stands for a whole variant.
+pub(super) const VARIANT: &str = "variant";
+/// The field that stands for a product's images.
+pub(super) const IMAGES: &str = "images";
+/// Maps whose entries count as fields, so that an edit of one attribute does not block the undo of another.
+const NESTED: [&str; 2] = ["attributes", "private_attributes"];
+
+/// The fields that are set, by name.
+pub(super) type Values = BTreeMap<String, Value>;
+
+/// The kinds of changes in the history.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = CatalogChangeKind)]
+pub enum ChangeKind {
+    /// The product or category was created.
+    Created,
+    /// Its fields, variants or images were changed.
+    #[default]
+    Updated,
+    /// It was deleted.
+    Deleted,
+    /// A deleted product was brought back.
+    Restored,
+}
+
+/// The product or category that a change concerns.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct ChangeSubject {
+    /// The kind of the change.
+    pub kind: ChangeKind,
+    /// Id of the product.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub product_id: Option<Uuid>,
+    /// Key of the category.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub category: Option<String>,
+    /// Its name at that time.
+    pub name: String,
+}
+
+/// A change of one product or category.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct CatalogChange {
+    /// The product or category.
+    #[serde(flatten)]
+    pub subject: ChangeSubject,
+    /// The changed fields; empty for a new or restored product.
+    pub fields: Vec<FieldDiff>,
+}
+
+/// A field with its values before and after a change.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct FieldDiff {
+    /// Name of the field, `attributes.NAME`, `private_attributes.NAME`, `images`, or `variant` for an added or removed variant.
+    #[schema(example = "regular_price")]
+    pub field: String,
+    /// Id of the variant that has the field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub variant_id: Option<Uuid>,
+    /// That variant's SKU.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub sku: Option<String>,
+    /// The old value; `null` if there was none.
+    pub before: Value,
+    /// The new value; `null` if there is none.
+    pub after: Value,
+}
+
+/// Everything that is needed to show and to undo a change.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Diff {
+    /// The fields of one variant are adjacent.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) fields: Vec<FieldDiff>,
+    /// Hash of a new product's values. A copy of them would double the bytes that an import writes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) fingerprint: Option<String>,
+    /// Currency of a deleted product, because an empty shop can get another one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) currency: Option<String>,
+    /// The importer's notes on a deleted product and on removed variants, by id.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    origins: BTreeMap<Uuid, Origin>,
+}
+
+impl ChangeKind {
+    pub(super) fn of_write(write: &Write) -> Self {
+        if write.is_restored {
+            Self::Restored
+        } else {
+            Self::between(!write.is_new(), true)
+        }
+    }
+
+    pub(super) fn between(existed: bool, exists: bool) -> Self {
+        match (existed, exists) {
+            (false, _) => Self::Created,
+            (true, true) => Self::Updated,
+            (true, false) => Self::Deleted,
+        }
+    }
+
+    pub(super) const fn as_str(self) -> &'static str {
+        match self {
+            Self::Created => "created",
+            Self::Updated => "updated",
+            Self::Deleted => "deleted",
+            Self::Restored => "restored",
+        }
+    }
+}
+
+impl Diff {
+    pub(super) fn between(before: &Values, after: &Values) -> Self {
+        let mut diff = Self::default();
+        diff.compare(None, before, after);
+        diff
+    }
+
+    pub(super) fn of_write(current: Option<&Product>, write: &Write) -> Self {
+        let Some(current) = current.filter(|_| !write.is_restored) else {
+            let variants = write.variants.iter().map(|new| &new.fields);
+            return Self {
+                fingerprint: Some(fingerprint(&write.fields, variants)),
+                ..Self::default()
+            };
+        };
+        let mut diff = Self::default();
+        if write.changes_fields {
+            diff.compare(None, &flatten(&current.fields), &flatten(&write.fields));
+        }
+        diff.remove_variants(&write.removed);
+        for new in &write.variants {
+            let variant = Some((new.id, new.fields.sku.as_str()));
+            match &new.before {
+                Some(before) => diff.compare(variant, &flatten(before), &flatten(&new.fields)),
+                None => diff.push(variant, VARIANT, &Value::Null, &json!(new.fields)),
+            }
+        }
+        diff
+    }
+
+    pub(crate) fn of_deletion(product: &Product) -> Self {
+        let mut diff = Self::between(&flatten(&product.fields), &Values::new());
+        diff.currency = Some(product.currency().to_owned());
+        diff.origins
+            .insert(product.id, product.fields.origin.clone());
+        diff.remove_variants(&product.variants);
+        diff
+    }
+
+    /// Compares a product's images with its new ones. `links` has the variants that get other `image_ids`, grouped by those.
+    pub(crate) fn of_images(
+        product: &Product,
+        images: &[StoredImage],
+        links: &BTreeMap<Vec<Uuid>, Vec<Uuid>>,
+    ) -> Self {
+        let mut images: Vec<_> = images.iter().collect();
+        images.sort_by_key(|image| (image.position, image.id));
+        let before: Value = product
+            .images
+            .iter()
+            .map(|image| json!({"id": image.id, "alt": image.alt}))
+            .collect();
+        let after: Value = images
+            .iter()
+            .map(|image| json!({"id": image.id, "alt": image.alt}))
+            .collect();
+        let mut diff = Self::default();
+        diff.push(None, IMAGES, &before, &after);
+        for (image_ids, variants) in links {
+            for old in variants.iter().filter_map(|id| product.variant(*id)) {
+                let new = VariantFields {
+                    image_ids: image_ids.clone(),
+                    ..old.fields.clone()
+                };
+                diff.compare(
+                    Some((old.id, new.sku.as_str())),
+                    &flatten(&old.fields),
+                    &flatten(&new),
+                );
+            }
+        }
+        diff
+    }
+
+    /// Fills in the slug that the database has chosen in place of a cleared one.
+    pub(crate) fn set_slug(&mut self, slug: &str) {
+        if let Some(diff) = self.fields.iter_mut().find(|diff| diff.field == "slug") {
+            diff.after = slug.into();
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.fields.is_empty() && self.fingerprint.is_none()
+    }
+
+    pub(super) fn origin(&self, id: Uuid) -> Origin {
+        self.origins.get(&id).cloned().unwrap_or_default()
+    }
+
+    fn remove_variants(&mut self, variants: &[Variant]) {
+        for Variant { id, fields, .. } in variants {
+            self.push(
+                Some((*id, fields.sku.as_str())),
+                VARIANT,
+                &json!(fields),
+                &Value::Null,
+            );
+            self.origins.insert(*id, fields.origin.clone());
+        }
+    }
+
+    fn compare(&mut self, variant: Option<(Uuid, &str)>, before: &Values, after: &Values) {
+        let names: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
+        for name in names {
+            self.push(variant, name, value_of(before, name), value_of(after, name));
+        }
+    }
+
+    fn push(&mut self, variant: Option<(Uuid, &str)>, field: &str, before: &Value, after: &Value) {
+        if before != after {
+            self.fields.push(FieldDiff {
+                field: field.to_owned(),
+                variant_id: variant.map(|(id, _)| id),
+                sku: variant.map(|(_, sku)| sku.to_owned()),
+                before: before.clone(),
+                after: after.clone(),
+            });
+        }
+    }
+}
+
+pub(super) fn value_of<'a>(values: &'a Values, name: &str) -> &'a Value {
+    values.get(name).unwrap_or(&Value::Null)
+}
+
+pub(super) fn flatten(fields: &impl Serialize) -> Values {
+    let mut values = Values::new();
+    let Value::Object(fields) = json!(fields) else {
+        return values;
+    };
+    for (name, value) in fields {
+        match value {
+            Value::Null => {}
+            Value::Object(entries) if NESTED.contains(&name.as_str()) => {
+                for (key, value) in entries {
+                    values.insert(format!("{name}.{key}"), value);
+                }
+            }
+            value => {
+                values.insert(name, value);
+            }
+        }
+    }
+    values
+}
+
+/// Reverses [`flatten`].
+pub(super) fn unflatten<T: DeserializeOwned>(values: Values) -> Result<T, CatalogError> {
+    let mut fields = json!({});
+    for (name, value) in values {
+        match name.split_once('.') {
+            Some((map, key)) if NESTED.contains(&map) => fields[map][key] = value,
+            _ => fields[name.as_str()] = value,
+        }
+    }
+    Ok(stanchion_kernel::json::from_value(&fields)?)
+}
+
+/// Returns the fields that clients set; none for a missing category.
+pub(super) fn category_values(category: Option<&Category>) -> Values {
+    let mut values = flatten(&category);
+    values.remove("key");
+    values.remove("created_at");
+    values
+}
+
+/// Hashes a product's values. It leaves out the slug and the links to images, which the server fills in afterwards.
+pub(super) fn fingerprint<'a>(
+    fields: &ProductFields,
+    variants: impl Iterator<Item = &'a VariantFields>,
+) -> String {
+    let fields = ProductFields {
+        slug: String::new(),
+        ..fields.clone()
+    };
+    let mut variants: Vec<_> = variants.map(comparable).collect();
+    variants.sort_unstable_by(|one, other| one.sku.cmp(&other.sku));
+    let text = crate::sql::json(&(fields, variants));
+    blake3::hash(text.as_bytes()).to_hex()[..16].to_owned()
+}
+
+/// Returns a variant without the fields that an import keeps changing after it has added the variant.
+pub(super) fn comparable(fields: &VariantFields) -> VariantFields {
+    VariantFields {
+        image_ids: Vec::new(),
+        origin: Origin::new(),
+        ..fields.clone()
+    }
+}

@@ -1,0 +1,256 @@
+//! The operations of bulk changes.
+
+use serde::{Deserialize, Serialize};
+use stanchion_kernel::{Timestamp, Uuid};
+use utoipa::ToSchema;
+
+use crate::limits::MAX_CATEGORY;
+use crate::model::check::check_identifier;
+use crate::model::price::check_amount;
+use crate::model::reject;
+use crate::{CatalogError, FieldError, Product, ProductInput, Sale, Status, VariantFields};
+
+/// 100 % in basis points.
+const WHOLE: i64 = 10_000;
+
+/// A bulk change or an undo.
+#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ActionInput {
+    /// The operation.
+    pub operation: BulkOperation,
+    /// Ids of 1 to 25,000 products. An undo can leave them out to revert the whole action.
+    #[schema(min_items = 1, max_items = 25_000)]
+    pub product_ids: Option<Vec<Uuid>>,
+    /// `previewed_at` of the preview. A product is skipped if the part that would change has been edited after this time. An undo compares
+    /// values instead.
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub unchanged_since: Option<Timestamp>,
+}
+
+/// An operation on each product, or on all its variants. It must have only the fields of its `type`.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BulkOperation {
+    /// The type of the operation.
+    #[serde(rename = "type")]
+    pub kind: OperationType,
+    /// For `set_price` and `add_to_price`: an amount in minor units. A negative one lowers the price.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub amount: Option<i64>,
+    /// Hundredths of a percent. For `scale_price`, 500 adds 5 % and -500 subtracts it. For `start_sale`, 2000 is 20 % off. Prices are
+    /// rounded half up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub basis_points: Option<i64>,
+    /// For `start_sale`: its start; by default at once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub starts_at: Option<Timestamp>,
+    /// For `start_sale`: its end; by default none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub ends_at: Option<Timestamp>,
+    /// For `set_status`: the new status.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub status: Option<Status>,
+    /// For `add_category` and `set_main_category`: the category's key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub category: Option<String>,
+    /// For `undo`: the action to revert.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub action_id: Option<Uuid>,
+}
+
+/// The types of bulk operations.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = BulkOperationType)]
+pub enum OperationType {
+    /// Sets the regular price.
+    SetPrice,
+    /// Changes the regular price by an amount.
+    AddToPrice,
+    /// Changes the regular price by a percentage.
+    ScalePrice,
+    /// Discounts the regular price, and replaces any other sale.
+    StartSale,
+    /// Removes a running or scheduled sale.
+    EndSale,
+    /// Sets the status.
+    SetStatus,
+    /// Adds a category after the others.
+    AddCategory,
+    /// Replaces the first category.
+    SetMainCategory,
+    /// Deletes the product.
+    Delete,
+    /// Reverts another action.
+    Undo,
+}
+
+/// A valid [`BulkOperation`].
+pub(super) enum Operation {
+    Edit(Edit),
+    Delete,
+    Undo(Uuid),
+}
+
+pub(super) enum Edit {
+    Prices(PriceEdit),
+    Status(Status),
+    AddCategory(String),
+    MainCategory(String),
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum PriceEdit {
+    Set(i64),
+    Add(i64),
+    Scale(i64),
+    /// The discount in basis points, and a sale that has the dates.
+    StartSale(i64, Sale),
+    EndSale,
+}
+
+impl BulkOperation {
+    pub(super) fn parse(&self) -> Result<Operation, CatalogError> {
+        let mut rest = self.clone();
+        let operation = rest.take_operation()?;
+        let mut errors = Vec::new();
+        if let Operation::Edit(edit) = &operation {
+            edit.check(&mut errors);
+        }
+        for name in super::diff::flatten(&rest).keys() {
+            if name != "type" {
+                reject(
+                    &mut errors,
+                    &format!("/operation/{name}"),
+                    "does not belong to this `type`",
+                );
+            }
+        }
+        FieldError::none_in(errors).map(|()| operation)
+    }
+
+    /// Takes out the fields that its type needs.
+    fn take_operation(&mut self) -> Result<Operation, FieldError> {
+        let edit = match self.kind {
+            OperationType::Delete => return Ok(Operation::Delete),
+            OperationType::Undo => {
+                return take(&mut self.action_id, "action_id").map(Operation::Undo);
+            }
+            OperationType::SetPrice => {
+                Edit::Prices(PriceEdit::Set(take(&mut self.amount, "amount")?))
+            }
+            OperationType::AddToPrice => {
+                Edit::Prices(PriceEdit::Add(take(&mut self.amount, "amount")?))
+            }
+            OperationType::ScalePrice => {
+                let change = take(&mut self.basis_points, "basis_points")?;
+                Edit::Prices(PriceEdit::Scale(change))
+            }
+            OperationType::StartSale => {
+                let discount = take(&mut self.basis_points, "basis_points")?;
+                let dates = Sale {
+                    price: 0,
+                    starts_at: self.starts_at.take(),
+                    ends_at: self.ends_at.take(),
+                };
+                Edit::Prices(PriceEdit::StartSale(discount, dates))
+            }
+            OperationType::EndSale => Edit::Prices(PriceEdit::EndSale),
+            OperationType::SetStatus => Edit::Status(take(&mut self.status, "status")?),
+            OperationType::AddCategory => Edit::AddCategory(take(&mut self.category, "category")?),
+            OperationType::SetMainCategory => {
+                Edit::MainCategory(take(&mut self.category, "category")?)
+            }
+        };
+        Ok(Operation::Edit(edit))
+    }
+}
+
+fn take<T>(value: &mut Option<T>, name: &str) -> Result<T, FieldError> {
+    value
+        .take()
+        .ok_or_else(|| FieldError::new(format!("/operation/{name}"), "is required for this `type`"))
+}
+
+impl Edit {
+    fn check(&self, errors: &mut Vec<FieldError>) {
+        match self {
+            Self::Prices(PriceEdit::Set(amount)) => {
+                check_amount(errors, "/operation/amount", *amount)
+            }
+            Self::Prices(PriceEdit::Scale(change)) if *change < -WHOLE => {
+                reject(errors, "/operation/basis_points", "must be at least -10000");
+            }
+            Self::Prices(PriceEdit::StartSale(discount, dates)) => {
+                if !(1..=WHOLE).contains(discount) {
+                    reject(errors, "/operation/basis_points", "must be from 1 to 10000");
+                }
+                dates.check(errors);
+                for error in errors {
+                    error.pointer = error.pointer.replace("/sale/", "/operation/");
+                }
+            }
+            Self::AddCategory(key) | Self::MainCategory(key) => {
+                check_identifier(errors, "/operation/category", key, MAX_CATEGORY);
+            }
+            Self::Prices(_) | Self::Status(_) => {}
+        }
+    }
+
+    /// Returns the product as it should be. A price can be out of bounds, which preparing the write detects.
+    pub(super) fn apply(&self, product: &Product, now: Timestamp) -> ProductInput {
+        let mut input = product.to_input();
+        let fields = &mut input.fields;
+        match self {
+            Self::Prices(edit) => {
+                for variant in &mut input.variants {
+                    edit.apply(&mut variant.fields, now);
+                }
+            }
+            Self::Status(status) => fields.status = *status,
+            Self::AddCategory(key) if fields.categories.contains(key) => {}
+            Self::AddCategory(key) => fields.categories.push(key.clone()),
+            Self::MainCategory(key) => {
+                let others = product
+                    .fields
+                    .categories
+                    .iter()
+                    .skip(1)
+                    .filter(|other| *other != key);
+                fields.categories = std::iter::once(key).chain(others).cloned().collect();
+            }
+        }
+        input
+    }
+}
+
+impl PriceEdit {
+    fn apply(self, variant: &mut VariantFields, now: Timestamp) {
+        let regular = variant.regular_price;
+        match self {
+            Self::Set(amount) => variant.regular_price = amount,
+            Self::Add(amount) => variant.regular_price = regular.saturating_add(amount),
+            Self::Scale(change) => variant.regular_price = scale(regular, change),
+            Self::StartSale(discount, dates) => {
+                let price = scale(regular, -discount);
+                variant.sale = (price < regular).then_some(Sale { price, ..dates });
+            }
+            Self::EndSale => {
+                variant
+                    .sale
+                    .take_if(|sale| sale.ends_at.is_none_or(|end| now < end));
+            }
+        }
+    }
+}
+
+/// Adds basis points to an amount, and rounds half up.
+fn scale(amount: i64, basis_points: i64) -> i64 {
+    let whole = i128::from(WHOLE);
+    let scaled = (i128::from(amount) * (whole + i128::from(basis_points)) + whole / 2) / whole;
+    i64::try_from(scaled).unwrap_or(i64::MAX)
+}

@@ -1,0 +1,364 @@
+//! Lists of actions, of changes, and of skipped changes.
+
+use serde::Serialize;
+use stanchion_kernel::{Author, Timestamp, Uuid};
+use stanchion_store::StoreError;
+use stanchion_store::query::Row;
+use utoipa::ToSchema;
+
+use super::diff::Diff;
+use super::runs::{FINISHED, read_task};
+use super::{
+    Action, ActionKind, BulkOperation, CatalogChange, ChangeSubject, SkippedChange, read_kind,
+    successor,
+};
+use crate::row::read_id;
+use crate::sql::{Sql, json};
+use crate::{Catalog, CatalogError, Page};
+
+/// Size after which a page ends. One change can be much larger than a typical page, so a number of rows is not enough of a bound.
+const PAGE_BYTES: i64 = 256 << 10;
+/// Fingerprint for the cursors of actions.
+const ACTION_LIST: &[u8; 16] = b"history: actions";
+
+pub(crate) static ACTIONS: Sql = Sql::new("history_actions", include_str!("actions.sql"));
+pub(crate) static CHANGES: Sql = Sql::new("history_changes", include_str!("changes.sql"));
+pub(crate) static SKIPS: Sql = Sql::new("history_skips", include_str!("skips.sql"));
+pub(crate) static CHANGED_PRODUCTS: Sql = Sql::new(
+    "history_changes",
+    "SELECT DISTINCT product_id AS id FROM stanchion_catalog.changes WHERE action_id = $1 AND product_id >= $2 ORDER BY product_id LIMIT $3",
+);
+
+/// One thing that an author has done to the catalog.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+#[schema(as = Action)]
+pub struct ActionView {
+    /// Id, a UUIDv7.
+    pub id: Uuid,
+    /// Its kind.
+    pub kind: ActionKind,
+    /// Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command` for the command line.
+    pub author_id: String,
+    /// The author's name at that time.
+    pub author_name: String,
+    /// Time at which it began.
+    #[schema(value_type = String, format = DateTime)]
+    pub created_at: Timestamp,
+    /// Number of its changes, usually one for each product. Counting stops at 10,000.
+    pub change_count: i64,
+    /// One of its changes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub example: Option<ChangeSubject>,
+    /// The operation of a bulk change or an undo.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub operation: Option<BulkOperation>,
+    /// The progress of a bulk change or an undo.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub progress: Option<ActionProgress>,
+}
+
+/// The progress of a bulk change or an undo, in products.
+#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
+pub struct ActionProgress {
+    /// All products.
+    pub total: i64,
+    /// Those that were changed, were skipped, or needed no change.
+    pub done: i64,
+    /// Those that were skipped, as a whole or in some fields.
+    pub skipped: i64,
+    /// Whether the action has ended.
+    pub finished: bool,
+}
+
+/// A recorded change with its author.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct HistoryEntry {
+    /// Id of its action.
+    pub action_id: Uuid,
+    /// The kind of its action.
+    pub action_kind: ActionKind,
+    /// Id of the author.
+    pub author_id: String,
+    /// The author's name at that time.
+    pub author_name: String,
+    /// Time of the change.
+    #[schema(value_type = String, format = DateTime)]
+    pub changed_at: Timestamp,
+    /// The change.
+    #[serde(flatten)]
+    pub change: CatalogChange,
+}
+
+/// The actions to list.
+#[derive(Clone, Debug, Default)]
+pub struct ActionFilter {
+    /// Id of their author.
+    pub author: Option<String>,
+    /// Whether to leave out those of the kind [`ActionKind::Edit`].
+    pub hide_edits: bool,
+}
+
+/// A stored change.
+pub(super) struct Recorded {
+    pub(super) subject: ChangeSubject,
+    pub(super) version: i64,
+    /// It is empty if it cannot be read.
+    pub(super) diff: Diff,
+    /// `None` once the action has expired.
+    action: Option<Action>,
+    changed_at: Timestamp,
+}
+
+impl Catalog {
+    /// Reads an action.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`].
+    pub async fn action(&self, id: Uuid) -> Result<ActionView, CatalogError> {
+        let query = ACTIONS.query_with(&self.store, &["one"]).bind(id);
+        let mut found = query.read(&self.store, ActionView::read).await?;
+        found.pop().ok_or(CatalogError::NotFound)
+    }
+
+    /// Lists up to `limit` actions, newest first.
+    pub async fn actions(
+        &self,
+        filter: ActionFilter,
+        cursor: Option<&str>,
+        limit: u32,
+    ) -> Result<Page<ActionView>, CatalogError> {
+        let before = self.read_cursor::<Uuid>(ACTION_LIST, cursor)?;
+        let mut features = Vec::new();
+        features.extend(filter.author.is_some().then_some("author"));
+        features.extend(filter.hide_edits.then_some("without_edits"));
+        let query = ACTIONS
+            .query_with(&self.store, &features)
+            .bind(before.unwrap_or(Uuid::max()))
+            .bind(i64::from(limit) + 1)
+            // PostgreSQL rejects the character NUL, whereas NULL matches nothing.
+            .bind(filter.author.filter(|author| !author.contains('\0')));
+        let mut items = query.read(&self.store, ActionView::read).await?;
+        let has_more = items.len() > limit as usize;
+        items.truncate(limit as usize);
+        let last = items.last().filter(|_| has_more);
+        let next_cursor = last.map(|action| self.cursors.write(ACTION_LIST, &action.id));
+        Ok(Page { items, next_cursor })
+    }
+
+    /// Lists up to `limit` changes of a product, newest first. They remain after it is deleted.
+    pub async fn product_history(
+        &self,
+        id: Uuid,
+        cursor: Option<&str>,
+        limit: u32,
+    ) -> Result<Page<HistoryEntry>, CatalogError> {
+        let before = self.read_cursor::<i64>(id.as_bytes(), cursor)?;
+        let query = CHANGES
+            .query(&self.store)
+            .bind(id)
+            .bind(before.unwrap_or(i64::MAX))
+            .bind(PAGE_BYTES)
+            .bind(i64::from(limit) + 1);
+        let (changes, has_more) = first_rows(query.read(&self.store, read_change).await?, limit);
+        let last = changes.last().filter(|_| has_more);
+        let next_cursor = last.map(|change| self.cursors.write(id.as_bytes(), &change.version));
+        let items = changes
+            .into_iter()
+            .filter_map(Recorded::into_entry)
+            .collect();
+        Ok(Page { items, next_cursor })
+    }
+
+    /// Lists an action's changes of up to `limit` products, by product id.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] or [`CatalogError::InvalidCursor`].
+    pub async fn action_changes(
+        &self,
+        id: Uuid,
+        cursor: Option<&str>,
+        limit: u32,
+    ) -> Result<Page<HistoryEntry>, CatalogError> {
+        self.action(id).await?;
+        let from = self.read_cursor::<Uuid>(id.as_bytes(), cursor)?;
+        let products = self
+            .changed_products(id, from.unwrap_or_default(), limit + 1)
+            .await?;
+        let wanted = &products[..products.len().min(limit as usize)];
+        let (changes, covered) = self.recorded(id, wanted).await?;
+        let next_cursor = products
+            .get(covered)
+            .map(|next| self.cursors.write(id.as_bytes(), next));
+        let items = changes
+            .into_iter()
+            .filter_map(Recorded::into_entry)
+            .collect();
+        Ok(Page { items, next_cursor })
+    }
+
+    /// Lists an action's skipped changes of up to `limit` products, by product id.
+    ///
+    /// # Errors
+    /// [`CatalogError::NotFound`] or [`CatalogError::InvalidCursor`].
+    pub async fn skipped_changes(
+        &self,
+        id: Uuid,
+        cursor: Option<&str>,
+        limit: u32,
+    ) -> Result<Page<SkippedChange>, CatalogError> {
+        self.action(id).await?;
+        let from = self.read_cursor::<Uuid>(id.as_bytes(), cursor)?;
+        let query = SKIPS
+            .query(&self.store)
+            .bind(id)
+            .bind(from.unwrap_or_default())
+            .bind(PAGE_BYTES)
+            .bind(i64::from(limit) + 1);
+        let (products, has_more) = first_rows(query.read(&self.store, read_skips).await?, limit);
+        let last = products.last().filter(|_| has_more);
+        let next_cursor =
+            last.map(|(product, _)| self.cursors.write(id.as_bytes(), &successor(*product)));
+        let items = products.into_iter().flat_map(|(_, skips)| skips).collect();
+        Ok(Page { items, next_cursor })
+    }
+
+    /// Lists the products that an action has changed, from the id `from` on.
+    pub(super) async fn changed_products(
+        &self,
+        action: Uuid,
+        from: Uuid,
+        limit: u32,
+    ) -> Result<Vec<Uuid>, StoreError> {
+        let query = CHANGED_PRODUCTS
+            .query(&self.store)
+            .bind(action)
+            .bind(from)
+            .bind(i64::from(limit));
+        query.read(&self.store, read_id).await
+    }
+
+    /// Reads an action's changes of the first of these sorted products, each product's newest first. Also returns how many of the
+    /// products have fit, at least one.
+    pub(super) async fn recorded(
+        &self,
+        action: Uuid,
+        products: &[Uuid],
+    ) -> Result<(Vec<Recorded>, usize), StoreError> {
+        let query = CHANGES
+            .query_with(&self.store, &["action"])
+            .bind(action)
+            .bind(json(products))
+            .bind(PAGE_BYTES);
+        let (changes, has_more) = first_rows(query.read(&self.store, read_change).await?, u32::MAX);
+        let covered = match changes.last().filter(|_| has_more) {
+            Some(last) => products.partition_point(|id| *id <= last.product_id()),
+            None => products.len(),
+        };
+        Ok((changes, covered))
+    }
+}
+
+impl ActionView {
+    pub(super) fn read(row: &Row<'_>) -> Result<Self, StoreError> {
+        let progress = match row.get::<Option<String>>("phase")? {
+            Some(phase) => Some(ActionProgress {
+                total: row.get("total")?,
+                done: row.get("done")?,
+                skipped: row.get("skipped")?,
+                finished: phase == FINISHED,
+            }),
+            None => None,
+        };
+        let change_count: i64 = row.get("change_count")?;
+        Ok(Self {
+            id: row.get("id")?,
+            kind: read_kind(row, "action_kind")?,
+            author_id: row.get("author_id")?,
+            author_name: row.get("author_name")?,
+            created_at: row.time("created_at")?,
+            change_count,
+            example: (change_count > 0).then(|| read_subject(row)).transpose()?,
+            operation: read_task(row)?.map(|task| task.operation),
+            progress,
+        })
+    }
+}
+
+impl Recorded {
+    /// Id of the product; the nil UUID for a category.
+    pub(super) fn product_id(&self) -> Uuid {
+        self.subject.product_id.unwrap_or_default()
+    }
+
+    fn into_entry(self) -> Option<HistoryEntry> {
+        let action = self.action?;
+        Some(HistoryEntry {
+            action_id: action.id,
+            action_kind: action.kind,
+            author_id: action.author.id,
+            author_name: action.author.name,
+            changed_at: self.changed_at,
+            change: CatalogChange {
+                subject: self.subject,
+                fields: self.diff.fields,
+            },
+        })
+    }
+}
+
+/// A row with the number of rows that its statement has found, including those that did not fit.
+type Counted<T> = (T, i64);
+
+/// Returns up to `limit` rows, and whether there are more.
+fn first_rows<T>(rows: Vec<Counted<T>>, limit: u32) -> (Vec<T>, bool) {
+    let found = rows.first().map_or(0, |(_, found)| *found);
+    let rows: Vec<T> = rows
+        .into_iter()
+        .map(|(row, _)| row)
+        .take(limit as usize)
+        .collect();
+    let has_more = usize::try_from(found) != Ok(rows.len());
+    (rows, has_more)
+}
+
+pub(super) fn read_action(row: &Row<'_>) -> Result<Action, StoreError> {
+    Ok(Action {
+        id: row.get("action_id")?,
+        kind: read_kind(row, "action_kind")?,
+        author: Author {
+            id: row.get("author_id")?,
+            name: row.get("author_name")?,
+        },
+    })
+}
+
+fn read_subject(row: &Row<'_>) -> Result<ChangeSubject, StoreError> {
+    let id: Uuid = row.get("product_id")?;
+    Ok(ChangeSubject {
+        kind: read_kind(row, "kind")?,
+        product_id: (!id.is_nil()).then_some(id),
+        category: row.get("category")?,
+        name: row.lossy_text("name")?,
+    })
+}
+
+fn read_change(row: &Row<'_>) -> Result<Counted<Recorded>, StoreError> {
+    let has_action = row.get::<Option<String>>("action_kind")?.is_some();
+    let change = Recorded {
+        subject: read_subject(row)?,
+        version: row.get("version")?,
+        diff: serde_json::from_str(&row.lossy_text("diff")?).unwrap_or_default(),
+        action: has_action.then(|| read_action(row)).transpose()?,
+        changed_at: row.time("changed_at")?,
+    };
+    Ok((change, row.get("found")?))
+}
+
+fn read_skips(row: &Row<'_>) -> Result<Counted<(Uuid, Vec<SkippedChange>)>, StoreError> {
+    let skips = serde_json::from_str(&row.lossy_text("skips")?)
+        .map_err(|error| StoreError::Corrupt(error.to_string()))?;
+    Ok(((row.get("product_id")?, skips), row.get("found")?))
+}

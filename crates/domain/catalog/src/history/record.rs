@@ -1,0 +1,191 @@
+//! Writes the history, in the transaction of each change.
+
+use std::sync::Arc;
+
+use rusqlite::Connection;
+use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_store::{Backend, Store, StoreError, Transaction as _, Tx};
+
+use super::diff::{Diff, category_values};
+use super::{Action, ChangeKind};
+use crate::sql::{Sql, json};
+use crate::{Catalog, Category, Private, Product, Write};
+
+const NAME: &str = "history_record";
+const RECORD_POSTGRES: &str = include_str!("record.sql");
+static ACTION_SQLITE: Sql = Sql::new(
+    NAME,
+    "INSERT OR IGNORE INTO stanchion_catalog.actions (id, kind, author_id, author_name, created_at) VALUES ($1, $2, $3, $4, $5)",
+);
+static CHANGE_SQLITE: Sql = Sql::new(
+    NAME,
+    "INSERT INTO stanchion_catalog.changes (action_id, product_id, version, changed_at, kind, category, name, diff)
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
+);
+
+/// A change that is ready to be stored.
+#[derive(Clone, Debug)]
+pub(crate) struct Record {
+    action: Arc<Action>,
+    kind: ChangeKind,
+    category: Option<String>,
+    name: String,
+    pub(crate) diff: Private<Diff>,
+}
+
+/// A record with its key.
+pub(crate) struct Entry {
+    pub(crate) product_id: Uuid,
+    pub(crate) version: i64,
+    pub(crate) record: Arc<Record>,
+}
+
+impl Catalog {
+    /// Gives a write its record, if this handle has an action.
+    pub(crate) fn with_record(&self, current: Option<&Product>, mut write: Write) -> Write {
+        if self.action.is_some() {
+            let diff = Diff::of_write(current, &write);
+            write.record =
+                self.new_record(ChangeKind::of_write(&write), None, &write.fields.name, diff);
+        }
+        write
+    }
+
+    /// Records a change that is not a [`Write`], and has given the product this version.
+    pub(crate) async fn record_product(
+        &self,
+        tx: &mut Tx,
+        product: &Product,
+        version: i64,
+        kind: ChangeKind,
+        diff: Diff,
+    ) -> Result<(), StoreError> {
+        let Some(record) = self.new_record(kind, None, &product.fields.name, diff) else {
+            return Ok(());
+        };
+        let entry = Entry {
+            product_id: product.id,
+            version,
+            record,
+        };
+        insert(&self.store, tx, vec![entry]).await
+    }
+
+    pub(crate) async fn record_category(
+        &self,
+        tx: &mut Tx,
+        before: Option<&Category>,
+        after: Option<&Category>,
+        now: Timestamp,
+    ) -> Result<(), StoreError> {
+        let kind = ChangeKind::between(before.is_some(), after.is_some());
+        let diff = Diff::between(&category_values(before), &category_values(after));
+        let record = after.or(before).and_then(|category| {
+            self.new_record(kind, Some(category.key.clone()), &category.name, diff)
+        });
+        let Some(record) = record else {
+            return Ok(());
+        };
+        let entry = Entry {
+            product_id: Uuid::nil(),
+            version: now.as_micros(),
+            record,
+        };
+        insert(&self.store, tx, vec![entry]).await
+    }
+
+    fn new_record(
+        &self,
+        kind: ChangeKind,
+        category: Option<String>,
+        name: &str,
+        diff: Diff,
+    ) -> Option<Arc<Record>> {
+        let action = self.action.clone().filter(|_| !diff.is_empty())?;
+        Some(Arc::new(Record {
+            action,
+            kind,
+            category,
+            name: name.to_owned(),
+            diff: Private(diff),
+        }))
+    }
+}
+
+pub(crate) async fn insert(
+    store: &Store,
+    tx: &mut Tx,
+    entries: Vec<Entry>,
+) -> Result<(), StoreError> {
+    if entries.is_empty() {
+        return Ok(());
+    }
+    match store.backend() {
+        Backend::Sqlite(sqlite) => {
+            let (tx, clock) = tx.sqlite()?;
+            let now = clock.now();
+            let step = move |connection: &Connection| insert_on_sqlite(connection, now, &entries);
+            sqlite.timed(NAME, tx.run(step)).await
+        }
+        Backend::Postgres(postgres) => {
+            let query = sqlx::query(RECORD_POSTGRES)
+                .bind(column(&entries, |entry| entry.record.action.id))
+                .bind(column(&entries, |entry| entry.record.action.kind.as_str()))
+                .bind(column(&entries, |entry| {
+                    entry.record.action.author.id.clone()
+                }))
+                .bind(column(&entries, |entry| {
+                    entry.record.action.author.name.clone()
+                }))
+                .bind(column(&entries, |entry| entry.product_id))
+                .bind(column(&entries, |entry| entry.version))
+                .bind(column(&entries, |entry| entry.record.kind.as_str()))
+                .bind(column(&entries, |entry| entry.record.category.clone()))
+                .bind(column(&entries, |entry| entry.record.name.clone()))
+                .bind(column(&entries, |entry| json(&entry.record.diff)));
+            let inserted = query.execute(tx.postgres()?);
+            postgres.timed(NAME, inserted).await?;
+            Ok(())
+        }
+    }
+}
+
+/// Like [`insert`], on SQLite's writer thread.
+pub(crate) fn insert_on_sqlite(
+    connection: &Connection,
+    now: Timestamp,
+    entries: &[Entry],
+) -> Result<(), StoreError> {
+    let now = now.as_micros();
+    let mut previous = None;
+    for Entry {
+        product_id,
+        version,
+        record,
+    } in entries
+    {
+        let Action { id, kind, author } = &*record.action;
+        if previous.replace(*id) != Some(*id) {
+            ACTION_SQLITE.execute(
+                connection,
+                (id, kind.as_str(), &author.id, &author.name, now),
+            )?;
+        }
+        let values = (
+            id,
+            product_id,
+            version,
+            now,
+            record.kind.as_str(),
+            &record.category,
+            &record.name,
+            json(&record.diff),
+        );
+        CHANGE_SQLITE.execute(connection, values)?;
+    }
+    Ok(())
+}
+
+fn column<T>(entries: &[Entry], value: impl Fn(&Entry) -> T) -> Vec<T> {
+    entries.iter().map(value).collect()
+}

@@ -1,0 +1,328 @@
+//! The progress of bulk changes and undos.
+//!
+//! "Raise all prices by 10 %" must reach each product exactly once, even if a server crashes or two servers work on it. So a run goes
+//! through its products in the order of their ids, and the transaction that writes some of them first moves the run's position past them.
+//! It does so only from the position that the server has read. No lease is needed: a server that is late rolls back.
+//!
+//! Products can depend on each other. A component cannot be deleted before its bundle, for example. Those that were refused therefore get
+//! a second pass at the end.
+
+use serde::{Deserialize, Serialize};
+use stanchion_kernel::{Author, Timestamp, Uuid};
+use stanchion_store::query::Row;
+use stanchion_store::{StoreError, Tx};
+
+use super::operation::Operation;
+use super::reads::{ACTIONS, read_action};
+use super::{Action, ActionInput, ActionKind, ActionView, BulkOperation, Planned, successor};
+use crate::row::read_id;
+use crate::sql::{Sql, json};
+use crate::{Catalog, CatalogError, FieldError};
+
+/// Largest number of product ids in a request. They fit into a body of 1 MiB.
+const MAX_SELECTED: usize = 25_000;
+/// Number of unfinished runs from which an author cannot start another. Concurrent requests can exceed it.
+const MAX_RUNS_PER_AUTHOR: usize = 10;
+/// Largest number of products in a batch.
+const BATCH_SIZE: u32 = 100;
+
+const FIRST_PASS: &str = "first_pass";
+const SECOND_PASS: &str = "second_pass";
+pub(super) const FINISHED: &str = "finished";
+
+const NAME: &str = "action_run";
+static ADD_ACTION: Sql = Sql::new(
+    NAME,
+    "INSERT INTO stanchion_catalog.actions (id, kind, author_id, author_name, created_at) VALUES ($1, $2, $3, $4, now())",
+);
+static ADD_RUN: Sql = Sql::new(
+    NAME,
+    "INSERT INTO stanchion_catalog.runs (action_id, task, phase, next_id, total) VALUES ($1, $2, $3, $4, $5)",
+);
+static PUT_ITEMS: Sql = Sql::new(NAME, include_str!("put_items.sql"));
+pub(crate) static COUNT_CHANGED: Sql = Sql::new(
+    NAME,
+    "SELECT count(DISTINCT product_id) AS total FROM stanchion_catalog.changes WHERE action_id = $1",
+);
+pub(crate) static UNFINISHED: Sql = Sql::new(
+    "action_unfinished",
+    "SELECT r.action_id, a.kind AS action_kind, a.author_id, a.author_name, r.task, r.phase, r.next_id
+    FROM stanchion_catalog.runs AS r
+    CROSS JOIN LATERAL (SELECT * FROM stanchion_catalog.actions WHERE id = r.action_id OFFSET 0) AS a --? postgres
+    CROSS JOIN stanchion_catalog.actions AS a ON a.id = r.action_id --? !postgres
+    WHERE r.phase <> 'finished' ORDER BY r.action_id LIMIT 1000",
+);
+pub(crate) static ITEMS: Sql = Sql::new(
+    NAME,
+    "SELECT product_id AS id FROM stanchion_catalog.run_items WHERE action_id = $1 AND product_id >= $2 AND is_refused = $3
+    ORDER BY product_id LIMIT $4",
+);
+pub(crate) static ADVANCE: Sql = Sql::new(
+    NAME,
+    "UPDATE stanchion_catalog.runs SET phase = $4, next_id = $5, done = done + $6, skipped = skipped + $7
+    WHERE action_id = $1 AND phase = $2 AND next_id = $3 RETURNING 1",
+);
+
+/// A bulk change or an undo, without its products.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Task {
+    /// Whether it may delete products that have units. An undo never may.
+    pub can_write_off: bool,
+    pub(super) operation: BulkOperation,
+    pub(super) unchanged_since: Option<Timestamp>,
+    /// The action whose products it concerns, if the author has selected none.
+    products_of: Option<Uuid>,
+}
+
+/// A valid task with its products.
+#[derive(Clone, Debug)]
+pub struct Selection {
+    /// The task.
+    pub task: Task,
+    /// Number of products.
+    pub total: i64,
+    /// The selected products in order; empty for the undo of a whole action.
+    ids: Vec<Uuid>,
+}
+
+/// An unfinished task at one position.
+#[derive(Clone, Debug)]
+pub struct Run {
+    /// The action that records its changes.
+    pub action: Action,
+    /// The task.
+    pub task: Task,
+    phase: String,
+    /// The products before this id are done.
+    next_id: Uuid,
+}
+
+impl Catalog {
+    /// Checks a request. `can_write_off` says whether its author may delete products that have units.
+    ///
+    /// # Errors
+    /// [`CatalogError::Invalid`], or [`CatalogError::ActionRunning`] for the undo of an unfinished run.
+    pub async fn select(
+        &self,
+        input: ActionInput,
+        can_write_off: bool,
+    ) -> Result<Selection, CatalogError> {
+        let undone = match input.operation.parse()? {
+            Operation::Undo(action) => Some(action),
+            Operation::Edit(_) | Operation::Delete => None,
+        };
+        if let Some(action) = undone {
+            self.check_undoable(action).await?;
+        }
+        let task = Task {
+            can_write_off: can_write_off && undone.is_none(),
+            operation: input.operation,
+            unchanged_since: input.unchanged_since,
+            products_of: undone.filter(|_| input.product_ids.is_none()),
+        };
+        let mut ids = input.product_ids.unwrap_or_default();
+        ids.sort_unstable();
+        ids.dedup();
+        let total = if let Some(action) = task.products_of {
+            let query = COUNT_CHANGED.query(&self.store).bind(action);
+            let mut totals = query
+                .read(&self.store, |row| row.get::<i64>("total"))
+                .await?;
+            totals.pop().unwrap_or_default()
+        } else if (1..=MAX_SELECTED).contains(&ids.len())
+            && !ids.iter().any(|id| id.is_nil() || id.is_max())
+        {
+            i64::try_from(ids.len()).unwrap_or(i64::MAX)
+        } else {
+            return Err(
+                FieldError::new("/product_ids", "must have 1 to 25,000 product ids").into(),
+            );
+        };
+        Ok(Selection { task, total, ids })
+    }
+
+    async fn check_undoable(&self, action: Uuid) -> Result<(), CatalogError> {
+        match self.action(action).await {
+            Ok(action) if action.progress.is_some_and(|progress| !progress.finished) => {
+                Err(CatalogError::ActionRunning(
+                    "the action is still running: undo it when it has finished",
+                ))
+            }
+            Err(CatalogError::NotFound) => {
+                let message = "must be the id of an action of the last 90 days";
+                Err(FieldError::new("/operation/action_id", message).into())
+            }
+            other => other.map(drop),
+        }
+    }
+
+    /// Lists the products of a preview's next batch.
+    pub async fn selected_after(
+        &self,
+        selection: &Selection,
+        after: Option<Uuid>,
+    ) -> Result<Vec<Uuid>, StoreError> {
+        let from = after.map(successor).unwrap_or_default();
+        if let Some(action) = selection.task.products_of {
+            return self.changed_products(action, from, BATCH_SIZE).await;
+        }
+        let start = selection.ids.partition_point(|id| *id < from);
+        Ok(selection.ids[start..]
+            .iter()
+            .take(BATCH_SIZE as usize)
+            .copied()
+            .collect())
+    }
+
+    /// Stores a new run, and returns its action.
+    ///
+    /// # Errors
+    /// [`CatalogError::ActionRunning`] if the author has too many.
+    pub async fn start_run(
+        &self,
+        tx: &mut Tx,
+        author: Author,
+        selection: &Selection,
+    ) -> Result<ActionView, CatalogError> {
+        let store = &self.store;
+        let running = UNFINISHED.query(store).run_in(tx, read_action).await?;
+        let own = running
+            .iter()
+            .filter(|action| action.author.id == author.id)
+            .count();
+        if own >= MAX_RUNS_PER_AUTHOR {
+            return Err(CatalogError::ActionRunning(
+                "you have 10 unfinished actions: try again when one has finished",
+            ));
+        }
+        let id = self.ids.next();
+        let kind = match selection.task.operation.action_id {
+            Some(_) => ActionKind::Undo,
+            None => ActionKind::Bulk,
+        };
+        let items: Vec<[Uuid; 1]> = selection.ids.iter().map(|id| [*id]).collect();
+        for query in [
+            ADD_ACTION
+                .query(store)
+                .bind(id)
+                .bind(kind.as_str().to_owned())
+                .bind(author.id)
+                .bind(author.name),
+            ADD_RUN
+                .query(store)
+                .bind(id)
+                .bind(json(&selection.task))
+                .bind(FIRST_PASS.to_owned())
+                .bind(Uuid::nil())
+                .bind(selection.total),
+            PUT_ITEMS.query(store).bind(id).bind(json(&items)),
+        ] {
+            query.run_in(tx, |_| Ok(())).await?;
+        }
+        let query = ACTIONS.query_with(store, &["one"]).bind(id);
+        let mut found = query.run_in(tx, ActionView::read).await?;
+        found.pop().ok_or(CatalogError::NotFound)
+    }
+
+    /// Lists up to 1,000 unfinished runs, oldest first. One whose task only a later release knows is left to that release.
+    pub async fn unfinished_runs(&self) -> Result<Vec<Run>, StoreError> {
+        let runs = UNFINISHED
+            .query(&self.store)
+            .read(&self.store, read_run)
+            .await?;
+        Ok(runs.into_iter().flatten().collect())
+    }
+
+    /// Lists the products of a run's next batch; none at the end of a pass.
+    pub async fn next_products(&self, run: &Run) -> Result<Vec<Uuid>, StoreError> {
+        let is_second_pass = run.phase == SECOND_PASS;
+        if let Some(action) = run.task.products_of.filter(|_| !is_second_pass) {
+            return self.changed_products(action, run.next_id, BATCH_SIZE).await;
+        }
+        let query = ITEMS
+            .query(&self.store)
+            .bind(run.action.id)
+            .bind(run.next_id)
+            .bind(is_second_pass)
+            .bind(i64::from(BATCH_SIZE));
+        query.read(&self.store, read_id).await
+    }
+
+    /// Moves a run past its next products and stores their skips, or ends its pass if there are none. The caller must apply their steps in
+    /// the same transaction. Returns the run at its new position.
+    ///
+    /// # Errors
+    /// [`StoreError::Conflict`] if the run has already moved on.
+    pub async fn advance_run(
+        &self,
+        tx: &mut Tx,
+        run: &Run,
+        products: &[Planned],
+    ) -> Result<Run, StoreError> {
+        let is_first_pass = run.phase == FIRST_PASS;
+        let (phase, next_id) = match products.last() {
+            Some(last) => (run.phase.as_str(), successor(last.product_id)),
+            None if is_first_pass => (SECOND_PASS, Uuid::nil()),
+            None => (FINISHED, Uuid::nil()),
+        };
+        let mut items = Vec::new();
+        let mut done = 0_i64;
+        let mut skipped = 0_i64;
+        for planned in products {
+            let has_skips = !planned.skips.is_empty();
+            done += i64::from(is_first_pass);
+            // The first pass has counted all products of the second one as skipped.
+            skipped += i64::from(has_skips) - i64::from(!is_first_pass);
+            if has_skips || !is_first_pass {
+                items.push((
+                    planned.product_id,
+                    planned.is_refused(),
+                    has_skips.then(|| json(&planned.skips)),
+                ));
+            }
+        }
+        let advance = ADVANCE
+            .query(&self.store)
+            .bind(run.action.id)
+            .bind(run.phase.clone())
+            .bind(run.next_id)
+            .bind(phase.to_owned())
+            .bind(next_id)
+            .bind(done)
+            .bind(skipped);
+        if advance.run_in(tx, |_| Ok(())).await?.is_empty() {
+            return Err(StoreError::Conflict(
+                "another server has continued the action".into(),
+            ));
+        }
+        if !items.is_empty() {
+            let put = PUT_ITEMS
+                .query(&self.store)
+                .bind(run.action.id)
+                .bind(json(&items));
+            put.run_in(tx, |_| Ok(())).await?;
+        }
+        Ok(Run {
+            phase: phase.to_owned(),
+            next_id,
+            ..run.clone()
+        })
+    }
+}
+
+pub(super) fn read_task(row: &Row<'_>) -> Result<Option<Task>, StoreError> {
+    let text: Option<String> = row.get("task")?;
+    Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
+}
+
+fn read_run(row: &Row<'_>) -> Result<Option<Run>, StoreError> {
+    let Some(task) = read_task(row)? else {
+        return Ok(None);
+    };
+    Ok(Some(Run {
+        action: read_action(row)?,
+        task,
+        phase: row.get("phase")?,
+        next_id: row.get("next_id")?,
+    }))
+}

@@ -1,0 +1,167 @@
+//! Reverts recorded values, without I/O.
+//!
+//! Suppose that an action has changed a price from 660 to 10. If the price is still 10, it becomes 660 again. If it is 660, someone has
+//! already corrected it, so a repeated undo does nothing. Any other price is a later decision, which is kept and reported.
+
+use std::collections::HashSet;
+use std::mem::take;
+
+use stanchion_kernel::{Uuid, json};
+
+use super::diff::{
+    Diff, IMAGES, VARIANT, Values, category_values, comparable, flatten, unflatten, value_of,
+};
+use super::reads::Recorded;
+use super::{CategoryStep, ChangeKind, FieldDiff, Planned, SkipReason, Step};
+use crate::{CatalogError, Category, ProductFields, ProductInput, VariantFields, VariantInput};
+
+/// Two forms of one text, which must not be reverted separately.
+const DESCRIPTIONS: [&str; 2] = ["description", "description_html"];
+
+/// Returns a deleted product as it was.
+pub(super) fn restore(id: Uuid, diff: &Diff) -> Result<ProductInput, CatalogError> {
+    let mut values = Values::new();
+    let mut variants = Vec::new();
+    for field in &diff.fields {
+        if let Some(variant) = field.variant_id {
+            variants.push(removed_variant(variant, field, diff)?);
+        } else {
+            values.insert(field.field.clone(), field.before.clone());
+        }
+    }
+    let fields = ProductFields {
+        origin: diff.origin(id),
+        ..unflatten(values)?
+    };
+    Ok(ProductInput {
+        fields,
+        variants,
+        currency: None,
+    })
+}
+
+/// Reverts one update of a product. The variants with `stocked` SKUs are not removed.
+pub(super) fn revert_product(
+    input: &mut ProductInput,
+    diff: &Diff,
+    stocked: &HashSet<String>,
+    planned: &mut Planned,
+) -> Result<(), CatalogError> {
+    for fields in diff
+        .fields
+        .chunk_by(|one, next| one.variant_id == next.variant_id)
+    {
+        let first = &fields[0];
+        let Some(id) = first.variant_id else {
+            let values = revert(flatten(&input.fields), fields, planned);
+            input.fields = ProductFields {
+                origin: take(&mut input.fields.origin),
+                ..unflatten(values)?
+            };
+            continue;
+        };
+        let variants = &mut input.variants;
+        let is_whole = first.field == VARIANT;
+        let was_added = is_whole && first.before.is_null();
+        let was_removed = is_whole && first.after.is_null();
+        match variants.iter().position(|variant| variant.id == Some(id)) {
+            None if was_added => {}
+            None if was_removed => variants.push(removed_variant(id, first, diff)?),
+            None => {
+                for field in fields {
+                    planned.skip_field(SkipReason::Missing, field);
+                }
+            }
+            Some(_) if was_removed => {}
+            Some(at) if was_added => {
+                let added: VariantFields = json::from_value(&first.after)?;
+                if comparable(&added) != comparable(&variants[at].fields) {
+                    planned.skip_field(SkipReason::Changed, first);
+                } else if stocked.contains(&added.sku) {
+                    planned.skip_field(SkipReason::HasStock, first);
+                } else {
+                    variants.remove(at);
+                }
+            }
+            Some(at) => {
+                let variant = &mut variants[at];
+                let values = revert(flatten(&variant.fields), fields, planned);
+                variant.fields = VariantFields {
+                    origin: take(&mut variant.fields.origin),
+                    ..unflatten(values)?
+                };
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Plans the undo of a category's change.
+pub(super) fn revert_category(
+    key: &str,
+    current: Option<&Category>,
+    change: &Recorded,
+    planned: &mut Planned,
+) {
+    let values = category_values(current);
+    let kind = change.subject.kind;
+    if kind == ChangeKind::Updated && current.is_none() {
+        return planned.skip(SkipReason::Missing);
+    }
+    let wanted = revert(values.clone(), &change.diff.fields, planned);
+    let is_blocked = match kind {
+        ChangeKind::Created | ChangeKind::Restored => {
+            !wanted.is_empty() || !planned.skips.is_empty()
+        }
+        ChangeKind::Deleted => current.is_some() && wanted != values,
+        ChangeKind::Updated => false,
+    };
+    if is_blocked {
+        planned.skip(SkipReason::Changed);
+    } else if wanted != values {
+        planned.step = Some(Step::Category(Box::new(CategoryStep {
+            key: key.to_owned(),
+            current: current.cloned(),
+            wanted,
+        })));
+    }
+}
+
+fn revert(mut values: Values, fields: &[FieldDiff], planned: &mut Planned) -> Values {
+    let is_description = |diff: &FieldDiff| DESCRIPTIONS.contains(&diff.field.as_str());
+    let keeps_description = fields
+        .iter()
+        .any(|diff| is_description(diff) && has_changed(&values, diff));
+    for diff in fields {
+        if diff.field == IMAGES {
+            planned.skip_field(SkipReason::Irreversible, diff);
+        } else if has_changed(&values, diff) || (keeps_description && is_description(diff)) {
+            planned.skip_field(SkipReason::Changed, diff);
+        } else if diff.before.is_null() {
+            values.remove(&diff.field);
+        } else {
+            values.insert(diff.field.clone(), diff.before.clone());
+        }
+    }
+    values
+}
+
+fn has_changed(values: &Values, diff: &FieldDiff) -> bool {
+    let value = value_of(values, &diff.field);
+    *value != diff.after && *value != diff.before
+}
+
+fn removed_variant(
+    id: Uuid,
+    removal: &FieldDiff,
+    diff: &Diff,
+) -> Result<VariantInput, CatalogError> {
+    let fields = VariantFields {
+        origin: diff.origin(id),
+        ..json::from_value(&removal.before)?
+    };
+    Ok(VariantInput {
+        id: Some(id),
+        ..VariantInput::new(fields, "")
+    })
+}
