@@ -49,12 +49,13 @@ const READ_ONLY: [&str; 7] = [
     "breadcrumbs",
 ];
 /// The same for a variant, apart from its `id`, `version` and `price`.
-const READ_ONLY_OF_VARIANT: [&str; 5] = [
+const READ_ONLY_OF_VARIANT: [&str; 6] = [
     "product_id",
     "product",
     "image",
     "availability",
     "locations",
+    "lowest_prior_price",
 ];
 
 type Object = Map<String, Value>;

@@ -165,6 +165,7 @@ fn lookups() -> Vec<Case> {
         (&prices::LOCK_DUE, vec![], "variants_by_price_change"),
         (&prices::REPRICE, vec![], "variants_by_product"),
         (&prices::history::FORMER, vec![], "variant_id"),
+        (&prices::prior::PERIODS, vec![], "variant_id"),
         (&popularity::SET, vec![], "products"),
         (&popularity::PRUNE, vec![], "product_id"),
         (&popularity::RECENT, vec![], "product_id"),

@@ -5,6 +5,7 @@
 //! change. Nothing is scheduled in memory, so a boundary that passes during downtime, or after a backup was taken, is not missed.
 
 pub(crate) mod history;
+pub(crate) mod prior;
 
 use futures_util::future::BoxFuture;
 use stanchion_kernel::{Timestamp, Uuid};
@@ -12,6 +13,7 @@ use stanchion_store::StoreError;
 use stanchion_store::query::{Query, Row};
 
 pub use history::{PriceChange, PriceHistory};
+pub use prior::PriorPrices;
 
 use crate::model::currency;
 use crate::row::read_id;

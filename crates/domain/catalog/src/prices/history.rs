@@ -24,7 +24,7 @@ static PRESENT: Sql = Sql::new(
 pub(crate) static FORMER: Sql = Sql::new("variant_former_prices", include_str!("former.sql"));
 /// Number of former periods that a page reads. Each has at most three changes.
 const PERIODS: u16 = 100;
-const TICK: Duration = Duration::from_micros(1);
+pub(super) const TICK: Duration = Duration::from_micros(1);
 
 /// A page of a variant's price history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
@@ -47,10 +47,10 @@ pub struct PriceChange {
 }
 
 /// The time between two edits of a variant's prices. It begins where the previous one ends.
-struct Period {
-    regular_price: i64,
-    sale: Option<Sale>,
-    until: Timestamp,
+pub(super) struct Period {
+    pub(super) regular_price: i64,
+    pub(super) sale: Option<Sale>,
+    pub(super) until: Timestamp,
 }
 
 /// A variant's present prices.
@@ -121,7 +121,7 @@ impl Present {
 }
 
 impl Period {
-    fn read(row: &Row<'_>) -> Result<Self, StoreError> {
+    pub(super) fn read(row: &Row<'_>) -> Result<Self, StoreError> {
         Ok(Self {
             regular_price: row.get("regular_price")?,
             sale: read_sale(row)?,
@@ -129,7 +129,7 @@ impl Period {
         })
     }
 
-    fn amount_at(&self, time: Timestamp) -> i64 {
+    pub(super) fn amount_at(&self, time: Timestamp) -> i64 {
         amount_at(self.regular_price, self.sale, time)
     }
 }

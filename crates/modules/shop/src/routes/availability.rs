@@ -5,7 +5,9 @@ use axum::extract::State;
 use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
-use stanchion_catalog::{FoundVariant, Image, OptionValues, Price, ProductLink, normalize_sku};
+use stanchion_catalog::{
+    FoundVariant, Image, Money, OptionValues, Price, PriorPrices, ProductLink, normalize_sku,
+};
 use stanchion_kernel::Uuid;
 use stanchion_stock::{Line, MAX_QUANTITY};
 use stanchion_web::auth::{Caller, Scope, forbidden};
@@ -47,6 +49,10 @@ struct Offer {
     #[schema(value_type = std::collections::BTreeMap<String, String>, example = json!({"Size": "M"}))]
     options: OptionValues,
     price: Price,
+    /// With `details=true`: the lowest price of the 30 days before the sale began. It is missing if the variant is too new to know.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    lowest_prior_price: Option<Money>,
     availability: Availability,
     /// With `quantity`: whether a new cart could reserve that many now, including backorders.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -72,7 +78,7 @@ pub(crate) struct AvailabilityQuery {
     #[serde(default)]
     #[param(max_items = 100)]
     quantity: Vec<i64>,
-    /// Whether to include each item's `image`, for a cart page
+    /// Whether to include each item's `image` and `lowest_prior_price`, for a cart page
     #[serde(default)]
     details: bool,
 }
@@ -127,6 +133,12 @@ pub(crate) async fn get_availability(
         .unzip();
     let update = catalog.update_prices(variants.iter_mut().map(|found| &mut found.variant));
     update.await.map_err(to_problem)?;
+    let prior = if query.details {
+        let all = variants.iter().map(|found| &found.variant).collect();
+        catalog.prior_prices(all).await?
+    } else {
+        PriorPrices::new()
+    };
     let skus = variants
         .iter()
         .map(|found| found.variant.fields.sku.clone());
@@ -152,6 +164,7 @@ pub(crate) async fn get_availability(
                 product: found.product,
                 options: found.variant.fields.options,
                 price: found.variant.price,
+                lowest_prior_price: prior.get(&found.variant.id).cloned(),
                 image: found.image,
             }
         });
