@@ -2,6 +2,7 @@
 
 mod categories;
 mod fields;
+mod history;
 mod images;
 mod lists;
 mod prices;
@@ -73,6 +74,10 @@ macro_rules! conformance_cases {
             variants::a_disabled_variant_is_not_public,
             variants::variants_are_found_by_id_sku_and_barcode,
             fields::every_changed_field_is_stored_with_a_new_version,
+            history::a_change_is_recorded_only_with_its_write,
+            history::a_run_moves_from_each_position_once,
+            history::actions_expire_after_90_days,
+            history::a_deleted_product_keeps_its_images_for_as_long_as_it_can_be_restored,
             prices::the_database_and_the_model_agree_on_the_price,
             prices::a_sale_starts_and_ends_once_and_keeps_preconditions_valid,
             prices::a_sale_of_several_variants_makes_one_revision,

@@ -101,6 +101,10 @@ fn valid_body(route: &str) -> (&'static str, serde_json::Value) {
             json!({"from": "a", "to": "b", "quantity": 1}),
         ),
         "PUT /v1/search/synonyms" => ("application/json", json!({"groups": []})),
+        "POST /v1/actions" | "POST /v1/actions/preview" => (
+            "application/json",
+            json!({"operation": {"type": "end_sale"}}),
+        ),
         "PUT /v1/shop" => ("application/json", json!({"currency": "EUR"})),
         "PUT /v1/stock-settings" => ("application/json", json!({"low_stock": 1})),
         "PUT /v1/locations/{code}" => ("application/json", json!({"name": "A"})),
@@ -122,7 +126,7 @@ async fn read_only_rejects_every_write_of_the_shop() {
     let writes: Vec<_> = writes
         .filter(|route| route.access.scope().is_some_and(is_of_shop))
         .collect();
-    assert_eq!(writes.len(), 31);
+    assert_eq!(writes.len(), 33);
     for (route, has_key) in writes
         .iter()
         .flat_map(|route| [(route, false), (route, true)])

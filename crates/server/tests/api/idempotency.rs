@@ -7,12 +7,13 @@ use stanchion_web::auth::Scope;
 use crate::world::{Fetch as _, Pending as _, World, problem, product};
 
 /// Writes that even a late repeat cannot harm.
-const REPEATABLE: [&str; 5] = [
+const REPEATABLE: [&str; 6] = [
     "cancel_job",
     "complete_job",
     "complete_jobs",
     "discard_job",
     "extend_job_lease",
+    "preview_action",
 ];
 
 /// Returns a body with which an operation that declares the header gets as far as reading it.
@@ -21,6 +22,7 @@ fn valid_body(operation: &str) -> Value {
     let job = json!({"queue": "a", "kind": "a"});
     match operation {
         "create_product" => product("a", "active"),
+        "start_action" => json!({"operation": {"type": "end_sale"}}),
         "enqueue_job" => job,
         "enqueue_jobs" => json!({"jobs": [job]}),
         "check_limits" => json!({"limit": "a", "key": "a", "postpaid": true}),

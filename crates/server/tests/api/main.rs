@@ -36,6 +36,7 @@ mod documents;
 mod filters;
 mod grpc;
 mod guard;
+mod history;
 mod http2;
 mod idempotency;
 mod jobs;

@@ -164,9 +164,9 @@ async fn main_routes_need_few_statements_and_no_planning() {
     shop.expect(2, |n| get(format!("/v1/availability?sku=S-{n}&sku=S-9000")))
         .await;
 
-    // BEGIN, the lock timeout, the locks, the owners of the slug and the SKU, the product, the variant, the change feed, the
-    // idempotency key, COMMIT.
-    shop.expect(9, |n| {
+    // BEGIN, the lock timeout, the locks, the owners of the slug and the SKU, the product, the variant, the history, the change
+    // feed, the idempotency key, COMMIT.
+    shop.expect(10, |n| {
         (
             Method::POST,
             "/v1/products".into(),
@@ -174,12 +174,12 @@ async fn main_routes_need_few_statements_and_no_planning() {
         )
     })
     .await;
-    // The read, BEGIN, the lock timeout, the locks, the product's version, the variant, the change feed, COMMIT.
+    // The read, BEGIN, the lock timeout, the locks, the product's version, the variant, the history, the change feed, COMMIT.
     let reprice = |path: String| (Method::PATCH, path, json!({"regular_price": 200}));
-    shop.expect(8, |n| reprice(format!("/v1/products/{}", id(n + 200))))
+    shop.expect(9, |n| reprice(format!("/v1/products/{}", id(n + 200))))
         .await;
     // The variant's product is looked up first.
-    shop.expect(9, |n| reprice(format!("/v1/variants/{}", id(n + 300))))
+    shop.expect(10, |n| reprice(format!("/v1/variants/{}", id(n + 300))))
         .await;
 
     // The idempotency key, the statuses, BEGIN, the locks, the write, COMMIT.

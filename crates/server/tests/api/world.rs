@@ -18,7 +18,7 @@ use stanchion_limiter::Limiter;
 use stanchion_limiter::backend::{Memory, MemoryConfig, Shadow};
 use stanchion_limiter::registry::Registry;
 use stanchion_limits_api::BackendWord;
-use stanchion_shop::{CacheSection, CatalogCache};
+use stanchion_shop::{CacheSection, CatalogCache, Products};
 use stanchion_stock::Stock;
 use stanchion_store::{Store, StoreConfig};
 use stanchion_testkit::{
@@ -133,6 +133,7 @@ pub(crate) struct World {
     pub(crate) client: reqwest::Client,
     pub(crate) store: Store,
     pub(crate) catalog: Catalog,
+    pub(crate) products: Products,
     pub(crate) keys: Keys,
     pub(crate) stock: Stock,
     pub(crate) job_store: Arc<dyn JobStore>,
@@ -205,6 +206,7 @@ impl World {
             address,
             client: client().build().unwrap(),
             store,
+            products: modules.shop.products.clone(),
             catalog: modules.shop.products.catalog().clone(),
             keys: modules.ops.auth.keys().clone(),
             stock: modules.shop.products.stock().clone(),

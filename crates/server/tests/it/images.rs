@@ -161,7 +161,7 @@ async fn images_can_be_stored_on_azure() {
 
 #[tokio::test]
 async fn only_files_that_no_other_product_uses_are_deleted_with_a_product() {
-    let client = ImagesClient::open().await;
+    let mut client = ImagesClient::open().await;
     let kept = client.product("A-1").await;
     let deleted = client.product("A-2").await;
     let bytes = lamp(2);
@@ -180,6 +180,7 @@ async fn only_files_that_no_other_product_uses_are_deleted_with_a_product() {
         "two originals with six renditions each"
     );
     client.delete(&format!("/v1/products/{deleted}")).await;
+    client.expire_deleted_products().await;
     client.wait_for_files(7).await;
     client.is_gone(&format!("/v1/images/{}", images[1])).await;
     for rendition in ready["renditions"].as_array().expect("renditions") {

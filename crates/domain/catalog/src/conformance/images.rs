@@ -45,7 +45,7 @@ pub(super) async fn add(subject: &Subject, n: u8, product: Uuid) -> Product {
     .await
 }
 
-async fn settle(subject: &Subject, n: u8, product: Uuid, state: ImageState) -> Product {
+pub(super) async fn settle(subject: &Subject, n: u8, product: Uuid, state: ImageState) -> Product {
     change(subject, product, |locked| {
         locked.get_mut(id(n)).expect("an image").state = state;
     })

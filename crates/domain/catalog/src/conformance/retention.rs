@@ -16,7 +16,7 @@ const ROWS: &str = "SELECT id FROM stanchion_catalog.products WHERE id = $1
     UNION ALL SELECT product_id FROM stanchion_catalog.image_lists WHERE product_id = $1
     UNION ALL SELECT product_id FROM stanchion_catalog.views WHERE product_id = $1";
 
-async fn delete_days_ago(subject: &Subject, id: Uuid, days: u64) {
+pub(super) async fn delete_days_ago(subject: &Subject, id: Uuid, days: u64) {
     subject.delete(id).await;
     let age = Duration::from_hours(24 * days);
     let query = Query::new("backdate", BACKDATE).bind(id).bind_duration(age);

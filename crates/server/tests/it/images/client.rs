@@ -82,6 +82,17 @@ impl ImagesClient {
         copied.expect("a copy");
     }
 
+    /// Ends the time in which deleted products can be restored. The server looks for those when it starts, and then every hour.
+    pub(super) async fn expire_deleted_products(&mut self) {
+        let database = rusqlite::Connection::open(self.directory.path().join("shop.db"));
+        let expire = "UPDATE stanchion_catalog_products SET deleted_at_us = 0 WHERE deleted_at_us IS NOT NULL";
+        database
+            .expect("a database")
+            .execute(expire, [])
+            .expect(expire);
+        self.restart().await;
+    }
+
     /// Starts the server again in the same directory.
     pub(super) async fn restart(&mut self) {
         let key = self.key.clone();

@@ -56,7 +56,6 @@ pub(crate) async fn start_action(
     input: Strict<ActionInput>,
 ) -> Result<Response, Problem> {
     let key = idempotency::key(&caller, "POST /v1/actions", None, &headers, &input.bytes)?;
-    shop.products.check_writable()?;
     let selection = select(&shop, &caller, input.value).await?;
     let response = idempotency::once(&shop.host, key, async |tx| {
         let action = start(&shop, tx, &caller, &selection).await?;
@@ -69,6 +68,7 @@ pub(crate) async fn start_action(
 }
 
 async fn select(shop: &Shop, caller: &Caller, input: ActionInput) -> Result<Selection, ShopError> {
+    shop.products.check_writable()?;
     let can_write_off = WriteOff::of(caller) == WriteOff::Allowed;
     Ok(shop.products.catalog().select(input, can_write_off).await?)
 }

@@ -1,0 +1,504 @@
+//! The history, bulk changes and undo. These servers run no actions in the background, so each test decides when one continues.
+
+use std::time::Duration;
+
+use reqwest::{Method, RequestBuilder, StatusCode};
+use serde_json::{Value, json};
+use stanchion_store::query::Query;
+use stanchion_web::auth::Scope;
+
+use crate::world::{Fetch as _, FromWorld, Pending as _, World, each, id_of, merged, product};
+
+on_both_databases! {
+    each_write_is_recorded_with_its_author_and_its_values
+    an_undo_keeps_later_changes_and_can_be_undone
+    a_bulk_change_reaches_each_product_once
+    a_bulk_change_skips_what_its_preview_did_not_show
+    each_operation_is_applied_and_undone
+    an_import_is_one_action_and_its_undo_touches_no_quantity
+    deleted_products_are_restored_unless_their_skus_are_in_use
+    changes_of_variants_and_categories_are_undone
+    invalid_actions_are_rejected
+    a_sale_shows_the_lowest_prior_price_if_it_is_known
+}
+
+struct Shop {
+    world: World,
+    key: String,
+}
+
+impl FromWorld for Shop {
+    async fn from_world(world: World) -> Self {
+        let key = world.key(&Scope::ALL).await;
+        Self { world, key }
+    }
+}
+
+impl Shop {
+    fn request(&self, method: Method, path: &str) -> RequestBuilder {
+        self.world.overwrite(method, path).bearer_auth(&self.key)
+    }
+
+    fn post(&self, path: &str, body: &Value) -> RequestBuilder {
+        self.request(Method::POST, path).json(body)
+    }
+
+    async fn get(&self, path: &str) -> Value {
+        self.request(Method::GET, path).fetch().ok().await
+    }
+
+    async fn patch(&self, path: &str, body: Value) {
+        self.request(Method::PATCH, path)
+            .json(&body)
+            .fetch()
+            .ok()
+            .await;
+    }
+
+    /// Creates a product for 49.99 whose slug is its SKU, and returns its id.
+    async fn create(&self, sku: &str, fields: Value) -> Value {
+        let mut body = merged(product(sku, "active"), &fields);
+        body["slug"] = json!(sku);
+        self.post("/v1/products", &body).fetch().created().await["id"].clone()
+    }
+
+    async fn import(&self, file: &str) {
+        let request = self.request(Method::POST, "/v1/catalog/import?currency=EUR");
+        let report = request.body(file.to_owned()).read_text().await;
+        assert!(report.contains(r#""failed":0"#), "{report}");
+    }
+
+    /// Lists a value of each variant, by SKU.
+    async fn variants(&self, pointer: &str) -> Value {
+        each(&self.get("/v1/variants?limit=200").await["items"], pointer)
+    }
+
+    async fn last_action(&self) -> Value {
+        self.get("/v1/actions").await["items"][0].clone()
+    }
+
+    async fn finish(&self) {
+        while self.world.products.continue_actions().await {}
+    }
+
+    /// Runs an action to its end, and returns it with its `skips`.
+    async fn run(&self, body: Value) -> Value {
+        let started = self
+            .post("/v1/actions", &body)
+            .fetch()
+            .expect_json(StatusCode::ACCEPTED)
+            .await;
+        self.finish().await;
+        let path = format!("/v1/actions/{}", id_of(&started));
+        let mut action = self.get(&path).await;
+        assert_eq!(action["progress"]["finished"], true, "{action}");
+        action["skips"] = self.get(&format!("{path}/skipped")).await["items"].clone();
+        action
+    }
+
+    async fn undo(&self, action: &Value) -> Value {
+        self.run(undoing(action)).await
+    }
+}
+
+fn undoing(action: &Value) -> Value {
+    json!({"operation": {"type": "undo", "action_id": action["id"]}})
+}
+
+async fn each_write_is_recorded_with_its_author_and_its_values(shop: Shop) {
+    let id = shop.create("a", json!({"stock": {"on_hand": 3}})).await;
+    let author = format!("key:{}", id_of(&shop.get("/v1/keys/current").await));
+    let variant = shop.get("/v1/products/a").await["variants"][0].clone();
+    for _ in 0..2 {
+        shop.patch(
+            &format!("/v1/variants/{}", id_of(&variant)),
+            json!({"cost": 700}),
+        )
+        .await;
+    }
+    shop.patch("/v1/products/a", json!({"slug": null})).await;
+    shop.post("/v1/stock/a/adjustments", &json!({"delta": 1}))
+        .fetch()
+        .ok()
+        .await;
+    let path = format!("/v1/products/{}", id.as_str().unwrap());
+    assert_eq!(shop.request(Method::DELETE, &path).status().await, 204);
+
+    let page = shop.get(&format!("{path}/history?limit=3")).await;
+    let items = &page["items"];
+    assert_eq!(
+        each(items, "/kind"),
+        json!(["deleted", "updated", "updated"])
+    );
+    assert_eq!(each(items, "/author_id"), json!([author, author, author]));
+    assert_eq!(
+        items[1]["fields"],
+        json!([{"field": "slug", "before": "a", "after": "lamp-a"}])
+    );
+    assert_eq!(
+        items[2]["fields"],
+        json!([{"field": "cost", "variant_id": variant["id"], "sku": "a", "before": null, "after": 700}])
+    );
+    let cursor = page["next_cursor"].as_str().unwrap();
+    let rest = shop.get(&format!("{path}/history?cursor={cursor}")).await;
+    assert_eq!(each(&rest["items"], "/kind"), json!(["created"]));
+    assert_eq!(rest["next_cursor"], Value::Null);
+
+    for (filter, count) in [
+        (&*format!("author={author}"), 4),
+        ("author=%00", 0),
+        ("hide_edits=true", 0),
+    ] {
+        let page = shop.get(&format!("/v1/actions?{filter}")).await;
+        assert_eq!(page["items"].as_array().unwrap().len(), count, "{filter}");
+    }
+    let ledger = shop.get("/v1/stock/a/movements").await;
+    let movements = ledger["items"].as_array().unwrap();
+    assert!(movements.len() >= 3, "{ledger}");
+    assert!(
+        movements
+            .iter()
+            .all(|movement| movement["author_id"] == author),
+        "{ledger}"
+    );
+    let reader = shop.world.key(&[Scope::CatalogRead]).await;
+    assert_eq!(
+        shop.world
+            .get_as(&reader, &format!("{path}/history"))
+            .status()
+            .await,
+        403
+    );
+}
+
+async fn an_undo_keeps_later_changes_and_can_be_undone(shop: Shop) {
+    shop.create("a", json!({})).await;
+    let path = "/v1/products/a";
+    shop.patch(
+        path,
+        json!({"name": "Wrong", "regular_price": 1, "attributes": {"color": "red"}}),
+    )
+    .await;
+    let mistake = shop.last_action().await;
+    shop.patch(path, json!({"attributes": {"watts": 9}})).await;
+    // Like a server of release 0.1, this leaves no history.
+    let reprice = Query::new(
+        "reprice",
+        "UPDATE stanchion_catalog.variants SET regular_price = 2",
+    );
+    reprice.execute(&shop.world.store).await.unwrap();
+
+    let preview = shop
+        .post("/v1/actions/preview", &undoing(&mistake))
+        .fetch()
+        .ok()
+        .await;
+    let undo = shop.undo(&mistake).await;
+    assert_eq!(undo["skips"], preview["skips"]);
+    assert_eq!(each(&undo["skips"], "/field"), json!(["regular_price"]));
+    let changes = shop
+        .get(&format!("/v1/actions/{}/changes", id_of(&undo)))
+        .await;
+    assert_eq!(
+        each(&changes["items"], "/fields"),
+        each(&preview["changes"], "/fields")
+    );
+    let page = shop.get(path).await;
+    assert_eq!(page["name"], "Lamp a");
+    assert_eq!(page["attributes"], json!({"color": "moss", "watts": 9}));
+    assert_eq!(page["variants"][0]["regular_price"], 2);
+
+    assert_eq!(shop.undo(&mistake).await["change_count"], 0);
+    shop.undo(&undo).await;
+    assert_eq!(shop.get(path).await["name"], "Wrong");
+}
+
+async fn a_bulk_change_reaches_each_product_once(shop: Shop) {
+    let rows: Vec<_> = (0..150)
+        .map(|n| format!("S-{n},Lamp {n},10.00\n"))
+        .collect();
+    shop.import(&format!("sku,name,price\n{}", rows.concat()))
+        .await;
+    let ids = shop.variants("/product_id").await;
+    let body = json!({"operation": {"type": "add_to_price", "amount": 1}, "product_ids": ids});
+    let start = || {
+        shop.post("/v1/actions", &body)
+            .header("idempotency-key", "1")
+            .fetch()
+            .expect_json(StatusCode::ACCEPTED)
+    };
+    let action = start().await;
+    assert!(shop.world.products.continue_actions().await);
+    assert_eq!(
+        shop.last_action().await["progress"],
+        json!({"total": 150, "done": 100, "skipped": 0, "finished": false})
+    );
+    shop.post("/v1/actions", &undoing(&action))
+        .fetch()
+        .refused(409, "action-running")
+        .await;
+    assert_eq!(start().await, action);
+
+    tokio::join!(shop.finish(), shop.finish());
+    assert_eq!(
+        shop.variants("/regular_price").await,
+        json!(vec![1001; 150])
+    );
+    assert_eq!(shop.undo(&action).await["change_count"], 150);
+    assert_eq!(
+        shop.variants("/regular_price").await,
+        json!(vec![1000; 150])
+    );
+}
+
+async fn a_bulk_change_skips_what_its_preview_did_not_show(shop: Shop) {
+    let mut ids = Vec::new();
+    for (sku, price) in [("a", 66_000), ("b", 66_000), ("c", 5)] {
+        ids.push(shop.create(sku, json!({"regular_price": price})).await);
+    }
+    let mut body =
+        json!({"operation": {"type": "add_to_price", "amount": -65_000}, "product_ids": ids});
+    let preview = shop.post("/v1/actions/preview", &body).fetch().ok().await;
+    assert_eq!(preview["changed"], 2);
+    assert_eq!(preview["warnings"][0]["count"], 2);
+    assert_eq!(preview["warnings"][0]["example"], "a: 660.00 to 10.00");
+    shop.patch("/v1/products/a", json!({"name": "Unrelated"}))
+        .await;
+    shop.patch("/v1/products/b", json!({"regular_price": 70_000}))
+        .await;
+
+    body["unchanged_since"] = preview["previewed_at"].clone();
+    let action = shop.run(body).await;
+    assert_eq!(
+        each(&action["skips"], "/reason"),
+        json!(["changed", "refused"])
+    );
+    assert_eq!(action["progress"]["skipped"], 2);
+    assert_eq!(
+        shop.variants("/regular_price").await,
+        json!([1000, 70_000, 5])
+    );
+}
+
+async fn each_operation_is_applied_and_undone(shop: Shop) {
+    let id = shop.create("a", json!({"sale": {"price": 4000}})).await;
+    let original = shop.get("/v1/products/a").await;
+    let regular = "/variants/0/regular_price";
+    let paid = "/variants/0/price/amount";
+    for (operation, pointer, expected) in [
+        (json!({"type": "set_price", "amount": 7}), regular, json!(7)),
+        (
+            json!({"type": "scale_price", "basis_points": -5000}),
+            regular,
+            json!(2500),
+        ),
+        (
+            json!({"type": "start_sale", "basis_points": 2000}),
+            paid,
+            json!(3999),
+        ),
+        (json!({"type": "end_sale"}), paid, json!(4999)),
+        (
+            json!({"type": "set_status", "status": "draft"}),
+            "/status",
+            json!("draft"),
+        ),
+        (
+            json!({"type": "add_category", "category": "new"}),
+            "/categories",
+            json!(["lamps", "new"]),
+        ),
+        (
+            json!({"type": "set_main_category", "category": "new"}),
+            "/categories",
+            json!(["new"]),
+        ),
+    ] {
+        let action = shop
+            .run(json!({"operation": operation, "product_ids": [id]}))
+            .await;
+        let changed = shop.get("/v1/products/a").await;
+        assert_eq!(changed.pointer(pointer), Some(&expected), "{operation}");
+        shop.undo(&action).await;
+        let reverted = shop.get("/v1/products/a").await;
+        assert_eq!(
+            reverted.pointer(pointer),
+            original.pointer(pointer),
+            "{operation}"
+        );
+    }
+}
+
+async fn an_import_is_one_action_and_its_undo_touches_no_quantity(shop: Shop) {
+    shop.create("a", json!({})).await;
+    let file = "sku,name,price\na,Lamp,1.00\nb,Stocked,2.00\nc,Edited,3.00\nd,Untouched,4.00";
+    shop.import(file).await;
+    let import = shop.last_action().await;
+    assert_eq!(import["kind"], "import");
+    assert_eq!(import["change_count"], 4);
+    shop.import(file).await;
+    assert_eq!(shop.last_action().await, import);
+
+    shop.post("/v1/stock/b/adjustments", &json!({"delta": 5}))
+        .fetch()
+        .ok()
+        .await;
+    shop.patch("/v1/products/edited", json!({"cost": 1})).await;
+    let undo = shop.undo(&import).await;
+    assert_eq!(
+        each(&undo["skips"], "/reason"),
+        json!(["has_stock", "changed"])
+    );
+    assert_eq!(
+        shop.variants("/regular_price").await,
+        json!([4999, 200, 300])
+    );
+    assert_eq!(shop.get("/v1/stock/b").await["on_hand"], 5);
+}
+
+async fn deleted_products_are_restored_unless_their_skus_are_in_use(shop: Shop) {
+    // The component comes first, so it can be deleted only in the second pass.
+    let ids = [
+        shop.create("a", json!({"stock": {"on_hand": 3}})).await,
+        shop.create("kit", json!({"components": [{"sku": "a", "quantity": 2}]}))
+            .await,
+        shop.create("taken", json!({})).await,
+    ];
+    let mut body = json!({"operation": {"type": "delete"}, "product_ids": [ids[0]]});
+    let editor = shop.world.key(&[Scope::CatalogWrite]).await;
+    let preview = shop
+        .world
+        .post_as(&editor, "/v1/actions/preview")
+        .json(&body)
+        .fetch()
+        .ok()
+        .await;
+    assert_eq!(each(&preview["skips"], "/reason"), json!(["has_stock"]));
+    body["product_ids"] = json!(ids);
+    let deletion = shop.run(body).await;
+    assert_eq!(deletion["progress"]["skipped"], 0);
+    assert_eq!(shop.variants("/sku").await, json!([]));
+    assert_eq!(shop.world.get("/v1/products/kit").status().await, 404);
+    shop.create("taken", json!({})).await;
+    shop.patch("/v1/products/taken", json!({"slug": "a"})).await;
+
+    let restore = shop.undo(&deletion).await;
+    assert_eq!(each(&restore["skips"], "/reason"), json!(["sku_taken"]));
+    assert_eq!(shop.get("/v1/products/lamp-a").await["id"], ids[0]);
+    assert_eq!(
+        shop.world.get("/v1/products/kit").fetch().ok().await["id"],
+        ids[1]
+    );
+    assert_eq!(shop.get("/v1/stock/a").await["on_hand"], 0);
+    shop.undo(&restore).await;
+    assert_eq!(shop.variants("/sku").await, json!(["taken"]));
+}
+
+async fn changes_of_variants_and_categories_are_undone(shop: Shop) {
+    shop.create("a", json!({"stock": {"on_hand": 3}})).await;
+    shop.patch(
+        "/v1/products/a",
+        json!({"variants": [{"sku": "b", "regular_price": 1}]}),
+    )
+    .await;
+    let ids = shop.variants("/id").await;
+    let variants = json!([{"id": ids[0], "sku": "renamed"}, {"sku": "c", "regular_price": 1}]);
+    shop.patch(
+        "/v1/products/a",
+        json!({"variants": variants, "remove_variants": [ids[1]]}),
+    )
+    .await;
+    shop.undo(&shop.last_action().await).await;
+    assert_eq!(shop.variants("/id").await, ids);
+    assert_eq!(shop.get("/v1/stock/a").await["on_hand"], 3);
+
+    let path = "/v1/categories/tents";
+    shop.request(Method::PUT, path)
+        .json(&json!({"name": "Tents"}))
+        .fetch()
+        .created()
+        .await;
+    let creation = shop.last_action().await;
+    shop.patch(path, json!({"seo_title": "Camping"})).await;
+    let edit = shop.last_action().await;
+    assert_eq!(shop.request(Method::DELETE, path).status().await, 204);
+    shop.undo(&shop.last_action().await).await;
+    assert_eq!(shop.get(path).await["seo_title"], "Camping");
+    assert_eq!(
+        each(&shop.undo(&creation).await["skips"], "/reason"),
+        json!(["changed"])
+    );
+    shop.undo(&edit).await;
+    shop.undo(&creation).await;
+    assert_eq!(shop.request(Method::GET, path).status().await, 404);
+}
+
+async fn invalid_actions_are_rejected(shop: Shop) {
+    let id = shop.create("a", json!({})).await;
+    for (operation, pointer) in [
+        (json!({"type": "set_price"}), "/operation/amount"),
+        (
+            json!({"type": "set_price", "amount": -1}),
+            "/operation/amount",
+        ),
+        (
+            json!({"type": "delete", "status": "draft"}),
+            "/operation/status",
+        ),
+        (
+            json!({"type": "start_sale", "basis_points": 0}),
+            "/operation/basis_points",
+        ),
+        (
+            json!({"type": "undo", "action_id": id}),
+            "/operation/action_id",
+        ),
+        (json!({"type": "delete"}), "/product_ids"),
+    ] {
+        shop.post("/v1/actions", &json!({"operation": operation}))
+            .fetch()
+            .invalid_at(pointer)
+            .await;
+    }
+    let body = json!({"operation": {"type": "end_sale"}, "product_ids": [id]});
+    for _ in 0..10 {
+        assert_eq!(shop.post("/v1/actions", &body).status().await, 202);
+    }
+    shop.post("/v1/actions", &body)
+        .fetch()
+        .refused(409, "action-running")
+        .await;
+    shop.finish().await;
+    shop.run(body).await;
+}
+
+async fn a_sale_shows_the_lowest_prior_price_if_it_is_known(shop: Shop) {
+    shop.create("a", json!({})).await;
+    let backdate = Query::new(
+        "backdate",
+        "UPDATE stanchion_catalog.variants SET created_at = now() - $1",
+    );
+    backdate
+        .bind_duration(Duration::from_hours(31 * 24))
+        .execute(&shop.world.store)
+        .await
+        .unwrap();
+    shop.create("new", json!({"sale": {"price": 3000}})).await;
+    shop.patch("/v1/products/a", json!({"regular_price": 9000}))
+        .await;
+    let amount = "/lowest_prior_price/amount";
+    assert_eq!(shop.variants(amount).await, json!([null, null]));
+    shop.patch("/v1/products/a", json!({"sale": {"price": 3000}}))
+        .await;
+    assert_eq!(shop.variants(amount).await, json!([4999, null]));
+
+    let offers = shop.get("/v1/availability?sku=a&details=true").await;
+    assert_eq!(each(&offers["items"], amount), json!([4999]));
+    let page = shop.world.get("/v1/products/a").fetch().ok().await;
+    assert_eq!(each(&page["variants"], amount), json!([4999]));
+    shop.request(Method::PUT, "/v1/products/a")
+        .json(&page)
+        .fetch()
+        .ok()
+        .await;
+}
