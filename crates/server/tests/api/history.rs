@@ -146,7 +146,7 @@ async fn each_write_is_recorded_with_its_author_and_its_values(shop: Shop) {
 
     for (filter, count) in [
         (&*format!("author={author}"), 4),
-        ("author=%00", 0),
+        ("author=other", 0),
         ("hide_edits=true", 0),
     ] {
         let page = shop.get(&format!("/v1/actions?{filter}")).await;

@@ -6,7 +6,8 @@ CREATE TABLE stanchion_catalog.actions (
     author_name text NOT NULL,
     created_at timestamptz NOT NULL
 );
-CREATE INDEX actions_by_author ON stanchion_catalog.actions (author_id, id);
+-- The condition hides the index from other statements. A plan for the empty table could use it to look up an id.
+CREATE INDEX actions_by_author ON stanchion_catalog.actions (author_id, id) WHERE author_id <> '';
 CREATE INDEX actions_without_edits ON stanchion_catalog.actions (id) WHERE kind <> 'edit';
 
 -- One row for each write of a product, however many variants it changes. Foreign keys would slow down imports.
@@ -23,7 +24,8 @@ CREATE TABLE stanchion_catalog.changes (
     diff text NOT NULL,
     PRIMARY KEY (action_id, product_id, version)
 );
-CREATE INDEX changes_by_product ON stanchion_catalog.changes (product_id, version);
+-- After a large import, a plan could search all of this index for one action's changes. The condition hides it from those statements.
+CREATE INDEX changes_by_product ON stanchion_catalog.changes (product_id, version) WHERE category IS NULL;
 
 -- The progress of a bulk change or an undo. Each transaction that writes its products also moves `next_id`.
 CREATE TABLE stanchion_catalog.runs (

@@ -6,7 +6,7 @@ CREATE TABLE stanchion_catalog_actions (
     author_name TEXT NOT NULL,
     created_at_us INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
-CREATE INDEX stanchion_catalog_actions_by_author ON stanchion_catalog_actions (author_id, id);
+CREATE INDEX stanchion_catalog_actions_by_author ON stanchion_catalog_actions (author_id, id) WHERE author_id <> '';
 CREATE INDEX stanchion_catalog_actions_without_edits ON stanchion_catalog_actions (id) WHERE kind <> 'edit';
 
 -- One row for each write of a product, however many variants it changes. Foreign keys would slow down imports.
@@ -23,7 +23,7 @@ CREATE TABLE stanchion_catalog_changes (
     diff TEXT NOT NULL,
     PRIMARY KEY (action_id, product_id, version)
 ) STRICT;
-CREATE INDEX stanchion_catalog_changes_by_product ON stanchion_catalog_changes (product_id, version);
+CREATE INDEX stanchion_catalog_changes_by_product ON stanchion_catalog_changes (product_id, version) WHERE category IS NULL;
 
 -- The progress of a bulk change or an undo. Each transaction that writes its products also moves `next_id`.
 CREATE TABLE stanchion_catalog_runs (

@@ -5,13 +5,14 @@ SELECT a.id, a.kind AS action_kind, a.author_id, a.author_name, a.created_at, r.
         SELECT 1 FROM stanchion_catalog.changes WHERE action_id = a.id ORDER BY product_id LIMIT 10000
     ) AS counted) AS change_count
 FROM stanchion_catalog.actions AS a
-LEFT JOIN stanchion_catalog.runs AS r ON r.action_id = a.id
+LEFT JOIN LATERAL (SELECT * FROM stanchion_catalog.runs WHERE action_id = a.id OFFSET 0) AS r ON true --? postgres
+LEFT JOIN stanchion_catalog.runs AS r ON r.action_id = a.id --? !postgres
 LEFT JOIN LATERAL (SELECT kind, product_id, category, name --? postgres
 LEFT JOIN stanchion_catalog.changes AS c ON c.rowid = (SELECT rowid --? !postgres
     FROM stanchion_catalog.changes WHERE action_id = a.id ORDER BY product_id, version LIMIT 1)
     AS c ON true --? postgres
 WHERE a.id = $1 --? one
 WHERE a.id < $1 --? !one
-    AND a.author_id = $3 --? author
+    AND a.author_id = $3 AND a.author_id <> '' --? author
     AND a.kind <> 'edit' --? without_edits
 ORDER BY a.id DESC LIMIT $2 --? !one

@@ -8,8 +8,9 @@ FROM (
         sum(octet_length(diff)) OVER (ORDER BY version DESC) - octet_length(diff) AS earlier_bytes --? !action
     FROM (
         SELECT * FROM stanchion_catalog.changes
-        WHERE action_id = $1 AND product_id {in ids $2} --? action
-        WHERE product_id = $1 AND version < $2 ORDER BY version DESC LIMIT $4 --? !action
+        -- Without the range, PostgreSQL could read all of the action's changes for each page.
+        WHERE action_id = $1 AND product_id {in ids $2} AND product_id BETWEEN $4 AND $5 --? action
+        WHERE product_id = $1 AND category IS NULL AND version < $2 ORDER BY version DESC LIMIT $4 --? !action
     ) AS page
 ) AS c
 -- The changes outlive their action by a day.

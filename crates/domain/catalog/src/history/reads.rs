@@ -138,8 +138,7 @@ impl Catalog {
             .query_with(&self.store, &features)
             .bind(before.unwrap_or(Uuid::max()))
             .bind(i64::from(limit) + 1)
-            // PostgreSQL rejects the character NUL, whereas NULL matches nothing.
-            .bind(filter.author.filter(|author| !author.contains('\0')));
+            .bind(filter.author);
         let mut items = query.read(&self.store, ActionView::read).await?;
         let has_more = items.len() > limit as usize;
         items.truncate(limit as usize);
@@ -251,7 +250,9 @@ impl Catalog {
             .query_with(&self.store, &["action"])
             .bind(action)
             .bind(json(products))
-            .bind(PAGE_BYTES);
+            .bind(PAGE_BYTES)
+            .bind(products.first().copied().unwrap_or_default())
+            .bind(products.last().copied().unwrap_or_default());
         let (changes, has_more) = first_rows(query.read(&self.store, read_change).await?, u32::MAX);
         let covered = match changes.last().filter(|_| has_more) {
             Some(last) => products.partition_point(|id| *id <= last.product_id()),

@@ -146,7 +146,7 @@ impl Stock {
     }
 }
 
-/// Returns the command that gives an order its units of these SKUs, if it waits for any. A damaged order is left to the audit.
+/// Returns the action that gives an order its units of these SKUs, if it waits for any. A damaged order is left to the audit.
 fn counting_action(order: Reservation, skus: &[String]) -> Option<Action> {
     let awaited = order.parts().filter(|part| part.awaits_uncounted(skus));
     let skus: Vec<_> = awaited.map(|part| part.sku.clone()).collect();
