@@ -70,6 +70,12 @@ const SCREENS = [
     load: () => import("./screens/inventory.js"),
   },
   {
+    name: "activity",
+    title: "Activity",
+    scopes: ["catalog:write"],
+    load: () => import("./screens/activity.js"),
+  },
+  {
     name: "jobs",
     title: "Jobs",
     scopes: ["jobs:read"],

@@ -63,6 +63,7 @@ const ICONS = {
   overview: "M1.5 8.5h3l2-5.5 3 10 2-4.5h3",
   catalog: "M2 2h7l5.5 5.5-7 7L2 9zM5.3 5.3h.1",
   inventory: "M8 1.5l6 3v7l-6 3-6-3v-7zM2 4.5l6 3 6-3M8 7.5v7",
+  activity: "M14 8A6 6 0 1 1 2 8a6 6 0 0 1 12 0M8 4.5V8l2.5 1.5",
   jobs: "M8 2l6.5 3L8 8 1.5 5zM1.5 8L8 11l6.5-3M1.5 11L8 14l6.5-3",
   webhooks: "M14 2L1.5 7l5 2.5 2.5 5zM14 2L6.5 9.5",
   limits: "M3 13a6.5 6.5 0 1 1 10 0M8 9.5l3-4",

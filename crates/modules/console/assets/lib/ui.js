@@ -308,7 +308,10 @@ export function paged(view, { load, render, every, paused, remember }) {
     trail = cursors;
     if (remember && !view.signal.aborted) history.replaceState(trail, "");
     await element.refresh();
-    if (element.getBoundingClientRect().top < 0) window.scrollTo(0, 0);
+    const { top } = element.getBoundingClientRect();
+    // A list that starts on the first screen is shown with its heading and filters.
+    const start = top + scrollY;
+    if (top < 0) window.scrollTo(0, start < innerHeight ? 0 : start);
   }
   /** A page of a bounded scan can be short or empty although more follow, so this looks a few pages further.
    * @param {AbortSignal} signal */

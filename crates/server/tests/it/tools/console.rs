@@ -119,6 +119,7 @@ journeys! {
     the_list_has_totals_unfolds_variants_and_keeps_its_position: on_empty_server("list"),
     prices_and_stock_are_edited_in_a_table_without_undoing_other_changes: on_empty_server("table"),
     a_selection_is_previewed_changed_once_exported_and_deleted: on_empty_server("bulk"),
+    the_history_names_who_changed_a_price_and_restores_a_product: on_empty_server("history"),
     the_catalog_is_edited_in_a_spreadsheet_with_a_preview: on_empty_server("spreadsheet"),
     a_suppliers_files_are_mapped_and_what_they_lack_is_withdrawn: on_empty_server("supplier"),
     a_category_is_ordered_and_a_product_moved: on_empty_server("categories"),

@@ -1,5 +1,5 @@
 // The page that shows and edits a product with its variants: `#/catalog/ID`, `#/catalog/new`, and a copy at `#/catalog/new?from=ID`.
-import { api, can } from "../../lib/api.js";
+import { api, can, Problem } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { plural } from "../../lib/format.js";
 import {
@@ -14,6 +14,7 @@ import { amountInput, integerInput } from "../../lib/numbers.js";
 import { href } from "../../lib/router.js";
 import { loadShop, shop } from "../../lib/shop.js";
 import { button, card, linkButton, page, time, toast } from "../../lib/ui.js";
+import { Tree } from "../categories/model.js";
 import { attributeEditor } from "./editor/attributes.js";
 import {
   entry,
@@ -31,6 +32,7 @@ import { optionsEditor } from "./editor/options.js";
 import { saver } from "./editor/save.js";
 import { hasQuantity, hasVariants, variantTable } from "./editor/variants.js";
 import { lastVisit } from "./frame.js";
+import { deletedProduct, historyCard } from "./history.js";
 import {
   deleteProduct,
   loadProduct,
@@ -39,6 +41,7 @@ import {
   statusBadge,
   STATUSES,
   unitsToWriteOff,
+  unlessMissing,
   variantName,
 } from "./product.js";
 import { dateInput, describeSale } from "./sale.js";
@@ -51,10 +54,14 @@ export async function editor(view, id) {
   const isEditable = can("catalog:write");
   const source = id ?? view.query.get("from");
   const [product, catalog] = await Promise.all([
-    source ? loadProduct(source, signal) : undefined,
+    source ? unlessMissing(loadProduct(source, signal)) : undefined,
     loadCatalog(signal),
     loadShop(signal),
   ]);
+  if (source && !product) {
+    if (!isEditable) throw new Problem(404, {});
+    return deletedProduct(view, source, catalog.tree);
+  }
   const draft = new Draft(product, { isCopy: !id && !!product });
   const { stored } = draft;
   const currency = shop.currency
@@ -119,7 +126,10 @@ export async function editor(view, id) {
           mediaCard(view, draft),
           pricingCard(draft, currency),
         ),
-        stack(organizationCard(draft, catalog.categories), inventory),
+        stack(
+          organizationCard(draft, [...catalog.tree.byKey.keys()]),
+          inventory,
+        ),
       ),
     ),
     (isEditable || hasVariants(draft)) &&
@@ -187,6 +197,7 @@ export async function editor(view, id) {
       ],
     },
     element,
+    stored && isEditable && historyCard(view, stored.id, catalog.tree),
   );
 }
 
@@ -251,7 +262,7 @@ function actions(product, form, archive) {
       h(
         "p",
         {},
-        `${all} will be deleted, including the images, and ${units} will be written off. This cannot be undone. If you only want to stop selling it, archive the product instead.`,
+        `${all} will be deleted, including the images, and ${units} will be written off. For 30 days, you can restore it under Activity, but without its stock. If you only want to stop selling it, archive the product instead.`,
       ),
     );
     if (!isDeleted) return;
@@ -295,8 +306,8 @@ async function setCurrency(currency) {
 
 /** Loads what the form suggests. It works without the search index, and then suggests no attributes. @param {AbortSignal} signal */
 async function loadCatalog(signal) {
-  const [categories, search, locations] = await Promise.all([
-    api.get("/v1/categories", { signal }),
+  const [tree, search, locations] = await Promise.all([
+    Tree.load(signal),
     api
       .get("/v1/search", { query: { facet: "*", limit: 1 }, signal })
       .catch(() => undefined),
@@ -304,7 +315,7 @@ async function loadCatalog(signal) {
   ]);
   const facets = search?.facets.filter(({ name }) => name !== "category") ?? [];
   return {
-    categories: categories.items.map(({ key }) => key),
+    tree,
     attributes: new Map(
       facets.map(({ name, values }) => [
         name,

@@ -30,6 +30,7 @@ export function movementList(view, sku, locations) {
         name !== sku && h("div", { class: "muted" }, `Former SKU ${name}`),
       ],
     },
+    { title: "By", cell: ({ author_name }) => author_name ?? "–" },
     {
       title: "On hand",
       kind: "number",

@@ -168,8 +168,9 @@ async function mayRemove(draft) {
       removed.length > 0 && [
         `Saving deletes ${someOf(removed.map((variant) => variantName(stored, variant)))}`,
         units ? `, and writes off ${units}. ` : ", with any stock. ",
+        "The history can bring back a variant, but not its stock. ",
       ],
-      "This cannot be undone.",
+      removedImages.length > 0 && "A deleted image cannot be restored.",
     ),
   );
 }

@@ -1,13 +1,8 @@
 // The report of an import, and the preview of its changes.
 import { h } from "../../../lib/dom.js";
-import {
-  dateTime,
-  inWords,
-  money,
-  number,
-  words,
-} from "../../../lib/format.js";
+import { number, words } from "../../../lib/format.js";
 import { badge, facts, notice, stat, table } from "../../../lib/ui.js";
+import { labelOf, textOf } from "../fields.js";
 import { MAX_SHOWN_CHANGES, MAX_SHOWN_ERRORS } from "./upload.js";
 
 /** @typedef {import("./upload.js").Report} Report */
@@ -26,19 +21,6 @@ const IMAGE_STATES = /** @type {const} */ ([
   "removed",
   "kept",
 ]);
-/** The fields whose names a merchant would not know. @type {Record<string, string>} */
-const LABELS = {
-  description_html: "Formatted description",
-  "sale/price": "Sale price",
-  "sale/starts_at": "Sale start",
-  "sale/ends_at": "Sale end",
-  enabled: "For sale",
-  seo_title: "Page title",
-  seo_description: "Meta description",
-  sku: "SKU",
-  slug: "URL handle",
-  weight_grams: "Weight in grams",
-};
 
 /** @param {Report} report */
 export function renderReport(report) {
@@ -133,33 +115,6 @@ function renderChanges(changes) {
     },
   ];
   return h("div", { class: "scrolling" }, table(columns, changes));
-}
-
-/** @param {string} field @returns {string} */
-function labelOf(field) {
-  if (field.startsWith("variant/"))
-    return `${labelOf(field.slice("variant/".length))} (variant)`;
-  const [name, part] = field.split(/\/(.*)/);
-  if (!part || name === "sale") return LABELS[field] ?? words(name);
-  if (name === "quantity") return `Quantity at ${part}`;
-  return name === "private_attributes"
-    ? `${words(part)} (private)`
-    : words(part);
-}
-
-/** @param {any} value @param {string} field @returns {string} */
-function textOf(value, field) {
-  if (Array.isArray(value))
-    return value.map((item) => textOf(item, field)).join(", ") || "none";
-  if (value === null || value === "") return "none";
-  if (field === "sale/starts_at" || field === "sale/ends_at")
-    return dateTime(value);
-  if (field === "status") return words(value);
-  if (typeof value !== "object") return inWords(value);
-  if ("values" in value) return `${value.name} (${value.values.join(", ")})`;
-  return "currency" in value
-    ? money(value.decimal, value.currency)
-    : `${value.quantity} × ${value.sku}`;
 }
 
 /** @param {Schemas["ShopFileReport"]} file @param {Report} report */

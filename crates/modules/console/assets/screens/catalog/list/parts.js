@@ -21,13 +21,13 @@ export const nameOf = ({ product, variant }) =>
       ),
   );
 
-/** Explains why one row could not be written. @param {unknown} error */
+/** Explains why a change was refused. @param {unknown} error */
 export const reasonOf = (error) =>
   error instanceof Problem && error.errors.length > 0
     ? error.errors
         .map(
           ({ pointer, message }) =>
-            `The ${pointer.replace(/^\/(variants\/\d+\/)?/, "").replaceAll(/[/_]/g, " ")} ${message}.`,
+            `The ${pointer.replace(/^\/(variants\/\d+\/|operation\/)?/, "").replaceAll(/[/_]/g, " ")} ${message}.`,
         )
         .join(" ")
     : explain(error);

@@ -1,0 +1,212 @@
+// Who changed what in the catalog: all actions at `#/activity`, and one with its changes at `#/activity/ID`.
+import { api } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { dateTime, number, words } from "../lib/format.js";
+import { href } from "../lib/router.js";
+import { loadShop, shopMoney } from "../lib/shop.js";
+import {
+  badge,
+  empty,
+  linkButton,
+  page,
+  paged,
+  table,
+  tabs,
+  time,
+} from "../lib/ui.js";
+import { changeTable, kindName } from "./activity/changes.js";
+import { isRunning, progressBar, skipList } from "./activity/progress.js";
+import { undoButton } from "./activity/undo.js";
+import { Tree } from "./categories/model.js";
+
+/** @typedef {Schemas["Action"]} Action */
+
+/** The server stops counting an action's changes here. */
+const MAX_COUNT = 10_000;
+const PAGE_SIZE = 25;
+const REFRESH_MS = 2000;
+
+/** @param {View} view */
+export async function render(view) {
+  const [tree] = await Promise.all([
+    Tree.load(view.signal),
+    loadShop(view.signal),
+  ]);
+  const [id] = view.path;
+  return id ? actionPage(view, id, tree) : actionList(view, tree);
+}
+
+/** @param {Action} action @param {Tree} tree */
+function titleOf({ kind, operation, example, change_count }, tree) {
+  const percentage = (/** @type {number} */ points) =>
+    `${number(Math.abs(points) / 100, 2)}%`;
+  const direction = (/** @type {number} */ change) =>
+    change < 0 ? "Lowered" : "Raised";
+  switch (operation?.type) {
+    case "set_price":
+      return `Set prices to ${shopMoney(operation.amount)}`;
+    case "add_to_price":
+      return `${direction(operation.amount)} prices by ${shopMoney(Math.abs(operation.amount))}`;
+    case "scale_price":
+      return `${direction(operation.basis_points)} prices by ${percentage(operation.basis_points)}`;
+    case "start_sale":
+      return `Started a sale of ${percentage(operation.basis_points)}`;
+    case "end_sale":
+      return "Ended a sale";
+    case "set_status":
+      return `Set the status to ${words(operation.status)}`;
+    case "add_category":
+      return `Added products to ${tree.title(operation.category)}`;
+    case "set_main_category":
+      return `Moved products to ${tree.title(operation.category)}`;
+    case "delete":
+      return "Deleted products";
+    case "undo":
+      return "Undid a change";
+  }
+  if (kind === "import") return "Imported a file";
+  return example && change_count === 1
+    ? `${words(example.kind)} a ${example.product_id ? "product" : "category"}`
+    : kindName(kind);
+}
+
+/** Returns "Tent and 96 more". @param {Action} action */
+function subjectsOf({ example, change_count }) {
+  if (!example) return "–";
+  if (change_count >= MAX_COUNT) return `${number(MAX_COUNT)} or more`;
+  return change_count > 1
+    ? `${example.name} and ${number(change_count - 1)} more`
+    : example.name;
+}
+
+/** @param {Action} action */
+function progressBadge({ progress }) {
+  if (!progress) return undefined;
+  const { finished, done, total, skipped } = progress;
+  if (!finished)
+    return badge(`${number(done)} of ${number(total)} done`, "info");
+  return skipped > 0 && badge(`${number(skipped)} skipped`, "warn");
+}
+
+/** @param {View} view @param {Tree} tree */
+function actionList(view, tree) {
+  const author = view.query.get("author");
+  const hide_edits = view.query.get("hide_edits");
+  /** @type {Columns<Action>} */
+  const columns = [
+    {
+      title: "Action",
+      kind: "wide",
+      cell: (action) => [
+        h("a", { href: href(["activity", action.id]) }, titleOf(action, tree)),
+        " ",
+        progressBadge(action),
+      ],
+    },
+    { title: "Changed", kind: "wide", cell: subjectsOf },
+    {
+      title: "By",
+      cell: ({ author_id, author_name }) =>
+        h(
+          "a",
+          { href: href(["activity"], { author: author_id, hide_edits }) },
+          author_name,
+        ),
+    },
+    {
+      title: "When",
+      kind: "number",
+      cell: ({ created_at }) => time(created_at),
+    },
+  ];
+  let hasRunning = false;
+  return page(
+    {
+      title: "Activity",
+      subtitle:
+        "Changes to your products and categories. Open one to see its values, or to undo it.",
+      actions:
+        author &&
+        linkButton("Show everyone", href(["activity"], { hide_edits })),
+    },
+    tabs([
+      ["Everything", href(["activity"], { author }), !hide_edits],
+      [
+        "Imports and bulk changes",
+        href(["activity"], { author, hide_edits: true }),
+        !!hide_edits,
+      ],
+    ]),
+    paged(view, {
+      remember: true,
+      load: (cursor, signal) =>
+        api.get("/v1/actions", {
+          query: { author, hide_edits, cursor, limit: PAGE_SIZE },
+          signal,
+        }),
+      render({ items }) {
+        hasRunning = items.some(isRunning);
+        return table(
+          columns,
+          items,
+          empty({ icon: "activity", title: "No changes yet" }),
+        );
+      },
+      every: REFRESH_MS,
+      paused: () => !hasRunning,
+    }),
+  );
+}
+
+/** @param {View} view @param {string} id @param {Tree} tree */
+async function actionPage(view, id, tree) {
+  const action = await api.get("/v1/actions/{id}", {
+    path: { id },
+    signal: view.signal,
+  });
+  const { operation, example, change_count } = action;
+  const isDeletion =
+    operation?.type === "delete" ||
+    (change_count === 1 && example?.kind === "deleted" && !!example.product_id);
+  const outcome = () => [
+    !!action.progress?.skipped && skipList(view, id),
+    paged(view, {
+      load: (cursor, signal) =>
+        api.get("/v1/actions/{id}/changes", {
+          path: { id },
+          query: { cursor, limit: PAGE_SIZE },
+          signal,
+        }),
+      render: ({ items }) =>
+        changeTable(items, tree) || empty({ title: "Nothing was changed" }),
+    }),
+  ];
+  return page(
+    {
+      title: titleOf(action, tree),
+      subtitle: [
+        h(
+          "span",
+          {},
+          `By ${action.author_name} on ${dateTime(action.created_at)}`,
+        ),
+        operation?.type === "undo" &&
+          h(
+            "a",
+            { href: href(["activity", operation.action_id]) },
+            "See the original change",
+          ),
+      ],
+      back: ["Activity", href(["activity"])],
+      actions:
+        !isRunning(action) &&
+        change_count > 0 &&
+        undoButton(view, tree, { actionId: id, isDeletion }),
+    },
+    h(
+      "div",
+      { class: "stack changes" },
+      isRunning(action) ? progressBar(view, id, view.reload) : outcome(),
+    ),
+  );
+}

@@ -1,0 +1,146 @@
+// Shows changes with their values before and after, and those that an action has skipped.
+import { h } from "../../lib/dom.js";
+import { plural, words } from "../../lib/format.js";
+import { href } from "../../lib/router.js";
+import { shopMoney } from "../../lib/shop.js";
+import { stateBadge, table } from "../../lib/ui.js";
+import { labelOf, textOf } from "../catalog/fields.js";
+import { saleTerms } from "../catalog/sale.js";
+
+/** @typedef {Schemas["CatalogChange"]} Change */
+/** @typedef {import("../categories/model.js").Tree} Tree */
+
+/** Further fields of a change, and longer values, are folded. */
+const MAX_FIELDS = 8;
+const MAX_CHARACTERS = 200;
+
+/** The history writes `attributes.color`, where an import writes `attributes/color`. @param {string} field */
+const fieldLabel = (field) => labelOf(field.replace(".", "/"));
+
+/** @param {any} value @param {string} field @param {Tree} tree @returns {string} */
+function valueText(value, field, tree) {
+  if (value == null || value.length === 0) return "none";
+  switch (field) {
+    case "regular_price":
+    case "cost":
+      return shopMoney(value);
+    case "sale":
+      return saleTerms(value);
+    case "categories":
+    case "parent":
+      return [value]
+        .flat()
+        .map((key) => tree.title(key))
+        .join(", ");
+    case "featured":
+      return plural(value.length, "product");
+    case "images":
+    case "image_ids": {
+      const captions = [...value].flatMap(({ alt }) => (alt ? `“${alt}”` : []));
+      return [plural(value.length, "image"), ...captions].join(", ");
+    }
+    case "options":
+      // A product has a list of options, and a variant has one value for each.
+      return textOf(Object.values(value), field);
+    default:
+      return textOf(value, field);
+  }
+}
+
+/** @param {string} summary @param {Child} content */
+const folded = (summary, content) =>
+  h("details", {}, h("summary", {}, summary), content);
+
+/** @param {Schemas["FieldDiff"]} difference @param {Tree} tree @returns {Child} */
+function beforeAndAfter({ field, before, after }, tree) {
+  if (field === "variant") return after ? "Added" : "Deleted";
+  const was = valueText(before, field, tree);
+  const is = valueText(after, field, tree);
+  // Images in a new order, for example, read the same.
+  if (was === is) return `Changed (${is})`;
+  const content = [
+    h("span", { class: "before" }, was, " → "),
+    h("ins", {}, is),
+  ];
+  return was.length + is.length > MAX_CHARACTERS
+    ? folded("Show both versions", content)
+    : content;
+}
+
+/** @param {Change} change @param {Tree} tree @returns {Child} */
+export function describeChange({ kind, fields = [] }, tree) {
+  if (kind !== "updated")
+    return stateBadge(kind, {
+      created: "good",
+      restored: "good",
+      deleted: "bad",
+    });
+  const lines = fields.map((difference) => [
+    h("dt", {}, fieldLabel(difference.field)),
+    h(
+      "dd",
+      {},
+      beforeAndAfter(difference, tree),
+      difference.sku && h("small", { class: "muted" }, ` · ${difference.sku}`),
+    ),
+  ]);
+  const list = (/** @type {Child} */ content) =>
+    h("dl", { class: "field-changes" }, content);
+  const further = lines.splice(MAX_FIELDS);
+  return [
+    list(lines),
+    further.length > 0 &&
+      folded(plural(further.length, "more change"), list(further)),
+  ];
+}
+
+/** @param {Change | Schemas["SkippedChange"]} subject */
+function subjectOf({ product_id, name }) {
+  if (!product_id) return `${name} (category)`;
+  return h(
+    "a",
+    { href: href(["catalog", product_id]) },
+    name || "Deleted product",
+  );
+}
+
+/** @param {Change[]} changes @param {Tree} tree */
+export function changeTable(changes, tree) {
+  /** @type {Columns<Change>} */
+  const columns = [
+    { title: "Item", kind: "wide", cell: subjectOf },
+    {
+      title: "Changes",
+      kind: "wide",
+      cell: (change) => describeChange(change, tree),
+    },
+  ];
+  return changes.length > 0 && table(columns, changes);
+}
+
+/** @param {Schemas["SkippedChange"][]} skips */
+export function skipTable(skips) {
+  /** @type {Columns<Schemas["SkippedChange"]>} */
+  const columns = [
+    {
+      title: "Skipped",
+      kind: "wide",
+      cell: (skip) => [
+        subjectOf(skip),
+        h(
+          "div",
+          { class: "muted" },
+          [skip.field && fieldLabel(skip.field), skip.sku]
+            .filter(Boolean)
+            .join(" · "),
+        ),
+      ],
+    },
+    { title: "Reason", kind: "wide", cell: ({ detail }) => detail },
+  ];
+  return skips.length > 0 && table(columns, skips);
+}
+
+/** @param {Schemas["Action"]["kind"]} kind */
+export const kindName = (kind) =>
+  kind === "bulk" ? "Bulk change" : words(kind);

@@ -1,0 +1,46 @@
+// Follows a bulk change or an undo, which runs on the server whether or not anyone watches.
+import { api } from "../../lib/api.js";
+import { h } from "../../lib/dom.js";
+import { number } from "../../lib/format.js";
+import { paged, region } from "../../lib/ui.js";
+import { skipTable } from "./changes.js";
+
+const POLL_MS = 500;
+
+/** @param {Schemas["Action"]} action */
+export const isRunning = ({ progress }) => progress?.finished === false;
+
+/** @param {View} view @param {string} id @param {(action: Schemas["Action"]) => unknown} onFinished */
+export function progressBar(view, id, onFinished) {
+  let isFinished = false;
+  return region(view, {
+    load: (signal) => api.get("/v1/actions/{id}", { path: { id }, signal }),
+    render(action) {
+      isFinished = !isRunning(action);
+      if (isFinished) onFinished(action);
+      const { done, total } = action.progress ?? {};
+      return [
+        h(
+          "p",
+          {},
+          `${number(done)} of ${number(total)} done. This continues if you close the page, and you can follow it under Activity.`,
+        ),
+        h("progress", { max: total, value: done, "aria-label": "Progress" }),
+      ];
+    },
+    every: POLL_MS,
+    paused: () => isFinished,
+  });
+}
+
+/** @param {View} view @param {string} id */
+export const skipList = (view, id) =>
+  paged(view, {
+    load: (cursor, signal) =>
+      api.get("/v1/actions/{id}/skipped", {
+        path: { id },
+        query: { cursor },
+        signal,
+      }),
+    render: ({ items }) => skipTable(items),
+  });

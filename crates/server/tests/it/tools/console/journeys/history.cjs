@@ -1,0 +1,111 @@
+// Journeys through the history: who changed what, and taking it back.
+const assert = require("node:assert/strict");
+const fs = require("node:fs");
+const { HOSTILE } = require("../user.cjs");
+
+const PHOTO = `${__dirname}/../../../../../../../examples/images/LAMP-1.webp`;
+
+/** Signs in with a new API key, and returns it. */
+async function signInAs(user, name, scopes) {
+  const { key } = await user.api("POST", "/v1/keys", { name, scopes });
+  await user.page.goto("about:blank");
+  await user.signIn(key);
+  return key;
+}
+
+/** Sends a file with the admin key. */
+async function upload(user, route, type, body) {
+  const response = await fetch(new URL(route, user.base), {
+    method: "POST",
+    headers: { authorization: `Bearer ${user.key}`, "content-type": type },
+    body,
+  });
+  assert.ok(response.ok, await response.text());
+}
+
+exports.history = async (user) => {
+  const { page } = user;
+  const entry = (hasText) => page.locator(".history li").filter({ hasText });
+  const { id } = await user.api("POST", "/v1/products", {
+    sku: "LAMP",
+    name: "Lamp",
+    status: "active",
+    regular_price: 66_000,
+    currency: "EUR",
+    attributes: { dimmable: false },
+  });
+  const route = `/v1/products/${id}`;
+  await upload(user, `${route}/images`, "image/webp", fs.readFileSync(PHOTO));
+  await user.until(route, ({ images }) => images[0]?.url);
+
+  await signInAs(user, "Ada", ["catalog:write", "stock:write"]);
+  await user.open(`catalog/${id}`);
+  await user.fill({
+    "Regular price": 66,
+    "Page title": HOSTILE,
+    "Value of dimmable": "Yes",
+    Quantity: 7,
+  });
+  await user.saves();
+  await user.link("Stock").click();
+  await user.row(/Ada.*\+7/).waitFor();
+  await user.api("PATCH", route, { seo_title: "A bright lamp" });
+
+  await signInAs(user, "Ben", ["catalog:write", "stock:write"]);
+  await user.completes(
+    "find who changed a price",
+    { clicks: 2, fields: 0 },
+    async () => {
+      await user.link("Catalog").click();
+      await user.link("Lamp").click();
+      await user.sees("Ada", entry(/Regular price\s*€660.00 → €66.00/));
+    },
+  );
+  await entry(/Dimmable\s*No → Yes/).waitFor();
+  await user.sees(HOSTILE, entry("Ada"));
+  await user.audit();
+
+  // An undo loses neither unsaved input, nor a later change, nor stock.
+  await user.fill({ Name: "Desk lamp" });
+  await user.press("Undo", entry("Ada"));
+  await user.sees("Save or cancel your changes first");
+  await user.saves();
+  await user.press("Undo", entry("Ada"));
+  await user.row(/€66.00 → €660.00/).waitFor();
+  await user.row(/Page title.*changed/).waitFor();
+  await user.audit();
+  await user.press("Undo now");
+  await user.saves(() => user.press("Done"));
+  const { name, seo_title, attributes, variants } = await user.api(
+    "GET",
+    route,
+  );
+  assert.deepEqual(
+    [name, seo_title, attributes.dimmable, variants[0].regular_price],
+    ["Desk lamp", "A bright lamp", false, 66_000],
+  );
+  assert.equal((await user.api("GET", "/v1/stock/LAMP")).on_hand, 7);
+
+  await user.press("Undo", entry(/Ben.*€66.00 → €660.00/));
+  await user.saves(() => user.confirm("Undo now"));
+  assert.equal((await user.variant("LAMP")).regular_price, 6600);
+
+  await user.press("Delete");
+  await user.confirm("Delete");
+  await user.link("New product").waitFor();
+  await user.link("Activity").click();
+  await user.link("Ada").waitFor();
+  await user.audit();
+  await user.link("Ben").first().click();
+  await user.link("Deleted a product").waitFor();
+  await user.link("Ada").waitFor({ state: "detached" });
+  await user.link("Deleted a product").click();
+  await user.link("Desk lamp").click();
+  await user.sees("This product was deleted");
+  await user.audit();
+  await user.press("Restore");
+  await user.confirm("Restore now");
+  await user.button("Save changes").waitFor();
+  const url = await user.until(route, ({ images }) => images[0]?.url);
+  assert.ok((await fetch(new URL(url, user.base))).ok);
+};
