@@ -14,21 +14,21 @@ import {
   paged,
   toast,
 } from "../../lib/ui.js";
+import { actionDialog } from "../activity/dialog.js";
 import { Tree } from "../categories/model.js";
 import { exportCatalog } from "./export.js";
 import { lastVisit, searchBox } from "./frame.js";
 import { importDialog } from "./import.js";
-import { actions } from "./list/actions.js";
-import { bulkDialog } from "./list/bulk.js";
+import { actions, skippedProducts } from "./list/actions.js";
 import { Edits, moveInColumn, pasteInColumn } from "./list/edits.js";
 import { findProducts } from "./list/find.js";
 import { failureTable } from "./list/parts.js";
 import { renderRows } from "./list/rows.js";
 import { Selection } from "./list/selection.js";
-import { isWritten } from "./list/writes.js";
 import { STATUSES } from "./product.js";
 
 const TYPING_PAUSE_MS = 200;
+const MAX_PAGE_SIZE = 200;
 const SORTS = {
   "": "Best match",
   name: "Sort by name",
@@ -121,8 +121,6 @@ export async function list(view) {
   resume(view);
   const edits = new Edits();
   const selection = new Selection(update);
-  /** @type {Map<string, import("./list/writes.js").Change[]>} The changes of the last action that were not confirmed, by product. */
-  let unconfirmed = new Map();
   const results = paged(view, {
     remember: true,
     async load(cursor, signal) {
@@ -132,16 +130,6 @@ export async function list(view) {
       return found;
     },
     render({ items, next_cursor }) {
-      // Only the response was lost. If such a product stayed selected, repeating the action would change it twice.
-      const done = items.filter((product) => {
-        const changes = unconfirmed.get(product.id);
-        return (
-          changes &&
-          isWritten(product, changes) &&
-          unconfirmed.delete(product.id)
-        );
-      });
-      selection.set(done, false);
       lastVisit.trail = history.state;
       selectAll.hidden = !next_cursor && !history.state?.length;
       return items.length > 0
@@ -155,7 +143,12 @@ export async function list(view) {
     /** @type {string | null | undefined} */
     let cursor;
     do {
-      const found = await findProducts(filters, cursor, view.signal);
+      const found = await findProducts(
+        filters,
+        cursor,
+        view.signal,
+        MAX_PAGE_SIZE,
+      );
       if (filters !== view.query || !selection.set(found.items, true)) return;
       cursor = found.next_cursor;
     } while (cursor);
@@ -163,14 +156,23 @@ export async function list(view) {
 
   /** @param {import("./list/actions.js").Action} action */
   async function run(action) {
-    const left = await bulkDialog(action, selection.products);
-    if (!left) return;
-    unconfirmed = left;
-    selection.set(
-      selection.products.filter(({ id }) => !left.has(id)),
-      false,
+    if (selectAll.ariaBusy)
+      return toast("Wait until all products are selected.", "warn");
+    const { products } = selection;
+    const { mayHaveStarted, finished } = await actionDialog(
+      { ...action, controls: action.controls?.(products) },
+      products.map(({ id }) => id),
+      tree,
     );
-    await results.refresh();
+    if (!mayHaveStarted) return;
+    // Only products that are known to be skipped stay selected, so that repeating the action changes none twice.
+    selection.replace([]);
+    const [skipped] = await Promise.all([
+      finished?.progress?.skipped && skippedProducts(finished.id, view.signal),
+      results.refresh(),
+    ]);
+    if (skipped)
+      selection.replace(products.filter(({ id }) => skipped.has(id)));
   }
 
   async function save() {
@@ -221,7 +223,7 @@ export async function list(view) {
       { class: "row selected" },
       selected,
       selectAll,
-      button("Deselect", () => selection.set(selection.products, false), {
+      button("Deselect", () => selection.replace([]), {
         kind: "quiet",
         small: true,
       }),

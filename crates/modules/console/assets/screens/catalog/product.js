@@ -59,7 +59,7 @@ export const unlessMissing = (request) =>
   );
 
 /** Deletes a product, unless its variants differ from those that the user has confirmed. Its version would be too strict, because it
- * also rises while images are processed. @param {Product | Item} seen */
+ * also rises while images are processed. @param {Product} seen */
 export async function deleteProduct({ id, variants }) {
   const idsOf = (/** @type {Variant[]} */ all) =>
     all
@@ -69,7 +69,7 @@ export async function deleteProduct({ id, variants }) {
   for (let attempt = 1; attempt <= 5; attempt++) {
     const current = await unlessMissing(loadProduct(id));
     if (!current) return;
-    if (idsOf(current.variants) !== idsOf(variants ?? [])) break;
+    if (idsOf(current.variants) !== idsOf(variants)) break;
     try {
       await api.delete("/v1/products/{product}", {
         path: { product: id },

@@ -1,25 +1,15 @@
-// The actions on a selection. Each has its controls, and a plan that turns their values into the new fields of a product or a variant.
-import { can } from "../../../lib/api.js";
+// The actions on a selection. Each turns the values of its controls into an operation, which the server previews and runs.
+import { api } from "../../../lib/api.js";
 import { h } from "../../../lib/dom.js";
 import { plural } from "../../../lib/format.js";
 import { field, select } from "../../../lib/forms.js";
 import { amountIn, amountInput, percentageIn } from "../../../lib/numbers.js";
-import { shopMoney } from "../../../lib/shop.js";
-import { deleteProduct, statusBadge, STATUSES, unitsOf } from "../product.js";
-import { dateInput, datesIn, describeSale, hasEnded } from "../sale.js";
-import { addPercentage, discounted } from "./pricing.js";
+import { notice } from "../../../lib/ui.js";
+import { STATUSES } from "../product.js";
+import { dateInput, datesIn } from "../sale.js";
 
-/** @typedef {import("./writes.js").Fields} Fields */
-/**
- * @typedef {object} Action
- * @property {string} title
- * @property {"product" | "variant"} noun What it changes: the selected products, or all their variants.
- * @property {string} hint
- * @property {(products: import("../product.js").Item[]) => Child} [controls]
- * @property {(values: Values) => (target: Fields) => Fields} plan Throws a `Problem` for invalid values.
- * @property {(target: Fields) => Child} show Shows the fields that the action changes.
- * @property {(product: import("../product.js").Item) => Promise<void>} [remove] Deletes a product instead of writing its fields.
- */
+/** @typedef {import("../../activity/dialog.js").Task} Task */
+/** @typedef {Omit<Task, "controls"> & { controls?: (products: import("./selection.js").Selected[]) => Child }} Action */
 
 const PRICE_CHANGES = {
   "+%": "Increase by a percentage",
@@ -29,27 +19,24 @@ const PRICE_CHANGES = {
   "=": "Set to",
 };
 
-/** @type {Action["show"]} */
-const showPrice = ({ regular_price, sale }) => [
-  h("span", { class: "price" }, shopMoney(regular_price)),
-  sale &&
-    h("small", { class: "sale-state" }, describeSale({ regular_price, sale })),
-];
+/** @type {Task["label"]} */
+const changeVariants = ({ changed_variants }) =>
+  `Change ${plural(changed_variants, "variant")}`;
 
-/** @type {Action["plan"]} */
-function planPrices(values) {
+/** @type {Task["label"]} */
+const changeProducts = ({ changed }) => `Change ${plural(changed, "product")}`;
+
+/** @type {Task["operation"]} */
+function priceOperation(values) {
   const sign = values.change.startsWith("-") ? -1 : 1;
   if (values.change.endsWith("%")) {
-    const percentage =
-      sign * percentageIn(values, "value", sign < 0 ? 100 : Infinity);
-    return ({ regular_price }) => ({
-      regular_price: addPercentage(regular_price, percentage),
-    });
+    const percentage = percentageIn(values, "value", sign < 0 ? 100 : Infinity);
+    return { type: "scale_price", basis_points: sign * percentage };
   }
-  const amount = sign * amountIn(values, "value");
-  return ({ regular_price }) => ({
-    regular_price: values.change === "=" ? amount : regular_price + amount,
-  });
+  return {
+    type: values.change === "=" ? "set_price" : "add_to_price",
+    amount: sign * amountIn(values, "value"),
+  };
 }
 
 /** @param {import("../../categories/model.js").Tree} tree @param {string} label */
@@ -67,7 +54,7 @@ const categoryField = (tree, label) =>
 export const actions = (tree) => [
   {
     title: "Change prices",
-    noun: "variant",
+    label: changeVariants,
     hint: "This changes the regular price. A sale keeps its own price.",
     controls: () =>
       h(
@@ -79,12 +66,11 @@ export const actions = (tree) => [
           amountInput("value", { required: true, autofocus: true }),
         ),
       ),
-    plan: planPrices,
-    show: showPrice,
+    operation: priceOperation,
   },
   {
     title: "Start a sale",
-    noun: "variant",
+    label: changeVariants,
     hint: "Customers see the regular price crossed out. The new sale replaces one that is running or scheduled.",
     controls: () => [
       field(
@@ -106,30 +92,21 @@ export const actions = (tree) => [
         ),
       ),
     ],
-    plan(values) {
-      const percentage = percentageIn(values, "value", 100);
-      const dates = datesIn(values);
-      // With the regular price among the fields, a product is skipped if that price has changed since the preview.
-      return ({ regular_price }) => ({
-        regular_price,
-        sale: discounted(regular_price, percentage, dates),
-      });
-    },
-    show: showPrice,
+    operation: (values) => ({
+      type: "start_sale",
+      basis_points: percentageIn(values, "value", 100),
+      ...datesIn(values),
+    }),
   },
   {
     title: "End the sale",
-    noun: "variant",
+    label: changeVariants,
     hint: "Customers pay the regular price again. This also cancels a scheduled sale.",
-    plan:
-      () =>
-      ({ sale }) =>
-        hasEnded(sale) ? {} : { sale: null },
-    show: showPrice,
+    operation: () => ({ type: "end_sale" }),
   },
   {
     title: "Set status",
-    noun: "product",
+    label: changeProducts,
     hint: "Customers see only active products.",
     controls: ([first]) =>
       field(
@@ -140,50 +117,55 @@ export const actions = (tree) => [
           first.status === "active" ? "draft" : "active",
         ),
       ),
-    plan:
-      ({ status }) =>
-      () => ({ status }),
-    show: ({ status }) => statusBadge(status),
+    operation: ({ status }) => ({
+      type: "set_status",
+      status: /** @type {Schemas["ProductStatus"]} */ (status),
+    }),
   },
   {
     title: "Add to category",
-    noun: "product",
+    label: changeProducts,
     hint: "The products also stay in their present categories.",
     controls: () => categoryField(tree, "Add to"),
-    plan:
-      ({ category }) =>
-      ({ categories }) => ({
-        categories: [...new Set([...categories, category])],
-      }),
-    show: ({ categories }) =>
-      categories.map((/** @type {string} */ key) =>
-        h("div", {}, tree.title(key)),
-      ),
+    operation: ({ category }) => ({ type: "add_category", category }),
   },
   {
     title: "Set category",
-    noun: "product",
+    label: changeProducts,
     hint: "This replaces the main category.",
     controls: () => categoryField(tree, "New category"),
-    plan:
-      ({ category }) =>
-      ({ categories }) => ({
-        categories: [...new Set([category, ...categories.slice(1)])],
-      }),
-    show: ({ categories }) => tree.mainTitle(categories),
+    operation: ({ category }) => ({ type: "set_main_category", category }),
   },
   {
     title: "Delete",
-    noun: "product",
-    hint: "This deletes the products with their variants and images, and writes off their stock. It cannot be undone. If you only want to stop selling them, archive them instead.",
-    plan: () => () => ({ isDeleted: true }),
-    show: ({ isDeleted, variants }) =>
-      isDeleted
-        ? "Deleted"
-        : [
-            plural(variants.length, "variant"),
-            can("stock:read") && `, ${plural(unitsOf(variants), "unit")}`,
-          ],
-    remove: deleteProduct,
+    label: ({ changed }) => `Delete ${plural(changed, "product")}`,
+    hint: "This deletes the products with their variants and images, and writes off their stock. For 30 days, you can restore them under Activity, but without their stock. If you only want to stop selling them, archive them instead.",
+    controls(products) {
+      const units = products.reduce((sum, product) => sum + product.units, 0);
+      return (
+        units > 0 &&
+        notice("warn", `This writes off ${plural(units, "unit")} in stock.`)
+      );
+    },
+    operation: () => ({ type: "delete" }),
+    danger: true,
   },
 ];
+
+/** Returns the ids of the products that an action has skipped, unless they are deleted. @param {string} id @param {AbortSignal} signal */
+export async function skippedProducts(id, signal) {
+  const ids = new Set();
+  /** @type {Query} */
+  const query = { limit: 200 };
+  do {
+    const page = await api.get("/v1/actions/{id}/skipped", {
+      path: { id },
+      query,
+      signal,
+    });
+    for (const { product_id, reason } of page.items)
+      if (reason !== "missing") ids.add(product_id);
+    query.cursor = page.next_cursor;
+  } while (query.cursor);
+  return ids;
+}

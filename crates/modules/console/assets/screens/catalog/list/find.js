@@ -8,7 +8,7 @@ const PAGE_SIZE = 50;
 
 /** @param {URLSearchParams} filters @param {string | null | undefined} cursor @param {AbortSignal} signal
  * @returns {Promise<{ items: Item[], next_cursor?: string | null }>} */
-export async function findProducts(filters, cursor, signal) {
+export async function findProducts(filters, cursor, signal, limit = PAGE_SIZE) {
   const q = filters.get("q");
   const has_image = filters.get("has_image");
   const readable = can("catalog:write") ? Object.keys(STATUSES) : null;
@@ -16,7 +16,7 @@ export async function findProducts(filters, cursor, signal) {
     category: filters.get("category"),
     status: filters.get("status") ?? readable,
     sort: filters.get("sort") ?? (q ? null : "name"),
-    limit: PAGE_SIZE,
+    limit,
     cursor,
   };
   if (!q && !has_image) return listProducts(query, signal);

@@ -8,17 +8,16 @@ import { variantName } from "../product.js";
 /** @typedef {Subject & { reason: string }} Failure */
 
 /** Shows the name of a product above the options and the SKU of its variant. @param {Subject} subject */
-export const nameOf = ({ product, variant }) =>
+const nameOf = ({ product, variant }) =>
   h(
     "div",
     { class: "variant-name" },
     h("span", { class: "truncate", title: product.name }, product.name),
-    variant &&
-      h(
-        "small",
-        { class: "muted truncate" },
-        [...new Set([variantName(product, variant), variant.sku])].join(" · "),
-      ),
+    h(
+      "small",
+      { class: "muted truncate" },
+      [...new Set([variantName(product, variant), variant.sku])].join(" · "),
+    ),
   );
 
 /** Explains why a change was refused. @param {unknown} error */

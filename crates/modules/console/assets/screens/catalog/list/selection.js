@@ -2,14 +2,16 @@
 import { h } from "../../../lib/dom.js";
 import { number } from "../../../lib/format.js";
 import { toast } from "../../../lib/ui.js";
+import { unitsOf } from "../product.js";
 
 /** @typedef {import("../product.js").Item} Product */
+/** @typedef {Pick<Product, "id" | "status"> & { units: number }} Selected What the actions need to know of a product. */
 
-/** Each product costs two requests, so larger changes belong in a spreadsheet. */
-const MAX_SELECTED = 1000;
+/** The API accepts no more products in one action. */
+const MAX_SELECTED = 25_000;
 
 export class Selection {
-  /** @type {Map<string, Product>} */
+  /** @type {Map<string, Selected>} */
   #products = new Map();
   #updateBoxes = () => {};
   #onChange;
@@ -23,16 +25,20 @@ export class Selection {
     return [...this.#products.values()];
   }
 
+  /** @param {Selected[]} products */
+  replace(products) {
+    this.#products = new Map(products.map((product) => [product.id, product]));
+    this.#updateBoxes();
+    this.#onChange();
+  }
+
   /** Selects or deselects products, and returns whether all had room. @param {Product[]} products @param {boolean} isSelected */
   set(products, isSelected) {
     let fits = true;
-    for (const product of products) {
-      if (!isSelected) this.#products.delete(product.id);
-      else if (
-        this.#products.has(product.id) ||
-        this.#products.size < MAX_SELECTED
-      )
-        this.#products.set(product.id, product);
+    for (const { id, status, variants = [] } of products) {
+      if (!isSelected) this.#products.delete(id);
+      else if (this.#products.has(id) || this.#products.size < MAX_SELECTED)
+        this.#products.set(id, { id, status, units: unitsOf(variants) });
       else fits = false;
     }
     if (!fits)

@@ -13,14 +13,14 @@ import { isSameSale } from "../sale.js";
 /** @typedef {import("../product.js").Item} Item */
 /** @typedef {import("../product.js").Variant} Variant */
 /** @typedef {Record<string, any>} Fields */
-/** @typedef {{ product: Item, variant?: Variant, fields: Fields }} Change New fields for the variant, or without one for the product. */
+/** @typedef {{ product: Item, variant: Variant, fields: Fields }} Change New fields for a variant. */
 /** @typedef {{ sku: string, location: string, on_hand: number, expected: number }} Count */
 
 const ATTEMPTS = 3;
 
 /** Someone else has changed what a write would replace. */
 export class Conflict extends Problem {
-  /** @param {Change} change @param {Variant | undefined} current Its variant as it is now, if it has one that still exists. */
+  /** @param {Change} change @param {Variant | undefined} current Its variant as it is now, if it still exists. */
   constructor(change, current) {
     super(412, { detail: "Someone else has changed it in the meantime." });
     this.change = change;
@@ -28,23 +28,13 @@ export class Conflict extends Problem {
   }
 }
 
-/** Tells whether a product or a variant has these values. @param {Fields} target @param {Fields} fields */
-export const has = (target, fields) =>
+/** Tells whether a variant has these values. @param {Fields} target @param {Fields} fields */
+const has = (target, fields) =>
   Object.entries(fields).every(([name, value]) =>
     name === "sale"
       ? isSameSale(target.sale, value)
       : JSON.stringify(target[name]) === JSON.stringify(value),
   );
-
-/** Tells whether a product has all these changes. @param {Item} current @param {Change[]} changes */
-export function isWritten(current, changes) {
-  const variants = new Map(
-    current.variants?.map((variant) => [variant.id, variant]),
-  );
-  return changes.every(({ variant, fields }) =>
-    has(variant ? (variants.get(variant.id) ?? {}) : current, fields),
-  );
-}
 
 /** @template {{ product: Item }} T @param {Iterable<T>} changes */
 export function byProduct(changes) {
@@ -92,32 +82,25 @@ export function patchFor(current, changes) {
   const stored = new Map(
     current.variants.map((variant) => [variant.id, variant]),
   );
-  /** @type {Fields} */
-  const body = {};
   /** @type {Map<string, Fields>} */
   const variants = new Map();
   for (const change of changes) {
     /** @type {Fields} */
-    const seen = change.variant ?? change.product;
-    const variant = change.variant && stored.get(change.variant.id);
-    const target = change.variant ? variant : current;
-    if (!target) throw new Conflict(change, undefined);
+    const seen = change.variant;
+    const variant = stored.get(change.variant.id);
+    if (!variant) throw new Conflict(change, undefined);
     const entries = Object.entries(change.fields);
     const open = entries.filter(
-      ([name, value]) => !has(target, { [name]: value }),
+      ([name, value]) => !has(variant, { [name]: value }),
     );
     if (open.length === 0) continue;
-    if (!entries.every(([name]) => has(target, { [name]: seen[name] })))
+    if (!entries.every(([name]) => has(variant, { [name]: seen[name] })))
       throw new Conflict(change, variant);
     const fields = Object.fromEntries(open);
-    if (!variant) Object.assign(body, fields);
-    else {
-      const { id, version } = variant;
-      variants.set(id, { id, version, ...variants.get(id), ...fields });
-    }
+    const { id, version } = variant;
+    variants.set(id, { id, version, ...variants.get(id), ...fields });
   }
-  if (variants.size > 0) body.variants = [...variants.values()];
-  return body;
+  return variants.size > 0 ? { variants: [...variants.values()] } : {};
 }
 
 /** Sets the units of a SKU. Returns nothing if that has worked, or else the units that it has instead of the expected ones.

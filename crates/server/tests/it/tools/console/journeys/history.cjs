@@ -109,3 +109,89 @@ exports.history = async (user) => {
   const url = await user.until(route, ({ images }) => images[0]?.url);
   assert.ok((await fetch(new URL(url, user.base))).ok);
 };
+
+/** Returns every regular price by SKU. */
+async function allPrices(user) {
+  const prices = {};
+  const query = new URLSearchParams({ limit: 200 });
+  for (;;) {
+    const { items, next_cursor } = await user.api(
+      "GET",
+      `/v1/variants?${query}`,
+    );
+    for (const { sku, regular_price } of items) prices[sku] = regular_price;
+    if (!next_cursor) return prices;
+    query.set("cursor", next_cursor);
+  }
+}
+
+exports.mistake = async (user) => {
+  const { page } = user;
+  const lines = Array.from({ length: 1250 }, (_, n) =>
+    JSON.stringify({
+      name: `Tent ${n}`,
+      status: "active",
+      currency: "EUR",
+      variants: ["S", "M", "L", "XL"].map((Size, index) => ({
+        sku: `TENT-${n}-${Size}`,
+        options: { Size },
+        regular_price: 66_000 - 4 * n - index,
+      })),
+    }),
+  );
+  await upload(
+    user,
+    "/v1/catalog/import",
+    "application/x-ndjson",
+    lines.join("\n"),
+  );
+  const before = await allPrices(user);
+  assert.equal(Object.keys(before).length, 5000);
+
+  const key = await signInAs(user, "Ada", ["catalog:write"]);
+  await user.open("catalog");
+  await page.getByLabel("Select this page").check();
+  await user.press("Select all that match");
+  await user.sees("1,250 selected");
+  await user.press("Change prices");
+  await page.getByLabel("Change", { exact: true }).selectOption("Set to");
+  await user.fill({ "Percentage or amount": 10 });
+  await user.sees("This affects 5,000 variants", user.dialog);
+  await user.audit();
+  // The warning has to be confirmed.
+  await user.press("Change 5,000 variants");
+  await user.dialog.locator("[type=checkbox]:invalid:focus").check();
+
+  // The browser leaves as soon as the server has the request.
+  await Promise.all([
+    page.waitForResponse("**/v1/actions"),
+    user.press("Change 5,000 variants"),
+  ]);
+  await page.goto("about:blank");
+  await user.until("/v1/actions", ({ items }) => items[0].progress.finished);
+  assert.deepEqual(
+    new Set(Object.values(await allPrices(user))),
+    new Set([1000]),
+  );
+
+  const { id } = await user.variant("TENT-7-M");
+  await user.api("PATCH", `/v1/variants/${id}`, { regular_price: 70_000 });
+  await user.signIn(key);
+  await user.completes(
+    "undo a change of 5,000 prices",
+    { clicks: 4, fields: 0 },
+    async () => {
+      await user.link("Activity").click();
+      await user.row(/and 1,249 more\s*Ada/).waitFor();
+      await user.link("Set prices to €10.00").click();
+      await user.sees(/€6\d\d.\d\d → €10.00/);
+      await user.audit();
+      await user.press("Undo");
+      await user.sees(/€10.00 → €6\d\d/, user.dialog);
+      await user.press("Undo now");
+      await user.sees("changes to 1 item were skipped");
+    },
+  );
+  await user.sees("Regular price · TENT-7-M", user.dialog);
+  assert.deepEqual(await allPrices(user), { ...before, "TENT-7-M": 70_000 });
+};

@@ -249,32 +249,21 @@ exports.bulk = async (user) => {
       await user.press("Start a sale");
       await control(user, "Discount in percent").waitFor();
       await page.keyboard.type("20");
-      await user.row(/MUG-00.*€10.00.*€8.00/).waitFor();
+      await user.row(/Mug 00.*Sale.*€8.00/).waitFor();
       await user.audit();
-      // After the preview, one price changes, and the response to another write is lost.
+      // After the preview, one price changes, and the response to the start is lost.
       await change(user, "MUG-01", { regular_price: 5000 });
-      let isLost = false;
-      await page.route(
-        `**/v1/products/${(await productOf(user, "MUG-02")).id}`,
-        async (route) => {
-          if (isLost || route.request().method() !== "PATCH")
-            return route.continue();
-          isLost = true;
-          await route.fetch();
-          return route.fulfill({
-            status: 408,
-            json: { detail: "Response lost" },
-          });
-        },
-      );
+      await user.loseResponse("**/v1/actions");
       await page.keyboard.press("Enter");
-      await user.sees("Changed 50 of 52 variants");
+      await user.sees("cannot be reached", user.dialog);
     },
   );
-  await user.row(/MUG-02.*Response lost/).waitFor();
+  assert.ok(await control(user, "Discount in percent").isDisabled());
   await user.press("Try again");
-  await user.sees("Changed 51 of 52 variants");
-  await user.row(/MUG-01.*Someone else/).waitFor();
+  await user.sees("changes to 1 item were skipped");
+  await user.row(/Mug 01.*changed/).waitFor();
+  const { items } = await user.api("GET", "/v1/actions");
+  assert.equal(items.filter(({ kind }) => kind === "bulk").length, 1);
   await user.assertNoInjection();
   for (const { sku, price } of await all(user))
     assert.deepEqual(
@@ -306,7 +295,8 @@ exports.bulk = async (user) => {
     await control(user, "Change").selectOption("Decrease by an amount");
     await user.fill({ "Percentage or amount": "51" });
     await page.keyboard.press("Enter");
-    await user.sees("is more than the price of Mug 01");
+    await user.sees("Changes to 1 item will be skipped");
+    assert.ok(await user.button("Change 0 variants").isDisabled());
     await user.fill({ "Percentage or amount": "0,5" });
   });
   assert.equal((await user.variant("MUG-01")).price.amount, 4950);
@@ -367,10 +357,13 @@ exports.bulk = async (user) => {
   await act(
     "Delete",
     ["Mug 09"],
-    () => user.row(/Tee.*2 variants, 0 units.*Deleted/).waitFor(),
     async () => {
-      await user.sees("Deleted 2 of 3 products");
-      await user.row(/Mug 09.*has orders that are not shipped/).waitFor();
+      await user.sees("writes off 1 unit");
+      await user.row(/Tee.*Deleted/).waitFor();
+    },
+    async () => {
+      await user.sees("changes to 1 item were skipped");
+      await user.row(/Mug 09.*shipped/).waitFor();
       await user.press("Done");
       await user.sees("1 selected");
       await user.press("Deselect");
@@ -381,20 +374,22 @@ exports.bulk = async (user) => {
   assert.ok(await productOf(user, "MUG-09"));
 
   // A product that was changed without a response leaves the selection, so repeating the action cannot change it twice.
-  await page.route("**/v1/products/*", async (route) => {
-    if (route.request().method() !== "PATCH") return route.continue();
-    await route.fetch();
-    return route.fulfill({ status: 408, json: { detail: "Response lost" } });
-  });
+  await user.loseResponse("**/v1/actions");
   await act(
     "Change prices",
     ["Mug 04"],
     async () => {
       await user.fill({ "Percentage or amount": "10" });
     },
-    () => user.press("Done"),
+    async () => {
+      await user.button("Try again").waitFor();
+      await user.press("Cancel");
+    },
   );
-  assert.equal((await user.variant("MUG-04")).regular_price, 1100);
+  await user.until(
+    "/v1/variants?sku=MUG-04",
+    ({ items }) => items[0].regular_price === 1100,
+  );
 };
 
 exports.spreadsheet = async (user) => {
