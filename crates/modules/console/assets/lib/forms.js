@@ -96,7 +96,7 @@ export const valuesOf = (form) =>
   /** @type {Values} */ (Object.fromEntries(new FormData(form)));
 
 /** Shows the names that the server has put between backticks as code. @param {string} message */
-const withCode = (message) =>
+export const withCode = (message) =>
   message
     .split(/`([^`]+)`/)
     .map((part, index) => (index % 2 ? h("code", {}, part) : part));

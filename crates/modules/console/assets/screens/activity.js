@@ -38,27 +38,29 @@ export async function render(view) {
 
 /** @param {Action} action @param {Tree} tree */
 function titleOf({ kind, operation, example, change_count }, tree) {
-  const percentage = (/** @type {number} */ points) =>
-    `${number(Math.abs(points) / 100, 2)}%`;
+  const amount = operation?.amount ?? 0;
+  const points = operation?.basis_points ?? 0;
+  const category = operation?.category ?? "";
+  const percentage = `${number(Math.abs(points) / 100, 2)}%`;
   const direction = (/** @type {number} */ change) =>
     change < 0 ? "Lowered" : "Raised";
   switch (operation?.type) {
     case "set_price":
-      return `Set prices to ${shopMoney(operation.amount)}`;
+      return `Set prices to ${shopMoney(amount)}`;
     case "add_to_price":
-      return `${direction(operation.amount)} prices by ${shopMoney(Math.abs(operation.amount))}`;
+      return `${direction(amount)} prices by ${shopMoney(Math.abs(amount))}`;
     case "scale_price":
-      return `${direction(operation.basis_points)} prices by ${percentage(operation.basis_points)}`;
+      return `${direction(points)} prices by ${percentage}`;
     case "start_sale":
-      return `Started a sale of ${percentage(operation.basis_points)}`;
+      return `Started a sale of ${percentage}`;
     case "end_sale":
       return "Ended a sale";
     case "set_status":
-      return `Set the status to ${words(operation.status)}`;
+      return `Set the status to ${words(operation.status ?? "")}`;
     case "add_category":
-      return `Added products to ${tree.title(operation.category)}`;
+      return `Added products to ${tree.title(category)}`;
     case "set_main_category":
-      return `Moved products to ${tree.title(operation.category)}`;
+      return `Moved products to ${tree.title(category)}`;
     case "delete":
       return "Deleted products";
     case "undo":
@@ -190,7 +192,7 @@ async function actionPage(view, id, tree) {
           {},
           `By ${action.author_name} on ${dateTime(action.created_at)}`,
         ),
-        operation?.type === "undo" &&
+        operation?.action_id &&
           h(
             "a",
             { href: href(["activity", operation.action_id]) },

@@ -1,6 +1,7 @@
 // Shows changes with their values before and after, and those that an action has skipped.
 import { h } from "../../lib/dom.js";
 import { plural, words } from "../../lib/format.js";
+import { withCode } from "../../lib/forms.js";
 import { href } from "../../lib/router.js";
 import { shopMoney } from "../../lib/shop.js";
 import { stateBadge, table } from "../../lib/ui.js";
@@ -68,7 +69,7 @@ function beforeAndAfter({ field, before, after }, tree) {
 }
 
 /** @param {Change} change @param {Tree} tree @returns {Child} */
-export function describeChange({ kind, fields = [] }, tree) {
+export function describeChange({ kind, fields }, tree) {
   if (kind !== "updated")
     return stateBadge(kind, {
       created: "good",
@@ -136,7 +137,7 @@ export function skipTable(skips) {
         ),
       ],
     },
-    { title: "Reason", kind: "wide", cell: ({ detail }) => detail },
+    { title: "Reason", kind: "wide", cell: ({ detail }) => withCode(detail) },
   ];
   return skips.length > 0 && table(columns, skips);
 }

@@ -28,6 +28,8 @@ import { progressBar, skipList } from "./progress.js";
  */
 
 const TYPING_PAUSE_MS = 300;
+/** A preview lists at most this many fields. */
+const SAMPLE_SIZE = 100;
 
 /** Opens the dialog, and resolves when it is closed. `finished` is missing if the user has not waited for the end.
  * @param {Task} task @param {string[] | undefined} productIds @param {Tree} tree
@@ -175,9 +177,10 @@ function renderPreview(
   const isPartial = checked < total;
   const notes = [
     changed === 0 && !isPartial && "This changes nothing.",
-    changed > 0 &&
-      changes.length < changed &&
-      `The preview shows ${number(changes.length)} of the ${plural(changed, "item")} that change.`,
+    changed > 0 && `This changes ${plural(changed, "item")}.`,
+    (changes.length < changed ||
+      changes.flatMap(({ fields }) => fields).length >= SAMPLE_SIZE) &&
+      "The preview shows only the first changes.",
     skipped > 0 && `Changes to ${plural(skipped, "item")} will be skipped.`,
   ].filter(Boolean);
   const cautions = warnings.map(({ message, count, example }) => [

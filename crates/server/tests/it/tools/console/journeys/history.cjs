@@ -41,7 +41,7 @@ exports.history = async (user) => {
   await signInAs(user, "Ada", ["catalog:write", "stock:write"]);
   await user.open(`catalog/${id}`);
   await user.fill({
-    "Regular price": 66,
+    "Regular price": 600,
     "Page title": HOSTILE,
     "Value of dimmable": "Yes",
     Quantity: 7,
@@ -58,7 +58,7 @@ exports.history = async (user) => {
     async () => {
       await user.link("Catalog").click();
       await user.link("Lamp").click();
-      await user.sees("Ada", entry(/Regular price\s*€660.00 → €66.00/));
+      await user.sees("Ada", entry(/Regular price\s*€660.00 → €600.00/));
     },
   );
   await entry(/Dimmable\s*No → Yes/).waitFor();
@@ -71,7 +71,7 @@ exports.history = async (user) => {
   await user.sees("Save or cancel your changes first");
   await user.saves();
   await user.press("Undo", entry("Ada"));
-  await user.row(/€66.00 → €660.00/).waitFor();
+  await user.row(/€600.00 → €660.00/).waitFor();
   await user.row(/Page title.*changed/).waitFor();
   await user.audit();
   await user.press("Undo now");
@@ -86,9 +86,9 @@ exports.history = async (user) => {
   );
   assert.equal((await user.api("GET", "/v1/stock/LAMP")).on_hand, 7);
 
-  await user.press("Undo", entry(/Ben.*€66.00 → €660.00/));
+  await user.press("Undo", entry(/Ben.*€600.00 → €660.00/));
   await user.saves(() => user.confirm("Undo now"));
-  assert.equal((await user.variant("LAMP")).regular_price, 6600);
+  assert.equal((await user.variant("LAMP")).regular_price, 60_000);
 
   await user.press("Delete");
   await user.confirm("Delete");
@@ -179,7 +179,7 @@ exports.mistake = async (user) => {
   await user.signIn(key);
   await user.completes(
     "undo a change of 5,000 prices",
-    { clicks: 4, fields: 0 },
+    { clicks: 5, fields: 0 },
     async () => {
       await user.link("Activity").click();
       await user.row(/and 1,249 more\s*Ada/).waitFor();
@@ -188,6 +188,7 @@ exports.mistake = async (user) => {
       await user.audit();
       await user.press("Undo");
       await user.sees(/€10.00 → €6\d\d/, user.dialog);
+      await user.dialog.getByLabel("I have checked this").check();
       await user.press("Undo now");
       await user.sees("changes to 1 item were skipped");
     },
