@@ -90,6 +90,11 @@ impl Caller {
         record.session_of.is_some().then_some(record.id)
     }
 
+    /// Returns the client's IPv4 address, or its IPv6 /48 network, because one customer of a provider can have all of that.
+    pub fn network(&self) -> String {
+        stanchion_limiter::client::network(self.client, 48)
+    }
+
     /// Checks that the credentials include a queue that the request names.
     ///
     /// # Errors

@@ -156,9 +156,9 @@ async fn under_load(
         let work = in_slot(route.clone(), slot, memory, request, next).boxed();
         return Ok(detach::run_to_end(work, &route.shared.clock, client.deadline).await);
     }
-    let stream = route.count_stream(&caller)?;
+    let permit = route.count_caller(&caller)?;
     let response = route.call_handler(caller, request, next).await;
-    Ok(match stream {
+    Ok(match permit {
         Some(permit) => GuardedBody::attach(response, permit),
         None => response,
     })

@@ -78,6 +78,9 @@ pub enum RouteKind {
     Upload,
     /// Like `Ordinary` until the response headers. The response body has its own concurrency limit and a stall timeout.
     Download,
+    /// Has its own concurrency limits, in total and for each network, instead of a share of the server's. So an overload cannot keep an
+    /// owner out, and a flood of sign-ins takes no permit from checkout. Waiting is expected, as for `LongPoll`.
+    SignIn,
     /// Health check or metrics. Succeeds even if the server is overloaded, and is also served at `server.metrics_listen`.
     Probe,
 }
@@ -87,7 +90,7 @@ impl RouteKind {
     pub(crate) fn is_long(self) -> bool {
         match self {
             Self::LongPoll | Self::Stream | Self::Upload | Self::Download => true,
-            Self::Ordinary | Self::Light | Self::Probe => false,
+            Self::Ordinary | Self::Light | Self::SignIn | Self::Probe => false,
         }
     }
 }

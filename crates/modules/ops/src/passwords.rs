@@ -1,7 +1,7 @@
 //! Rules for passwords, and their hashes.
 //!
 //! A hash is expensive on purpose, and anyone can ask for one by trying to sign in. A hundred at once would take every CPU and 2 GB from
-//! checkout. So a server computes one at a time, outside the threads that serve requests, and only a few can wait.
+//! checkout. So a server computes one at a time, outside the threads that serve requests.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,32 +9,26 @@ use std::sync::Arc;
 use argon2::{Argon2, PasswordHash, PasswordHasher as _, PasswordVerifier as _};
 use stanchion_kernel::Entropy;
 use stanchion_web::{Problem, ProblemKind};
-use tokio::sync::{Mutex, Semaphore};
+use tokio::sync::Mutex;
 use unicode_normalization::UnicodeNormalization as _;
 
 /// Minimum length that OWASP and NIST recommend for a password without a second factor.
 const MIN_CHARS: usize = 15;
 const MAX_CHARS: usize = 128;
 const MIN_DISTINCT_CHARS: usize = 5;
-/// Number of hashes in each queue, including the running one.
-const MAX_QUEUED: usize = 8;
 
-/// A queue for Argon2id hashes. The library's default costs are those that OWASP recommends: 19 MiB and two passes.
-pub(crate) struct HashQueue {
-    places: Semaphore,
+/// Computes Argon2id hashes. The library's default costs are those that OWASP recommends: 19 MiB and two passes.
+pub(crate) struct Hasher {
     turn: Arc<Mutex<()>>,
     entropy: Entropy,
 }
 
-impl HashQueue {
-    /// Creates queues that take turns, so that a full one cannot keep out the others.
-    pub(crate) fn sharing_a_thread<const N: usize>(entropy: &Entropy) -> [Self; N] {
-        let turn = Arc::new(Mutex::new(()));
-        std::array::from_fn(|_| Self {
-            places: Semaphore::new(MAX_QUEUED),
-            turn: Arc::clone(&turn),
-            entropy: entropy.clone(),
-        })
+impl Hasher {
+    pub(crate) fn new(entropy: Entropy) -> Self {
+        Self {
+            turn: Arc::default(),
+            entropy,
+        }
     }
 
     /// Hashes a password with a new salt.
@@ -72,10 +66,6 @@ impl HashQueue {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Problem> {
-        let Ok(_place) = self.places.try_acquire() else {
-            let detail = "too many people are signing in; try again in a moment";
-            return Err(Problem::new(ProblemKind::OVERLOADED).detail(detail));
-        };
         let turn = Arc::clone(&self.turn).lock_owned().await;
         // The turn belongs to the work, which goes on if the client disconnects.
         let task = tokio::task::spawn_blocking(move || {
@@ -110,47 +100,31 @@ fn normalize(password: &str) -> String {
 #[cfg(test)]
 mod tests {
     use futures_util::FutureExt as _;
-    use futures_util::future::join_all;
 
     use super::*;
 
     #[tokio::test]
     async fn a_hash_is_salted_argon2id_and_ignores_how_an_accent_is_typed() {
-        let [queue] = HashQueue::sharing_a_thread(&Entropy::seeded(1));
-        let hash = queue.hash("caf\u{e9}").await.unwrap();
+        let hasher = Hasher::new(Entropy::seeded(1));
+        let hash = hasher.hash("caf\u{e9}").await.unwrap();
         assert!(
             hash.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"),
             "{hash}"
         );
-        assert_ne!(hash, queue.hash("caf\u{e9}").await.unwrap());
-        assert!(queue.verify("cafe\u{301}", Some(&hash)).await.unwrap());
-        assert!(!queue.verify("cafe", Some(&hash)).await.unwrap());
+        assert_ne!(hash, hasher.hash("caf\u{e9}").await.unwrap());
+        assert!(hasher.verify("cafe\u{301}", Some(&hash)).await.unwrap());
+        assert!(!hasher.verify("cafe", Some(&hash)).await.unwrap());
     }
 
     #[tokio::test]
-    async fn a_flood_gets_one_thread_and_fills_only_its_own_queue() {
-        let [flooded, other] = HashQueue::sharing_a_thread(&Entropy::seeded(1));
+    async fn a_hash_keeps_its_turn_after_its_client_has_disconnected() {
+        let hasher = Hasher::new(Entropy::seeded(1));
         let (finish, finished) = std::sync::mpsc::channel::<()>();
-        // This client starts its hash and disconnects.
-        assert!(
-            flooded
-                .run(move || finished.recv())
-                .now_or_never()
-                .is_none()
-        );
-        assert!(other.turn.try_lock().is_err());
-
-        let mut waiting = Box::pin(join_all(
-            (0..MAX_QUEUED).map(|_| flooded.verify("guess", None)),
-        ));
-        assert!(waiting.as_mut().now_or_never().is_none());
-        let excess = flooded.hash("guess").now_or_never().unwrap();
-        assert_eq!(excess.unwrap_err().kind(), ProblemKind::OVERLOADED);
-        let mut owner = Box::pin(other.hash("password"));
-        assert!(owner.as_mut().now_or_never().is_none());
+        let abandoned = hasher.run(move || finished.recv()).now_or_never();
+        assert!(abandoned.is_none());
+        assert!(hasher.turn.try_lock().is_err());
 
         finish.send(()).unwrap();
-        assert!(waiting.await.iter().all(|guess| matches!(guess, Ok(false))));
-        owner.await.unwrap();
+        hasher.hash("password").await.unwrap();
     }
 }

@@ -70,11 +70,10 @@ pub(crate) fn all() -> Vec<Route<Arc<Ops>>> {
         Route::new(
             routes!(people::create_password_link),
             Key(Scope::Ops),
-            Writes,
+            Control,
         ),
-        // These two wait for a hash. That must neither hold a slot of the adaptive limit nor look like an incident.
-        Route::new(routes!(session::create_session), Open, Writes).kind(RouteKind::LongPoll),
-        Route::new(routes!(session::set_password), Open, Writes).kind(RouteKind::LongPoll),
+        Route::new(routes!(session::create_session), Open, Control).kind(RouteKind::SignIn),
+        Route::new(routes!(session::set_password), Open, Control).kind(RouteKind::SignIn),
         Route::new(routes!(session::extend_session), AnyKey, Control).volatile(),
         Route::new(routes!(session::delete_session), AnyKey, Control),
         Route::new(routes!(healthz::get_health), Open, Control).kind(RouteKind::Probe),

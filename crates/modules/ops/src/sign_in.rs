@@ -2,36 +2,41 @@
 //!
 //! A limit for each network does not stop a botnet from guessing one password. A limit for each account does, but lets any stranger lock
 //! the owner out. We use both, and exempt the browsers in which the person has signed in before, which OWASP calls device cookies. Those
-//! browsers have their own limit and their own queue for hashing, and a stranger can fill neither.
+//! browsers have their own limit and their own queue, and a stranger can fill neither.
+//!
+//! No mitigation and no load shedding applies here, because an incident is when an owner needs the console. The queues bound the load
+//! instead: an attempt takes a place in one before it touches the database.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use stanchion_guard::Class;
-use stanchion_limiter::client::network;
 use stanchion_limiter::{Check, Initial, Limit, Limiter, OwnedCheck, Rate};
 use stanchion_web::auth::{Caller, invalid_credentials};
 use stanchion_web::people::{People, PeopleError, Person, Session, normalize_email};
-use stanchion_web::{Guard, Host, Problem, Secret};
+use stanchion_web::{Host, Problem, ProblemKind, Secret};
+use tokio::sync::{Semaphore, SemaphorePermit};
 
-use crate::passwords::{self, HashQueue};
+use crate::passwords::{self, Hasher};
 use crate::problems::people_problem;
 
 /// Purposes of the derived keys.
 const DEVICE_CONTEXT: &str = "stanchion 2027-01 device cookie";
 const ACCOUNT_CONTEXT: &str = "stanchion 2027-01 bucket key of an account";
-/// One customer of a provider can have a whole /48 network.
-const IPV6_PREFIX: u8 = 48;
+/// Number of attempts in each queue, including the running one.
+const MAX_QUEUED: usize = 8;
+/// Length of the first part of a device cookie, which stands for the password that the browser knew. The rest is a signature.
+const GENERATION_BYTES: usize = 16;
 
 pub(crate) struct SignIn {
     people: People,
-    guard: Guard,
+    hasher: Hasher,
     limiter: Limiter,
     per_network: Arc<Limit>,
     per_account: Arc<Limit>,
     per_device: Arc<Limit>,
-    stranger_queue: HashQueue,
-    staff_queue: HashQueue,
+    stranger_queue: Semaphore,
+    device_queue: Semaphore,
+    link_queue: Semaphore,
     device_key: [u8; 32],
     account_key: [u8; 32],
 }
@@ -48,17 +53,17 @@ pub(crate) struct Attempt {
 
 impl SignIn {
     pub(crate) fn new(host: &Host, people: People, limiter: Limiter) -> Self {
-        let [stranger_queue, staff_queue] = HashQueue::sharing_a_thread(&host.entropy);
         Self {
             people,
-            guard: host.guard.clone(),
+            hasher: Hasher::new(host.entropy.clone()),
             limiter,
             per_network: limit("stanchion.sign-in.network", 12, 10),
             // Larger than that of a network, so that one stranger cannot even lock out a new browser.
             per_account: limit("stanchion.sign-in.account", 60, 30),
             per_device: limit("stanchion.sign-in.device", 12, 10),
-            stranger_queue,
-            staff_queue,
+            stranger_queue: Semaphore::new(MAX_QUEUED),
+            device_queue: Semaphore::new(MAX_QUEUED),
+            link_queue: Semaphore::new(MAX_QUEUED),
             device_key: host.store.instance().derive_key(DEVICE_CONTEXT),
             account_key: host.store.instance().derive_key(ACCOUNT_CONTEXT),
         }
@@ -74,33 +79,33 @@ impl SignIn {
         if let Some(new_password) = &attempt.new_password {
             passwords::check_new(new_password, &email)?;
         }
-        let person = {
-            let _slot = self.guard.admit(Class::Writes, caller).await?;
-            self.people.find_by_email(&email).await?
+        let as_stranger = vec![
+            OwnedCheck::new(&self.per_network, caller.network()),
+            OwnedCheck::new(&self.per_account, self.bucket_key(email.as_bytes())),
+        ];
+        let device = attempt.device.as_ref().filter(|cookie| self.is_signed(cookie, &email));
+        let (queue, mut checks) = match device {
+            Some(cookie) => {
+                let check = OwnedCheck::new(&self.per_device, self.bucket_key(&cookie.0));
+                (&self.device_queue, vec![check])
+            }
+            None => (&self.stranger_queue, as_stranger.clone()),
         };
+        let _place = enter(queue)?;
+        // Every attempt pays first, or parallel guesses would all pass before the first one has failed.
+        self.charge(&checks).await?;
+        let person = self.people.find_by_email(&email).await?;
+        // A new password turns a thief's browser into a stranger again.
+        if let Some(cookie) = device
+            && person.as_ref().is_none_or(|person| self.device_cookie(person).0 != cookie.0)
+        {
+            self.charge(&as_stranger).await?;
+            checks.extend(as_stranger);
+        }
         let stored = person
             .as_ref()
             .and_then(|person| person.password_hash.as_deref());
-        let (checks, queue) = match (stored, &attempt.device) {
-            // Hashes of BLAKE3 are compared in constant time.
-            (Some(stored), Some(device)) if self.device_proof(stored) == device.0 => {
-                let bucket = self.bucket_key(stored);
-                (
-                    vec![OwnedCheck::new(&self.per_device, bucket)],
-                    &self.staff_queue,
-                )
-            }
-            _ => {
-                let checks = vec![
-                    OwnedCheck::new(&self.per_network, network(caller.client, IPV6_PREFIX)),
-                    OwnedCheck::new(&self.per_account, self.bucket_key(&email)),
-                ];
-                (checks, &self.stranger_queue)
-            }
-        };
-        // Every attempt pays first, or parallel guesses would all pass before the first one has failed.
-        self.charge(&checks).await?;
-        let is_correct = queue.verify(&attempt.password, stored).await?;
+        let is_correct = self.hasher.verify(&attempt.password, stored).await?;
         let id = person.as_ref().map(|person| person.id.to_string());
         let Some(person) = person.filter(|_| is_correct) else {
             // The email address is not logged, because people type their password there by mistake.
@@ -109,7 +114,7 @@ impl SignIn {
         };
         self.refund(&checks).await;
         let new_hash = match &attempt.new_password {
-            Some(new_password) => Some(self.staff_queue.hash(new_password).await?),
+            Some(new_password) => Some(self.hasher.hash(new_password).await?),
             None => None,
         };
         let changed_password = new_hash.is_some();
@@ -122,7 +127,7 @@ impl SignIn {
         Ok(session)
     }
 
-    /// Sets a password with a link, and starts a session. A token cannot be guessed, and a wrong one costs no hash, so this needs no limit.
+    /// Sets a password with a link, and starts a session.
     pub(crate) async fn with_link(
         &self,
         token: &str,
@@ -131,15 +136,15 @@ impl SignIn {
     ) -> Result<Session, Problem> {
         let token =
             Secret::decode(token).ok_or_else(|| people_problem(PeopleError::InvalidLink))?;
-        let person = {
-            let _slot = self.guard.admit(Class::Writes, caller).await?;
-            self.people
-                .find_by_link(&token)
-                .await
-                .map_err(people_problem)?
-        };
+        let _place = enter(&self.link_queue)?;
+        // A token cannot be guessed, but each attempt costs a query. The bucket is separate, so a link works after wrong passwords.
+        let bucket = format!("link:{}", caller.network());
+        let checks = [OwnedCheck::new(&self.per_network, bucket)];
+        self.charge(&checks).await?;
+        let person = self.people.find_by_link(&token).await.map_err(people_problem)?;
+        self.refund(&checks).await;
         passwords::check_new(new_password, &person.email)?;
-        let hash = self.staff_queue.hash(new_password).await?;
+        let hash = self.hasher.hash(new_password).await?;
         let session = self
             .people
             .use_link(&token, hash)
@@ -152,17 +157,30 @@ impl SignIn {
     /// Returns the device cookie for a person who has just signed in.
     pub(crate) fn device_cookie(&self, person: &Person) -> Secret {
         let stored = person.password_hash.as_deref().unwrap_or_default();
-        Secret(*self.device_proof(stored).as_bytes())
+        let generation = blake3::keyed_hash(&self.device_key, stored.as_bytes());
+        Secret(self.sign(*generation.as_bytes(), &person.email))
     }
 
-    /// The proof depends on the password's salted hash, so a new password turns a thief's browser into a stranger again.
-    fn device_proof(&self, password_hash: &str) -> blake3::Hash {
-        blake3::keyed_hash(&self.device_key, password_hash.as_bytes())
+    /// Whether we have issued a device cookie for this email address. This needs no query, so a forged cookie costs us nothing.
+    fn is_signed(&self, cookie: &Secret, email: &str) -> bool {
+        // This type is compared in constant time.
+        blake3::Hash::from_bytes(self.sign(cookie.0, email)) == cookie.0
     }
 
-    /// Returns a bucket key of fixed length that does not reveal the text.
-    fn bucket_key(&self, text: &str) -> String {
-        blake3::keyed_hash(&self.account_key, text.as_bytes()).to_string()
+    /// Fills in a device cookie's signature.
+    fn sign(&self, mut cookie: [u8; 32], email: &str) -> [u8; 32] {
+        let (generation, signature) = cookie.split_at_mut(GENERATION_BYTES);
+        blake3::Hasher::new_keyed(&self.device_key)
+            .update(generation)
+            .update(email.as_bytes())
+            .finalize_xof()
+            .fill(signature);
+        cookie
+    }
+
+    /// Returns a bucket key of fixed length that does not reveal its input.
+    fn bucket_key(&self, input: &[u8]) -> String {
+        blake3::keyed_hash(&self.account_key, input).to_string()
     }
 
     async fn charge(&self, checks: &[OwnedCheck]) -> Result<(), Problem> {
@@ -171,7 +189,7 @@ impl SignIn {
             return Ok(());
         }
         let detail =
-            "too many wrong passwords; try again in five minutes, or ask an owner for a new link";
+            "too many failed attempts; try again in five minutes";
         Err(Problem::from_verdict(&verdict).detail(detail))
     }
 
@@ -184,6 +202,13 @@ impl SignIn {
             }
         }
     }
+}
+
+fn enter(queue: &Semaphore) -> Result<SemaphorePermit<'_>, Problem> {
+    let detail = "too many people are signing in; try again in a moment";
+    queue
+        .try_acquire()
+        .map_err(|_| Problem::new(ProblemKind::OVERLOADED).detail(detail))
 }
 
 /// Creates a limit on wrong passwords. Its buckets are in the database, so neither a restart nor another server grants more guesses.

@@ -98,7 +98,7 @@ fn check(entry: &LimitEntry) -> Vec<String> {
 
 fn unknown_route(route: &str) -> Option<String> {
     let routes = crate::modules::api(None).routes().into_iter();
-    let routes = routes.filter(|known| known.kind != RouteKind::Probe);
+    let routes = routes.filter(|known| !matches!(known.kind, RouteKind::Probe | RouteKind::SignIn));
     let routes: Vec<String> = routes.map(|known| known.name()).collect();
     if routes.iter().any(|known| known == route) {
         return None;

@@ -7,7 +7,7 @@ use reqwest::Method;
 use serde_json::json;
 use stanchion_web::auth::Scope;
 
-use crate::world::{Fetch as _, Pending as _, each, id_of, product};
+use crate::world::{Fetch as _, Pending as _, each, id_of, merged, on, product};
 use shop::{Browser, PASSWORD, Shop, person};
 
 on_both_databases! {
@@ -221,4 +221,22 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
     assert_eq!(details["valid_keys"], json!([]));
     assert_eq!(details["key_ids"], json!([spare["id"]]));
     shop.invite(&shop.key, "max", "editor").created().await;
+}
+
+#[tokio::test]
+async fn no_mitigation_keeps_an_owner_from_signing_in_to_end_it() {
+    let shop: Shop = on(false).await;
+    let link = shop.invite(&shop.key, "ann", "owner").created().await;
+    for (name, effect) in [
+        ("frozen", json!({"switch": "read-only", "enabled": true})),
+        ("closed", json!({"scope": "class:writes", "requests_per_second": 0})),
+    ] {
+        let body = merged(effect, &json!({"ttl_seconds": 600, "reason": "test"}));
+        let start = shop.world.request(Method::PUT, &format!("/v1/mitigations/{name}"));
+        start.bearer_auth(&shop.key).json(&body).fetch().ok().await;
+    }
+    shop.use_link(&link, PASSWORD).created().await;
+    let ann = Browser::new(shop.sign_in("ann", PASSWORD).fetch().await).await;
+    let end = shop.request(&ann, Method::DELETE, "/v1/mitigations/closed");
+    assert!(end.status().await.is_success());
 }

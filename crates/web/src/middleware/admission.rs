@@ -35,7 +35,7 @@ pub(super) struct Client {
     pub(super) is_excess: bool,
 }
 
-/// Permit for a request, and permit for a stream or a download.
+/// Permit for a request, and permit for a stream, a download or a sign-in.
 pub(super) type HeldPermits = [Option<Permit>; 2];
 
 impl Middleware {
@@ -73,6 +73,7 @@ impl Middleware {
         let shared = &self.shared;
         let special = match self.route.info.kind {
             RouteKind::Probe => return Ok([None, None]),
+            RouteKind::SignIn => return Ok([None, Some(shared.permits.sign_ins.try_acquire()?)]),
             RouteKind::Ordinary | RouteKind::Light | RouteKind::LongPoll => None,
             RouteKind::Stream => Some(&shared.permits.streams),
             RouteKind::Upload => Some(&shared.permits.uploads),
@@ -146,9 +147,11 @@ impl Middleware {
     pub(super) fn hold_until_sent(&self, response: Response, permits: HeldPermits) -> Response {
         let within = self.shared.config.request_timeout();
         match self.route.info.kind {
-            RouteKind::Probe | RouteKind::Ordinary | RouteKind::Light | RouteKind::LongPoll => {
-                response
-            }
+            RouteKind::Probe
+            | RouteKind::Ordinary
+            | RouteKind::Light
+            | RouteKind::LongPoll
+            | RouteKind::SignIn => response,
             RouteKind::Stream | RouteKind::Upload => {
                 StallTimeout::apply(GuardedBody::attach(response, permits), within, false)
             }

@@ -143,7 +143,7 @@ impl<'a> RequestScope<'a> {
         } else if response.status().is_server_error() {
             tracing::warn!(status, duration_ms, detail, "request failed");
         } else if took > self.shared.config.slow_request()
-            && self.route.info.kind != RouteKind::LongPoll
+            && !matches!(self.route.info.kind, RouteKind::LongPoll | RouteKind::SignIn)
         {
             tracing::info!(status, duration_ms, detail, "slow request");
         } else {

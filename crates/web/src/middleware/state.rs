@@ -23,6 +23,10 @@ use crate::limits::{CurrentLimits, RouteLimit, StoredLimits};
 use crate::route::{RouteInfo, RouteKind};
 use crate::trace_context::TraceContext;
 
+/// Number of open sign-ins. It is generous, because a stranger can keep one open by sending its body slowly.
+const MAX_SIGN_INS: usize = 4_096;
+const MAX_SIGN_INS_PER_NETWORK: usize = 32;
+
 /// Function that is called with the span and the trace context of every request. Exporters use it to set the parent span.
 pub type AdoptContext = fn(&Span, &TraceContext);
 
@@ -69,6 +73,8 @@ pub(super) struct Permits {
     pub(super) uploads: Admission,
     pub(super) downloads: Admission,
     pub(super) caller_streams: CallerStreams,
+    pub(super) sign_ins: Admission,
+    pub(super) network_sign_ins: CallerStreams,
     pub(super) bodies: BodyBudget,
 }
 
@@ -86,6 +92,8 @@ impl Shared {
             uploads: Admission::new("uploads", config.max_uploads, metrics.uploads.clone()),
             downloads: Admission::new("downloads", config.max_downloads, metrics.downloads.clone()),
             caller_streams: CallerStreams::new(config.max_streams_per_key),
+            sign_ins: Admission::new("sign-ins", MAX_SIGN_INS, ::metrics::Gauge::noop()),
+            network_sign_ins: CallerStreams::new(MAX_SIGN_INS_PER_NETWORK),
             bodies: BodyBudget::new(config.max_body_bytes),
         };
         Self {

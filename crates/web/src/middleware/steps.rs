@@ -126,13 +126,20 @@ impl Middleware {
         self.shared.guard.admit(route.class, caller).await.map(Some)
     }
 
-    /// Counts a stream or an upload of a caller, so that one caller cannot use all permits.
-    pub(super) fn count_stream(&self, caller: &Caller) -> Result<Option<CallerPermit>, Problem> {
-        if !matches!(self.route.info.kind, RouteKind::Stream | RouteKind::Upload) {
-            return Ok(None);
-        }
-        let permit = self.shared.permits.caller_streams.try_acquire(caller.key());
-        let why = "these credentials have reached the maximum number of open streams";
+    /// Counts a caller's stream, upload or sign-in, so that one caller cannot use all permits.
+    pub(super) fn count_caller(&self, caller: &Caller) -> Result<Option<CallerPermit>, Problem> {
+        let permits = &self.shared.permits;
+        let (permit, why) = match self.route.info.kind {
+            RouteKind::Stream | RouteKind::Upload => (
+                permits.caller_streams.try_acquire(caller.key()),
+                "these credentials have reached the maximum number of open streams",
+            ),
+            RouteKind::SignIn => (
+                permits.network_sign_ins.try_acquire(caller.network()),
+                "too many people on your network are signing in; try again in a moment",
+            ),
+            _ => return Ok(None),
+        };
         permit
             .map(Some)
             .ok_or_else(|| Problem::new(ProblemKind::OVERLOADED).detail(why))

@@ -4,6 +4,8 @@ use futures_util::future::join_all;
 use reqwest::{Method, RequestBuilder};
 use serde_json::json;
 use stanchion_testkit::{assert_contains, assert_lacks};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
 use stanchion_web::Secret;
 use stanchion_web::auth::ApiKey;
 
@@ -68,7 +70,12 @@ async fn a_failed_sign_in_does_not_reveal_whether_the_account_exists() {
 async fn parallel_guesses_use_up_only_their_own_network() {
     let shop = start().await;
     shop.join("ann", "owner").await;
-    let statuses = join_all((0..40).map(|_| status_from(1, shop.sign_in("ann", "guess")))).await;
+    let mut statuses = Vec::new();
+    // A guess that finds the queue full gets 503 and costs no token, so one wave is not enough.
+    for _ in 0..2 {
+        let wave = (0..40).map(|_| status_from(1, shop.sign_in("ann", "guess")));
+        statuses.extend(join_all(wave).await);
+    }
     let checked = statuses.iter().filter(|status| **status == 401).count();
     assert!(checked <= 10 && statuses.contains(&429), "{statuses:?}");
     assert_eq!(status_from(1, shop.sign_in("ann", PASSWORD)).await, 429);
@@ -210,4 +217,18 @@ async fn cookies_are_hidden_from_scripts_and_secure_outside_loopback() {
             assert_eq!(cookie.starts_with("__Host-"), is_secure, "{origin}");
         }
     }
+}
+
+#[tokio::test]
+async fn a_stalled_sign_in_takes_no_permit_from_other_requests() {
+    let world = World::with_http(|http| http.max_in_flight = 1).await;
+    let shop = Shop::from_world(world).await;
+    let head = "POST /v1/session HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n\
+        content-length: 9\r\nexpect: 100-continue\r\n\r\n";
+    let mut stalled = TcpStream::connect(shop.world.address).await.unwrap();
+    stalled.write_all(head.as_bytes()).await.unwrap();
+    let mut status = [0; 12];
+    stalled.read_exact(&mut status).await.unwrap();
+    assert_eq!(&status, b"HTTP/1.1 100");
+    shop.world.product(&shop.key, "LAMP", "active").await;
 }
