@@ -15,7 +15,17 @@ use unicode_normalization::UnicodeNormalization as _;
 /// Minimum length that OWASP and NIST recommend for a password without a second factor.
 const MIN_CHARS: usize = 15;
 const MAX_CHARS: usize = 128;
-const MIN_DISTINCT_CHARS: usize = 5;
+/// Number of different pairs of adjacent characters that a password needs, apart from those in [`SEQUENCES`].
+const MIN_PAIRS: usize = 8;
+/// The alphabet, and walks along the rows and columns of a keyboard.
+const SEQUENCES: [&str; 4] = [
+    "abcdefghijklmnopqrstuvwxyz",
+    "01234567890qwertyuiopasdfghjklzxcvbnm",
+    "1qaz2wsx3edc4rfv5tgb6yhn",
+    "1q2w3e4r5t6y7u8i9o0p",
+];
+/// Words that a guesser tries first on this service.
+const OBVIOUS_WORDS: [&str; 5] = ["password", "stanchion", "administrator", "admin", "welcome"];
 
 /// Computes Argon2id hashes. The library's default costs are those that OWASP recommends: 19 MiB and two passes.
 pub(crate) struct Hasher {
@@ -78,18 +88,33 @@ impl Hasher {
 
 /// Checks the field `new_password` of a request. `email` must be in lower case.
 pub(crate) fn check_new(password: &str, email: &str) -> Result<(), Problem> {
-    let distinct: BTreeSet<char> = password.chars().collect();
     let why = if !(MIN_CHARS..=MAX_CHARS).contains(&password.chars().count()) {
         format!("must have {MIN_CHARS} to {MAX_CHARS} characters")
-    } else if distinct.len() < MIN_DISTINCT_CHARS
-        || distinct.iter().all(char::is_ascii_digit)
-        || password.to_lowercase().contains(email)
-    {
+    } else if is_predictable(password, email) {
         "is too easy to guess; try a few unrelated words".to_owned()
     } else {
         return Ok(());
     };
     Err(Problem::invalid("/new_password", why))
+}
+
+/// Few common passwords are long enough, so people stretch them: they repeat a word, or run along the keyboard. This checks what is left
+/// without such padding. It knows no dictionary, so a famous phrase passes.
+fn is_predictable(password: &str, email: &str) -> bool {
+    let mut rest = password.to_lowercase().replace(email, "");
+    for word in OBVIOUS_WORDS {
+        rest = rest.replace(word, "");
+    }
+    let mut unexpected: BTreeSet<(char, char)> = pairs(&rest).collect();
+    for (first, second) in SEQUENCES.into_iter().flat_map(pairs) {
+        unexpected.remove(&(first, second));
+        unexpected.remove(&(second, first));
+    }
+    unexpected.len() < MIN_PAIRS || rest.chars().all(|c| c.is_ascii_digit())
+}
+
+fn pairs(text: &str) -> impl Iterator<Item = (char, char)> {
+    text.chars().zip(text.chars().skip(1))
 }
 
 /// Keyboards differ in whether they type `é` as one character or as two.
@@ -102,6 +127,25 @@ mod tests {
     use futures_util::FutureExt as _;
 
     use super::*;
+
+    #[test]
+    fn padding_does_not_make_a_common_password_acceptable() {
+        for (password, is_accepted) in [
+            ("Password123456789!", false),
+            ("iloveyouiloveyou", false),
+            ("qwertyuiop123456", false),
+            ("1qaz2wsx3edc4rfv", false),
+            ("mnbvcxzlkjhgfdsa", false),
+            ("Stanchion-Admin-2027", false),
+            ("3141592653589793", false),
+            ("tulip gravel ferry", true),
+            ("my password is a tulip", true),
+            ("x7Kp-2mQv9_Lr4z", true),
+        ] {
+            let checked = check_new(password, "ed@shop.example");
+            assert_eq!(checked.is_ok(), is_accepted, "{password}");
+        }
+    }
 
     #[tokio::test]
     async fn a_hash_is_salted_argon2id_and_ignores_how_an_accent_is_typed() {
