@@ -121,12 +121,12 @@ impl People {
         }
         let mut ended = Vec::new();
         if let Some(role) = role
-            && role != person.role
+            && person.role != role.as_str()
         {
             require_role(by, role)?;
             require_other_owner(&mut tx, &person).await?;
             ended = rows::end_access(&mut tx, id).await?;
-            person.role = role;
+            person.role = role.as_str().to_owned();
         }
         rows::update(&mut tx, &person).await?;
         self.keys.commit_revocation(tx, &ended).await?;
@@ -208,7 +208,8 @@ impl People {
             .pop()
             .filter(|person| person.removed_at.is_none())
             .ok_or(PeopleError::NotFound)?;
-        require_role(by, person.role)?;
+        // A role from a later release could have any scope.
+        require_role(by, person.role.parse().unwrap_or(Role::Owner))?;
         Ok((tx, person))
     }
 
@@ -286,7 +287,7 @@ fn require_role(by: Option<&Caller>, role: Role) -> Result<(), PeopleError> {
 
 /// Checks that the shop keeps an owner without this person. Only owners who can sign in count.
 async fn require_other_owner(tx: &mut Tx, person: &Person) -> Result<(), PeopleError> {
-    if person.role == Role::Owner
+    if person.role == Role::Owner.as_str()
         && person.has_password()
         && !rows::has_other_owner(tx, person.id).await?
     {

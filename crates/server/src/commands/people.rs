@@ -169,7 +169,7 @@ fn row(person: &Person) -> [String; 5] {
         person.id.to_string(),
         person.name.clone(),
         person.email.clone(),
-        person.role.as_str().to_owned(),
+        person.role.clone(),
         state,
     ]
 }

@@ -5,6 +5,7 @@ mod shop;
 
 use reqwest::Method;
 use serde_json::json;
+use stanchion_store::query::Query;
 use stanchion_web::auth::Scope;
 
 use crate::world::{Fetch as _, Pending as _, each, id_of, merged, on, product};
@@ -17,6 +18,7 @@ on_both_databases! {
     a_new_password_ends_the_old_one_and_its_sessions
     the_last_owner_stays_even_if_two_leave_at_once
     no_one_grants_more_than_they_have
+    a_role_from_a_later_release_is_listed_and_kept_but_grants_nothing
     a_removed_owner_loses_their_links_and_their_keys_are_listed
 }
 
@@ -239,4 +241,19 @@ async fn no_mitigation_keeps_an_owner_from_signing_in_to_end_it() {
     let ann = Browser::new(shop.sign_in("ann", PASSWORD).fetch().await).await;
     let end = shop.request(&ann, Method::DELETE, "/v1/mitigations/closed");
     assert!(end.status().await.is_success());
+}
+
+async fn a_role_from_a_later_release_is_listed_and_kept_but_grants_nothing(shop: Shop) {
+    let world = &shop.world;
+    shop.join("ed", "editor").await;
+    let update = Query::new("later_role", "UPDATE stanchion_web.people SET role = 'buyer'");
+    update.execute(&world.store).await.unwrap();
+    let ed = Browser::new(shop.sign_in("ed", PASSWORD).fetch().await).await;
+    let current = shop.request(&ed, Method::GET, "/v1/keys/current").fetch().ok().await;
+    assert_eq!(current["scopes"], json!([]));
+
+    let rename = world.request(Method::PATCH, &ed.path).json(&json!({"name": "Edgar"}));
+    rename.bearer_auth(&shop.key).fetch().ok().await;
+    let page = world.get_as(&shop.key, "/v1/people").fetch().ok().await;
+    assert_eq!(each(&page["items"], "/role"), json!(["buyer"]));
 }

@@ -13,8 +13,8 @@ pub struct Person {
     pub name: String,
     /// Email address in lower case.
     pub email: String,
-    /// Role.
-    pub role: Role,
+    /// Name of a [`Role`], or of one that a later release has added.
+    pub role: String,
     /// Hash in the PHC string format; `None` for an invited or removed person.
     pub password_hash: Option<String>,
     /// Time of the invitation.

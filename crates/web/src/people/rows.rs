@@ -53,14 +53,11 @@ pub(super) fn by_link(hash: [u8; 32]) -> Query {
 }
 
 pub(super) fn person(row: &Row<'_>) -> Result<Person, StoreError> {
-    let role: String = row.get("role")?;
     Ok(Person {
         id: row.get("id")?,
         name: row.lossy_text("name")?,
         email: row.lossy_text("email")?,
-        role: role
-            .parse()
-            .map_err(|_| StoreError::Corrupt(format!("unknown role `{role}`")))?,
+        role: row.get("role")?,
         password_hash: row.get("password_hash")?,
         created_at: row.time("created_at")?,
         created_by: row.get("created_by")?,
@@ -93,7 +90,7 @@ pub(super) async fn update(tx: &mut Tx, person: &Person) -> Result<(), StoreErro
     let update = Query::new("person_update", sql)
         .bind(person.id)
         .bind(person.name.clone())
-        .bind(person.role.as_str().to_owned())
+        .bind(person.role.clone())
         .bind(person.password_hash.clone());
     execute(tx, update).await
 }

@@ -68,7 +68,8 @@ export function edit({ id, name, role }) {
     field("Name", input("name", { required: true, value: name })),
     field(
       "Role",
-      select("role", ROLES, role),
+      // A role from a later release needs an option too, or saving would replace it.
+      select("role", { ...ROLES, [role]: ROLES[role] ?? role }, role),
       "A new role signs them out. If they have not accepted their invitation yet, they need a new one.",
     ),
   );

@@ -42,7 +42,8 @@ pub(crate) struct PersonView {
     name: String,
     /// Email address, in lower case.
     email: String,
-    role: Role,
+    #[schema(value_type = Role)]
+    role: String,
     /// Whether the person can sign in; `false` before they accept their invitation, and after their removal.
     has_password: bool,
     /// Time of the invitation.
