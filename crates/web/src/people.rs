@@ -19,10 +19,8 @@ use crate::secret::Secret;
 pub use crate::role::Role;
 pub use model::{NewPerson, PasswordLink, PeopleError, Person, Session, normalize_email};
 
-/// Lifetime of an invitation, which may have to last over a weekend.
-const INVITATION_LIFETIME: Duration = Duration::from_hours(72);
-/// Lifetime of a link that replaces an existing password.
-const RESET_LIFETIME: Duration = Duration::from_hours(1);
+/// Lifetime of a link, which an owner has to pass on by hand.
+const LINK_LIFETIME: Duration = Duration::from_hours(24);
 /// Time after which a session ends unless it is extended.
 const IDLE_TIMEOUT: Duration = Duration::from_hours(2);
 /// Time after which a session ends in any case.
@@ -96,13 +94,17 @@ impl People {
         self.commit_link(tx, person, by).await
     }
 
-    /// Replaces a person's link. Their password keeps working until the link is used.
+    /// Ends a person's password and sessions, which may have been stolen, and returns the link that sets a new password.
     pub async fn create_link(
         &self,
         id: Uuid,
         by: Option<&Caller>,
     ) -> Result<PasswordLink, PeopleError> {
-        let (tx, person) = self.begin_change(id, by).await?;
+        let (mut tx, person) = self.begin_change(id, by).await?;
+        // The command line can always print another link, so it locks no one out.
+        if by.is_some() {
+            require_other_owner(&mut tx, &person).await?;
+        }
         self.commit_link(tx, person, by).await
     }
 
@@ -216,22 +218,20 @@ impl People {
     async fn commit_link(
         &self,
         mut tx: Tx,
-        person: Person,
+        mut person: Person,
         by: Option<&Caller>,
     ) -> Result<PasswordLink, PeopleError> {
-        let lifetime = if person.has_password() {
-            RESET_LIFETIME
-        } else {
-            INVITATION_LIFETIME
-        };
+        person.password_hash = None;
+        rows::update(&mut tx, &person).await?;
+        let ended = rows::end_access(&mut tx, person.id).await?;
         let creator = by.and_then(|caller| match caller.identity {
             Identity::Key(id) | Identity::Person(id) => Some(id),
             Identity::Anonymous | Identity::Token(_) => None,
         });
         let token = Secret(self.store.entropy().bytes());
         let hash = self.keys.hash(&token.0);
-        let expires_at = rows::put_link(&mut tx, person.id, hash, creator, lifetime).await?;
-        tx.commit().await?;
+        let expires_at = rows::insert_link(&mut tx, person.id, hash, creator, LINK_LIFETIME).await?;
+        self.keys.commit_revocation(tx, &ended).await?;
         Ok(PasswordLink {
             person,
             token,

@@ -41,7 +41,7 @@ enum Action {
     /// List all people, newest first
     #[command(after_help = "Example: stanchion people list --json")]
     List,
-    /// Print a link with which a person chooses a new password
+    /// End a person's password and sessions, and print the link with which they choose a new one
     #[command(after_help = "Example: stanchion people reset-password ada@shop.example")]
     ResetPassword {
         /// Email address of the person

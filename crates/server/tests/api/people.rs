@@ -18,6 +18,7 @@ on_both_databases! {
     a_new_password_ends_the_old_one_and_its_sessions
     the_last_owner_stays_even_if_two_leave_at_once
     no_one_grants_more_than_they_have
+    a_reset_shuts_out_a_thief_at_once_but_not_the_last_owner
     a_role_from_a_later_release_is_listed_and_kept_but_grants_nothing
     a_removed_owner_loses_their_links_and_their_keys_are_listed
 }
@@ -53,7 +54,7 @@ async fn a_link_works_once_until_it_expires_or_is_replaced(shop: Shop) {
     shop.use_link(&replaced, PASSWORD)
         .refused(404, "not-found")
         .await;
-    shop.pass_hours(72).await;
+    shop.pass_hours(24).await;
     shop.use_link(&expired, PASSWORD)
         .refused(404, "not-found")
         .await;
@@ -192,7 +193,8 @@ async fn a_removed_owner_loses_their_links_and_their_keys_are_listed(shop: Shop)
         .invite(spare["key"].as_str().unwrap(), "friend", "owner")
         .created()
         .await;
-    let reset = format!("{}/password-link", ann.path);
+    let ed = shop.join("ed", "editor").await;
+    let reset = format!("{}/password-link", ed.path);
     let reset = shop
         .request(&max, Method::POST, &reset)
         .fetch()
@@ -256,4 +258,14 @@ async fn a_role_from_a_later_release_is_listed_and_kept_but_grants_nothing(shop:
     rename.bearer_auth(&shop.key).fetch().ok().await;
     let page = world.get_as(&shop.key, "/v1/people").fetch().ok().await;
     assert_eq!(each(&page["items"], "/role"), json!(["buyer"]));
+}
+
+async fn a_reset_shuts_out_a_thief_at_once_but_not_the_last_owner(shop: Shop) {
+    let ann = shop.join("ann", "owner").await;
+    let ed = shop.join("ed", "editor").await;
+    let reset = |path: &str| shop.request(&ann, Method::POST, &format!("{path}/password-link"));
+    reset(&ed.path).fetch().created().await;
+    assert!(!shop.is_signed_in(&ed).await);
+    assert_eq!(shop.sign_in("ed", PASSWORD).status().await, 401);
+    reset(&ann.path).fetch().refused(409, "last-owner").await;
 }

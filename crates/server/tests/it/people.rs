@@ -66,7 +66,7 @@ async fn end_sessions(site: Site) {
                     .await;
             }
             "password" => {
-                open_link(&first, &site.succeed(&reset).await).await;
+                site.succeed(&reset).await;
             }
             _ => {
                 site.succeed(&["people", "delete", EMAIL]).await;

@@ -1,10 +1,10 @@
--- A key expires no later than its creator. The locks delay a revocation or removal of the creator until the commit.
+-- A key expires no later than its creator. The locks delay the creator's revocation, removal or demotion until the commit.
 WITH creator AS (
     SELECT expires_at FROM stanchion_web.keys
     WHERE id = $6 AND revoked_at IS NULL AND coalesce(expires_at > now(), true)
     FOR SHARE --? postgres
 ), person AS (
-    SELECT id FROM stanchion_web.people WHERE id = $9 AND removed_at IS NULL
+    SELECT id FROM stanchion_web.people WHERE id = $9 AND role = 'owner' AND password_hash IS NOT NULL
     FOR SHARE --? postgres
 ), ends AS (
     SELECT now() + $5 AS expires_at UNION ALL SELECT expires_at FROM creator

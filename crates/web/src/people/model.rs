@@ -15,7 +15,7 @@ pub struct Person {
     pub email: String,
     /// Name of a [`Role`], or of one that a later release has added.
     pub role: String,
-    /// Hash in the PHC string format; `None` for an invited or removed person.
+    /// Hash in the PHC string format; `None` while a link is pending, and after a removal.
     pub password_hash: Option<String>,
     /// Time of the invitation.
     pub created_at: Timestamp,

@@ -113,8 +113,8 @@ pub(super) async fn is_unrevoked(tx: &mut Tx, id: Uuid) -> Result<bool, StoreErr
     exists(tx, Query::new("person_caller", sql).bind(id)).await
 }
 
-/// Replaces a person's link, and returns its expiry.
-pub(super) async fn put_link(
+/// Inserts a link, and returns its expiry.
+pub(super) async fn insert_link(
     tx: &mut Tx,
     person: Uuid,
     hash: [u8; 32],
@@ -122,15 +122,14 @@ pub(super) async fn put_link(
     lifetime: Duration,
 ) -> Result<Timestamp, StoreError> {
     let sql = "INSERT INTO stanchion_web.password_links (person_id, hash, creator_id, expires_at) VALUES ($1, $2, $3, now() + $4)
-        ON CONFLICT (person_id) DO UPDATE SET hash = $2, creator_id = $3, expires_at = now() + $4
         RETURNING expires_at";
-    let put = Query::new("link_put", sql)
+    let insert = Query::new("link_insert", sql)
         .bind(person)
         .bind(hash.to_vec())
         .bind(creator)
         .bind_duration(lifetime);
-    let mut stored = put.run_in(tx, |row| row.time("expires_at")).await?;
-    Ok(stored.pop().expect("an upsert returns its row"))
+    let mut stored = insert.run_in(tx, |row| row.time("expires_at")).await?;
+    Ok(stored.pop().expect("an insert returns its row"))
 }
 
 /// Deletes a person's sessions and returns their ids. Also deletes their link, and those that they created for others and may have kept.

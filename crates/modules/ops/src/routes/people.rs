@@ -68,7 +68,7 @@ pub(crate) async fn get_person(
 
 /// Invite a person
 ///
-/// The server sends no mail, so pass the link on yourself. It works once, within three days.
+/// The server sends no mail, so pass the link on yourself. It works once, within 24 hours.
 ///
 /// To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
 /// neither can API keys that expire or are limited to certain queues.
@@ -133,13 +133,13 @@ pub(crate) async fn delete_person(
     details(&ops, id).await.map(Json)
 }
 
-/// Create a link that resets a password
+/// Reset a password
 ///
-/// The link replaces the person's previous one, and works once, within an hour. The old password stays valid until the link is used. If
-/// the person has no password yet, the link is a new invitation and lasts three days.
+/// This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
+/// `stanchion people reset-password` can reset the last owner's password.
 #[utoipa::path(post, path = "/v1/people/{id}/password-link", tag = "people",
     params(("id" = Uuid, Path, description = "Id of the person")),
-    responses((status = 201, description = "The link", body = LinkView), NotFoundProblems))]
+    responses((status = 201, description = "The link", body = LinkView), PersonProblems))]
 pub(crate) async fn create_password_link(
     State(ops): State<Arc<Ops>>,
     caller: Caller,

@@ -88,7 +88,7 @@ pub(crate) async fn create_session(
 
 /// Set a password with a link
 ///
-/// This uses up the link, ends the person's sessions and starts a new one. A link that is unknown, used or expired gets 404.
+/// This uses up the link and starts a session. A link that is unknown, used or expired gets 404.
 #[utoipa::path(post, path = "/v1/password", tag = "people", request_body = PasswordInput, responses(
     (status = 201, description = "The session", body = SessionView),
     ContentProblems,

@@ -46,10 +46,23 @@ export async function invite(view) {
 }
 
 /** @param {Schemas["Person"]} person */
-export async function createLink({ id }) {
-  await showLink(
-    await api.post("/v1/people/{id}/password-link", { path: { id } }),
-  );
+export async function createLink({ id, name, has_password }) {
+  /** @type {Schemas["PasswordLink"] | undefined} */
+  let link;
+  async function submit() {
+    link = await api.post("/v1/people/{id}/password-link", { path: { id } });
+  }
+  if (has_password)
+    await formDialog(
+      { title: `Reset ${name}’s password?`, action: "Reset", submit },
+      h(
+        "p",
+        {},
+        "Their password stops working now, and they are signed out everywhere. You get a link with which they choose a new one.",
+      ),
+    );
+  else await submit();
+  if (link) await showLink(link);
 }
 
 /** Resolves to whether the person was changed. @param {Schemas["Person"]} person */

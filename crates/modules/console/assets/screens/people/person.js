@@ -33,8 +33,8 @@ export async function personPage(view, id, people) {
   const { person } = details;
   const actions = !person.removed_at && [
     button("Edit", async () => (await edit(person)) && view.reload()),
-    button(person.has_password ? "Reset password" : "New invitation", () =>
-      createLink(person),
+    button(person.has_password ? "Reset password" : "New link", () =>
+      createLink(person).then(view.reload),
     ),
     button("Remove", async () => (await remove(person)) && view.reload(), {
       kind: "danger",

@@ -44,7 +44,7 @@ pub(crate) struct PersonView {
     email: String,
     #[schema(value_type = Role)]
     role: String,
-    /// Whether the person can sign in; `false` before they accept their invitation, and after their removal.
+    /// Whether the person can sign in; `false` until they use their invitation or reset link, and after their removal.
     has_password: bool,
     /// Time of the invitation.
     #[schema(value_type = String, format = DateTime)]
