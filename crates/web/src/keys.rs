@@ -177,7 +177,7 @@ pub struct Keys {
     cache: Cache,
     hash_key: [u8; 32],
     /// Random start of the secret and of the hash of each temporary key.
-    process_tag: [u8; TAG_BYTES],
+    pub(crate) process_tag: [u8; TAG_BYTES],
     read_validity: Duration,
 }
 
@@ -289,11 +289,14 @@ impl Keys {
     /// # Errors
     /// Errors of the database, and [`CreateKeyError::InvalidCreator`] if the creator was revoked or has expired.
     pub async fn create(&self, new: NewKey) -> Result<CreatedKey, CreateKeyError> {
-        let creator = match new.created_by {
-            Some(KeyCreator::Key(id)) => rows::find_live(&self.store, id).await?,
-            Some(KeyCreator::Person(_) | KeyCreator::Token(_)) | None => None,
+        let is_temporary = match new.created_by {
+            Some(KeyCreator::Key(id)) => {
+                let creator = rows::find_live(&self.store, id).await?;
+                creator.is_some_and(|(key, _)| self.is_temporary(&key))
+            }
+            Some(KeyCreator::Person(id)) => rows::is_temporary_person(&self.store, id).await?,
+            Some(KeyCreator::Token(_)) | None => false,
         };
-        let is_temporary = creator.is_some_and(|(key, _)| key.hash.starts_with(&self.process_tag));
         self.insert(new, is_temporary).await
     }
 
@@ -302,11 +305,22 @@ impl Keys {
         self.insert(new, true).await
     }
 
-    async fn insert(&self, new: NewKey, is_temporary: bool) -> Result<CreatedKey, CreateKeyError> {
+    /// Whether only this process accepts a key or a session.
+    pub(crate) fn is_temporary(&self, record: &KeyRecord) -> bool {
+        record.hash.starts_with(&self.process_tag)
+    }
+
+    /// Returns the secret for a new key, session or link.
+    pub(crate) fn new_secret(&self, is_temporary: bool) -> [u8; 32] {
         let mut secret: [u8; 32] = self.store.entropy().bytes();
         if is_temporary {
             secret[..TAG_BYTES].copy_from_slice(&self.process_tag);
         }
+        secret
+    }
+
+    async fn insert(&self, new: NewKey, is_temporary: bool) -> Result<CreatedKey, CreateKeyError> {
+        let secret = self.new_secret(is_temporary);
         let id = self.ids.next();
         let mut tx = self.store.begin().await?;
         let record = rows::insert(&mut tx, id, self.hash(&secret), new).await?;

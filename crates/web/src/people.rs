@@ -3,6 +3,9 @@
 //! The rules here span several rows. Two owners must not remove each other at the same time, and a sign-in with the old password must not
 //! slip past a reset. Such writes are rare and short, so each one locks the whole table of people, and checks its rules under that lock.
 //! Reads never wait for it. Passwords are hashed beforehand, by the caller.
+//!
+//! The demo prints a temporary API key, which must not lead to lasting access. So a link that is created with it is temporary too, and so
+//! are the password, the sessions and the API keys that follow from that link.
 
 mod model;
 mod rows;
@@ -10,6 +13,7 @@ mod rows;
 use std::time::Duration;
 
 use stanchion_kernel::{Ids, Uuid};
+use stanchion_store::query::Query;
 use stanchion_store::{Store, StoreError, Tx};
 
 use crate::caller::{Caller, Identity};
@@ -51,12 +55,12 @@ impl People {
     /// Lists up to `limit` people, newest first, before the id `before`. Removed people are included.
     pub async fn list(&self, before: Option<Uuid>, limit: u32) -> Result<Vec<Person>, StoreError> {
         let list = rows::list(before.unwrap_or(Uuid::max()), limit);
-        list.read(&self.store, rows::person).await
+        self.read(list).await
     }
 
     /// Finds a person, even a removed one.
     pub async fn get(&self, id: Uuid) -> Result<Person, PeopleError> {
-        let mut found = rows::by_id(id).read(&self.store, rows::person).await?;
+        let mut found = self.read(rows::by_id(id)).await?;
         found.pop().ok_or(PeopleError::NotFound)
     }
 
@@ -66,16 +70,13 @@ impl People {
         if !model::is_email(&email) {
             return Ok(None);
         }
-        Ok(rows::by_email(email)
-            .read(&self.store, rows::person)
-            .await?
-            .pop())
+        Ok(self.read(rows::by_email(email)).await?.pop())
     }
 
     /// Finds the person whose password a link can set.
     pub async fn find_by_link(&self, token: &Secret) -> Result<Person, PeopleError> {
         let find = rows::by_link(self.keys.hash(&token.0));
-        let mut found = find.read(&self.store, rows::person).await?;
+        let mut found = self.read(find).await?;
         found.pop().ok_or(PeopleError::InvalidLink)
     }
 
@@ -132,7 +133,7 @@ impl People {
         }
         rows::update(&mut tx, &person).await?;
         self.keys.commit_revocation(tx, &ended).await?;
-        Ok(person)
+        self.get(id).await
     }
 
     /// Removes a person, and ends their sessions and links. Their API keys stay valid, because the shop may depend on them.
@@ -187,6 +188,24 @@ impl People {
         self.keys.commit_revocation(tx, &[session]).await
     }
 
+    /// Reads people, without the temporary passwords of other processes.
+    async fn read(&self, query: Query) -> Result<Vec<Person>, StoreError> {
+        let mut people = query.read(&self.store, rows::person).await?;
+        for person in &mut people {
+            if let Some(tag) = &person.process_tag
+                && *tag != self.keys.process_tag
+            {
+                person.password_hash = None;
+            }
+        }
+        Ok(people)
+    }
+
+    fn is_temporary(&self, by: Option<&Caller>) -> bool {
+        by.and_then(|caller| caller.record.as_deref())
+            .is_some_and(|record| self.keys.is_temporary(record))
+    }
+
     /// Takes the lock, and checks the caller again. A cache may accept a removed owner for another second, which is enough to invite a friend.
     async fn begin_as(&self, by: Option<&Caller>) -> Result<Tx, PeopleError> {
         let mut tx = rows::lock(&self.store).await?;
@@ -212,6 +231,9 @@ impl People {
             .ok_or(PeopleError::NotFound)?;
         // A role from a later release could have any scope.
         require_role(by, person.role.parse().unwrap_or(Role::Owner))?;
+        if self.is_temporary(by) && person.process_tag.is_none() {
+            return Err(PeopleError::TemporaryCaller);
+        }
         Ok((tx, person))
     }
 
@@ -221,6 +243,8 @@ impl People {
         mut person: Person,
         by: Option<&Caller>,
     ) -> Result<PasswordLink, PeopleError> {
+        let is_temporary = self.is_temporary(by);
+        person.process_tag = is_temporary.then(|| self.keys.process_tag.to_vec());
         person.password_hash = None;
         rows::update(&mut tx, &person).await?;
         let ended = rows::end_access(&mut tx, person.id).await?;
@@ -228,7 +252,7 @@ impl People {
             Identity::Key(id) | Identity::Person(id) => Some(id),
             Identity::Anonymous | Identity::Token(_) => None,
         });
-        let token = Secret(self.store.entropy().bytes());
+        let token = Secret(self.keys.new_secret(is_temporary));
         let hash = self.keys.hash(&token.0);
         let expires_at = rows::insert_link(&mut tx, person.id, hash, creator, LINK_LIFETIME).await?;
         self.keys.commit_revocation(tx, &ended).await?;
@@ -254,7 +278,7 @@ impl People {
         };
         // An id from `Ids` could be guessed from the time, and from other ids of this server.
         let id = Uuid::from_bytes(self.store.entropy().bytes());
-        let secret = Secret(self.store.entropy().bytes());
+        let secret = Secret(self.keys.new_secret(person.process_tag.is_some()));
         let hash = self.keys.hash(&secret.0);
         rows::insert_session(&mut tx, id, person.id, hash, IDLE_TIMEOUT).await?;
         self.keys.commit_revocation(tx, &ended).await?;
@@ -285,10 +309,11 @@ fn require_role(by: Option<&Caller>, role: Role) -> Result<(), PeopleError> {
     }
 }
 
-/// Checks that the shop keeps an owner without this person. Only owners who can sign in count.
+/// Checks that the shop keeps an owner without this person. Only owners with a lasting password count.
 async fn require_other_owner(tx: &mut Tx, person: &Person) -> Result<(), PeopleError> {
     if person.role == Role::Owner.as_str()
         && person.has_password()
+        && person.process_tag.is_none()
         && !rows::has_other_owner(tx, person.id).await?
     {
         return Err(PeopleError::LastOwner);

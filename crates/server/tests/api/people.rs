@@ -6,9 +6,11 @@ mod shop;
 use reqwest::Method;
 use serde_json::json;
 use stanchion_store::query::Query;
-use stanchion_web::auth::Scope;
+use stanchion_testkit::SqliteFile;
+use stanchion_web::auth::{ApiKey, QueueSet, Scope};
+use stanchion_web::keys::NewKey;
 
-use crate::world::{Fetch as _, Pending as _, each, id_of, merged, on, product};
+use crate::world::{Fetch as _, FromWorld as _, Options, Pending as _, World, each, id_of, merged, on, product};
 use shop::{Browser, PASSWORD, Shop, person};
 
 on_both_databases! {
@@ -268,4 +270,41 @@ async fn a_reset_shuts_out_a_thief_at_once_but_not_the_last_owner(shop: Shop) {
     assert!(!shop.is_signed_in(&ed).await);
     assert_eq!(shop.sign_in("ed", PASSWORD).status().await, 401);
     reset(&ann.path).fetch().refused(409, "last-owner").await;
+}
+
+#[tokio::test]
+async fn a_temporary_key_leads_to_no_access_outside_its_process() {
+    let file = SqliteFile::temporary();
+    let other = Shop::from_world(World::over(&file.url(), Options::default()).await).await;
+    let world = World::over(&file.url(), Options::default()).await;
+    let new = NewKey {
+        name: "demo".to_owned(),
+        scopes: Scope::ALL.map(|scope| scope.to_string()).to_vec(),
+        queues: QueueSet::default(),
+        expires_in: None,
+        created_by: None,
+    };
+    let created = world.keys.create_temporary(new).await.unwrap();
+    let key = ApiKey { id: created.record.id, secret: created.secret };
+    let demo = Shop { world, key: key.to_string() };
+
+    let max = demo.join("max", "owner").await;
+    let post = |path: &str| demo.request(&max, Method::POST, path);
+    let spare = json!({"name": "spare", "scopes": ["ops"]});
+    let spare = post("/v1/keys").json(&spare).fetch().created().await;
+    let link = post("/v1/people").json(&person("friend", "owner")).fetch().created().await;
+    for (shop, works) in [(&other, false), (&demo, true)] {
+        assert_eq!(shop.is_signed_in(&max).await, works);
+        let with_spare = shop.world.get_as(spare["key"].as_str().unwrap(), "/v1/people");
+        for status in [
+            with_spare.status().await,
+            shop.sign_in("max", PASSWORD).status().await,
+            shop.use_link(&link, PASSWORD).await.status(),
+        ] {
+            assert_eq!(status.is_success(), works, "{status}");
+        }
+    }
+    let lasting = other.join("ed", "editor").await;
+    let promote = demo.request(&max, Method::PATCH, &lasting.path);
+    assert_eq!(promote.json(&json!({"role": "owner"})).status().await, 403);
 }

@@ -5,7 +5,9 @@ CREATE TABLE stanchion_web.people (
     -- In lower case.
     email text NOT NULL,
     role text NOT NULL,
-    -- Argon2id in the PHC string format. NULL before the invitation is accepted, and after a removal.
+    -- Set if the link came from the demo's temporary API key. Only the process with this tag then accepts the password.
+    process_tag bytea,
+    -- Argon2id in the PHC string format. NULL while a link is pending, and after a removal.
     password_hash text,
     created_at timestamptz NOT NULL,
     -- `person:ID` or `key:ID`. NULL for the command line.

@@ -56,6 +56,12 @@ pub(super) async fn find_session(
     Ok(found.await?.pop())
 }
 
+pub(super) async fn is_temporary_person(store: &Store, id: Uuid) -> Result<bool, StoreError> {
+    let sql = "SELECT 1 FROM stanchion_web.people WHERE id = $1 AND process_tag IS NOT NULL";
+    let find = Query::new("person_is_temporary", sql).bind(id);
+    Ok(!find.read(store, |_| Ok(())).await?.is_empty())
+}
+
 /// Inserts a key. Returns `None` if its creator is no longer valid.
 pub(super) async fn insert(
     tx: &mut Tx,

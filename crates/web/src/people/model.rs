@@ -17,6 +17,8 @@ pub struct Person {
     pub role: String,
     /// Hash in the PHC string format; `None` while a link is pending, and after a removal.
     pub password_hash: Option<String>,
+    /// The only process that accepts the password, if the link came from temporary credentials.
+    pub(super) process_tag: Option<Vec<u8>>,
     /// Time of the invitation.
     pub created_at: Timestamp,
     /// Sender of the invitation, as `person:ID` or `key:ID`; `None` for the command line.
@@ -90,6 +92,9 @@ pub enum PeopleError {
         "managing people requires an owner, or an API key that neither expires nor is limited to certain queues"
     )]
     LimitedCaller,
+    /// The change would outlive the caller's temporary credentials.
+    #[error("the demo can only change people who were invited in the demo; use `stanchion people` instead")]
+    TemporaryCaller,
     /// The credentials were valid when the request began.
     #[error("the credentials are no longer valid; sign in again")]
     Unauthenticated,

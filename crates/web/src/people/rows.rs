@@ -7,10 +7,10 @@ use stanchion_store::{Store, StoreError, Tx, TxKind};
 use super::model::{NewPerson, Person};
 
 const BY_EMAIL: &str =
-    "SELECT id, name, email, role, password_hash, created_at, created_by, removed_at
+    "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at
     FROM stanchion_web.people WHERE email = $1 AND removed_at IS NULL";
 /// A link ends with the API key that created it, because a thief may have used that key.
-const BY_LINK: &str = "SELECT id, name, email, role, password_hash, created_at, created_by, removed_at
+const BY_LINK: &str = "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at
     FROM stanchion_web.password_links AS link JOIN stanchion_web.people ON id = person_id
     WHERE hash = $1 AND expires_at > now()
         AND NOT EXISTS (SELECT 1 FROM stanchion_web.keys AS k WHERE k.id = link.creator_id AND revoked_at IS NOT NULL)";
@@ -31,7 +31,7 @@ pub(super) async fn lock(store: &Store) -> Result<Tx, StoreError> {
 }
 
 pub(super) fn list(before: Uuid, limit: u32) -> Query {
-    let sql = "SELECT id, name, email, role, password_hash, created_at, created_by, removed_at
+    let sql = "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at
         FROM stanchion_web.people WHERE id < $1 ORDER BY id DESC LIMIT $2";
     Query::new("person_list", sql)
         .bind(before)
@@ -39,7 +39,7 @@ pub(super) fn list(before: Uuid, limit: u32) -> Query {
 }
 
 pub(super) fn by_id(id: Uuid) -> Query {
-    let sql = "SELECT id, name, email, role, password_hash, created_at, created_by, removed_at
+    let sql = "SELECT id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at
         FROM stanchion_web.people WHERE id = $1";
     Query::new("person_by_id", sql).bind(id)
 }
@@ -58,6 +58,7 @@ pub(super) fn person(row: &Row<'_>) -> Result<Person, StoreError> {
         name: row.lossy_text("name")?,
         email: row.lossy_text("email")?,
         role: row.get("role")?,
+        process_tag: row.get("process_tag")?,
         password_hash: row.get("password_hash")?,
         created_at: row.time("created_at")?,
         created_by: row.get("created_by")?,
@@ -74,7 +75,7 @@ pub(super) async fn insert(
 ) -> Result<Option<Person>, StoreError> {
     let sql = "INSERT INTO stanchion_web.people (id, name, email, role, created_at, created_by)
         VALUES ($1, $2, $3, $4, now(), $5) ON CONFLICT DO NOTHING
-        RETURNING id, name, email, role, password_hash, created_at, created_by, removed_at";
+        RETURNING id, name, email, role, process_tag, password_hash, created_at, created_by, removed_at";
     let insert = Query::new("person_insert", sql)
         .bind(id)
         .bind(new.name)
@@ -86,12 +87,13 @@ pub(super) async fn insert(
 
 pub(super) async fn update(tx: &mut Tx, person: &Person) -> Result<(), StoreError> {
     let sql =
-        "UPDATE stanchion_web.people SET name = $2, role = $3, password_hash = $4 WHERE id = $1";
+        "UPDATE stanchion_web.people SET name = $2, role = $3, password_hash = $4, process_tag = $5 WHERE id = $1";
     let update = Query::new("person_update", sql)
         .bind(person.id)
         .bind(person.name.clone())
         .bind(person.role.clone())
-        .bind(person.password_hash.clone());
+        .bind(person.password_hash.clone())
+        .bind(person.process_tag.clone());
     execute(tx, update).await
 }
 
@@ -102,7 +104,8 @@ pub(super) async fn remove(tx: &mut Tx, id: Uuid) -> Result<(), StoreError> {
 }
 
 pub(super) async fn has_other_owner(tx: &mut Tx, id: Uuid) -> Result<bool, StoreError> {
-    let sql = "SELECT 1 FROM stanchion_web.people WHERE role = 'owner' AND password_hash IS NOT NULL AND id <> $1 LIMIT 1";
+    let sql = "SELECT 1 FROM stanchion_web.people
+        WHERE role = 'owner' AND password_hash IS NOT NULL AND process_tag IS NULL AND id <> $1 LIMIT 1";
     exists(tx, Query::new("person_other_owner", sql).bind(id)).await
 }
 
